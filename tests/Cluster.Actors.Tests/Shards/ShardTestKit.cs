@@ -1,4 +1,6 @@
 using Akka.TestKit.Xunit2;
+using Cluster.Actors.Shards;
+using Xunit;
 
 namespace Cluster.Actors.Tests.Shards;
 
@@ -23,4 +25,8 @@ public abstract class ShardTestKit : TestKit
         await Until(() => (leader = shards.Leader) is not null);
         return leader!;
     }
+
+    /// <summary>CLUSTER TRANSFER, repeated until it succeeds.</summary>
+    private protected Task MoveLeader(TestShardNode to) => UntilHolds(async () =>
+        Assert.Equal("OK", await to.Client().One(0, batch => batch.Add(CommandKind.Transfer, to.Id.ToByteArray(bigEndian: true)))));
 }

@@ -70,6 +70,9 @@ public sealed class SimulatedClient(SimulatedWorld world, ClientPool pool, Simul
         if (!IsCurrent(request.Operation, request.Attempt))
             return;
         request.Operation.Complete(mayBeLost ? Outcome.Unknown : Outcome.Ok, result, world.Loop.Now);
+        // If it is lost, the next sequence would leave a gap.
+        if (mayBeLost)
+            _sessions[request.Operation.Shard] = SessionStamp.None;
         pool.NoteServed(request.Operation.Shard);
         if (request.Operation.InvokedAt >= pool.CalmSince)
             _calmAnswers[request.Operation.Shard]++;
@@ -162,7 +165,7 @@ public sealed class SimulatedClient(SimulatedWorld world, ClientPool pool, Simul
             return; // Its work is done.
         Current = operation;
         _mayHaveHappened = false;
-        if (_hasSessions && operation.Kind != OperationKind.Get && operation.Policy.WaitsForCommit)
+        if (_hasSessions && operation.Kind != OperationKind.Get)
             operation.Stamp = NextStamp(operation.Shard);
         Send();
     }

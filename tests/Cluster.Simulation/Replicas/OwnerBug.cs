@@ -22,4 +22,7 @@ public enum OwnerBug : byte
 
     /// <summary>A new leader takes who has said nothing for one that has everything.</summary>
     LeaderForgetsSlotFloor,
+
+    /// <summary>A repeated write is answered when its record is committed, whatever its policy.</summary>
+    RepeatIgnoresPolicy,
 }

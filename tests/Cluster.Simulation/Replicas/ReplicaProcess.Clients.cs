@@ -86,9 +86,11 @@ public sealed partial class ReplicaProcess
             case SessionVerdict.Repeat:
                 _world.Coverage.SessionRepeats++;
                 _world.Trace(this, $"repeats {request.Operation}: {result} of {lsn}");
+                WritePolicy policy = request.Operation.Policy;
+                RecordIdentity identity = lsn > Core.Commit ? Store.IdentityAt(lsn) : Shard.Checker.IdentityOf(lsn);
                 _replies.Add(
-                    new PendingReply(request, result, Lsn.None, default, WritePolicy.Quorum, true, Core.Term, _world.Loop.Now),
-                    ReplyDependency.Look(lsn > Core.Commit ? lsn : Lsn.None));
+                    new PendingReply(request, result, lsn, identity, policy, false, Core.Term, _world.Loop.Now),
+                    ReplyDependency.Repeat(lsn, _world.Planted == OwnerBug.RepeatIgnoresPolicy ? WritePolicy.Quorum : policy));
                 return true;
             case SessionVerdict.Unknown:
                 request.LeaveUnknown();

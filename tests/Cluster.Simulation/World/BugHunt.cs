@@ -43,6 +43,7 @@ internal static class BugHunt
         OwnerBug.ParkedEchoCountsFromNow => options with { Parks = true, Reads = ReadMode.Lease },
         OwnerBug.StaleEpochAccepted => options with { Places = true },
         OwnerBug.OldGenerationAccepted => options with { Recovers = true },
+        OwnerBug.RepeatIgnoresPolicy => options,
         _ => options with { KeepsSlots = true },
     };
 

@@ -35,6 +35,9 @@ public readonly record struct ReplyDependency(Lsn Commit, Lsn Flushed, bool Lead
         ? BlindWrite(own, policy)
         : BlindWrite(own, policy) with { Commit = seen, Leadership = true };
 
+    /// <summary>A write whose earlier attempt appended <paramref name="record"/>: it must be committed and meet the policy.</summary>
+    public static ReplyDependency Repeat(Lsn record, WritePolicy policy) => BlindWrite(record, policy) with { Commit = record };
+
     /// <summary>A command that wrote nothing: a read, a failed NX, a DEL of nothing. <paramref name="seen"/> is the highest pending LSN it met, or none.</summary>
     public static ReplyDependency Look(Lsn seen) => new(seen, Lsn.None, true);
 

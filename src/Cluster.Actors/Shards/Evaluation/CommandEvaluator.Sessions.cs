@@ -38,6 +38,7 @@ internal sealed partial class CommandEvaluator
             case SessionVerdict.Append:
                 return 0;
             case SessionVerdict.Repeat:
+                dependency = dependency.And(ReplyDependency.Repeat(lsn, _policy));
                 return Repeat(batch, lsn, reply, isKept, isNewest: sessions.HighestOf(batch.Stamp.Id) == batch.Stamp.Sequence);
             case SessionVerdict.NothingWritten:
                 SetDefinite(batch, 0, ShardErrors.LeaderChanged);
@@ -123,6 +124,8 @@ internal sealed partial class CommandEvaluator
             ReplyItems.Write(_items, i - before - 1, batch.ReplyTo(i), batch.ReplyBytes(i));
             before = i;
         }
+
+        if (batch.IsExplicit && through == batch.Count - 1) ReplyItems.WriteEnd(_items, batch.ReplyTo(through));
     }
 
     /// <summary>Not a refusal: that says nothing about the data, and the write may be tried again.</summary>
@@ -135,7 +138,7 @@ internal sealed partial class CommandEvaluator
         {
         }
 
-        if (!isKept || !items.IsEmpty)
+        if (!isKept || !ReplyItems.Fits(items, batch, last))
         {
             if (batch.IsExplicit) SetApplied(batch, lsn);
             else SetUnknown(batch, lsn);

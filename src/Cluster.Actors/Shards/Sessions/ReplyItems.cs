@@ -22,6 +22,9 @@ internal static class ReplyItems
 
         /// <summary>Of a transaction: the replies of its commands, as a batch has them between two nodes.</summary>
         Array = 5,
+
+        /// <summary>No reply: the named write has no more commands. Readers that do not know it skip it.</summary>
+        End = 6,
     }
 
     /// <summary>Appends the reply of a command; one too long to be kept only so far that it shows. <paramref name="skipped"/>: commands between the item before it and this one.</summary>
@@ -49,12 +52,28 @@ internal static class ReplyItems
     }
 
     /// <summary>
+    /// Ends the replies of a named write. Only a DEL of several keys is continued after its first replies, and those are integers.
+    /// So only an integer needs the mark.
+    /// </summary>
+    public static void WriteEnd(PooledBytes to, in Reply last)
+    {
+        if (last.Kind == ReplyKind.Integer) to.Append([(byte)ItemKind.End]);
+    }
+
+    /// <summary>Whether the items taken through command <paramref name="last"/>, and the rest, can stem from this batch.</summary>
+    public static bool Fits(ReadOnlySpan<byte> rest, CommandBatch batch, int last)
+    {
+        if (last == batch.Count - 1) return rest is [] or [(byte)ItemKind.End];
+        return rest.IsEmpty && last >= 0 && (batch[last].Kind != CommandKind.Delete || batch.ReplyTo(last).Kind == ReplyKind.Integer);
+    }
+
+    /// <summary>
     /// Takes the item at the front and makes it the reply of its command. False at the end, or if it does not belong to a batch like this one.
     /// <paramref name="index"/>: of the command before; becomes that of the item's.
     /// </summary>
     public static bool TryTake(ref ReadOnlySpan<byte> items, CommandBatch batch, ref int index)
     {
-        if (items.IsEmpty) return false;
+        if (items is [] or [(byte)ItemKind.End]) return false;
         var kind = (ItemKind)(items[0] & 7);
         ulong skipped = (ulong)items[0] >> 3;
         items = items[1..];

@@ -24,6 +24,9 @@ public enum RecordKind : byte
     /// <summary>Operations on the shard's replication slots (docs/formats/slot-records.md).</summary>
     ReplicationSlots = 7,
 
+    /// <summary>The time of day has leapt (<see cref="Storage.Time.ClockRecord"/>). The only record whose timestamp may go back.</summary>
+    Clock = 8,
+
     /// <summary>Events or snapshots of persistent actors. Only in logs of their own; a shard refuses it.</summary>
     Persistence = 32,
 }

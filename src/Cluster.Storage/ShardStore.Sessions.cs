@@ -61,7 +61,7 @@ public sealed partial class ShardStore
     {
         var lsn = Log.Commit(out record);
         if (write.IsPresent)
-            _state.Sessions.Appended(lsn, Log.LastTimestamp, write, opening);
+            _state.Sessions.Appended(lsn, Log.LastTimestamp + ExpiryOffset, write, opening);
         return lsn;
     }
 }

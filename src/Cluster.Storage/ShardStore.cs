@@ -281,7 +281,7 @@ public sealed partial class ShardStore : IDisposable
             {
                 _cutting = false;
                 done(failure);
-            });
+            }, () => _state.Manifest?.LastTimestamp ?? 0);
         }
         catch
         {

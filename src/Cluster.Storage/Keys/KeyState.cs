@@ -5,6 +5,7 @@ using Cluster.Storage.Log;
 using Cluster.Storage.Sessions;
 using Cluster.Storage.Slots;
 using Cluster.Storage.State;
+using Cluster.Storage.Time;
 
 namespace Cluster.Storage.Keys;
 
@@ -36,6 +37,11 @@ internal sealed class KeyState(ShardStoreOptions options) : IRecordReplay, IDisp
     public ControlHistory Configurations { get; } = new(RecordKind.Configuration);
 
     public ControlHistory Topologies { get; } = new(RecordKind.Topology);
+
+    public ControlHistory Clocks { get; } = new(RecordKind.Clock);
+
+    /// <summary>Of the newest clock record, committed or not. Sessions age by timestamps plus this, so a leap evicts none.</summary>
+    public long ExpiryOffset => ClockRecord.Of(Clocks.Last).ExpiryOffset;
 
     /// <summary>Which writes of client sessions were applied (R11). Owner only.</summary>
     public ShardSessions Sessions { get; private set; } = new(new SessionTable());
@@ -92,7 +98,7 @@ internal sealed class KeyState(ShardStoreOptions options) : IRecordReplay, IDisp
     {
         RecordRules.Check(record);
         if (record.HasStamp)
-            Sessions.Appended(record.Lsn, record.Timestamp, record.Stamp);
+            Sessions.Appended(record.Lsn, record.Timestamp + ExpiryOffset, record.Stamp);
         // What is pending before it must reach the directory first.
         if (Feeder is { } feeder && record.Lsn <= _promised && Overlay.Operations == 0 && (record.Kind is RecordKind.Keys or RecordKind.FlushKeys))
         {
@@ -117,6 +123,9 @@ internal sealed class KeyState(ShardStoreOptions options) : IRecordReplay, IDisp
             case RecordKind.ReplicationSlots:
                 AddSlots(record.Lsn, record.Timestamp, record.Payload);
                 break;
+            case RecordKind.Clock:
+                Clocks.Add(record);
+                break;
             case RecordKind.Time:
                 Quiet.Add(record.Lsn);
                 break;
@@ -136,6 +145,8 @@ internal sealed class KeyState(ShardStoreOptions options) : IRecordReplay, IDisp
     {
         if (record.Kind == RecordKind.ReplicationSlots)
             Slots.Appended(record.Lsn, record.Timestamp, record.Payload.Span);
+        else if (record.Kind == RecordKind.Clock)
+            Clocks.Add(record);
         else
             (record.Kind == RecordKind.Configuration ? Configurations : Topologies).Add(record);
     }
@@ -208,6 +219,7 @@ internal sealed class KeyState(ShardStoreOptions options) : IRecordReplay, IDisp
         Sessions.CommitThrough(commit);
         Configurations.CommitThrough(commit);
         Topologies.CommitThrough(commit);
+        Clocks.CommitThrough(commit);
         Slots.CommitThrough(commit);
         // Last: whoever sees the new commit LSN finds its records in the directory.
         Volatile.Write(ref _commit, commit.Value);
@@ -219,6 +231,7 @@ internal sealed class KeyState(ShardStoreOptions options) : IRecordReplay, IDisp
         Sessions.CutAfter(keep);
         Configurations.CutAfter(keep);
         Topologies.CutAfter(keep);
+        Clocks.CutAfter(keep);
         Slots.CutAfter(keep);
         Quiet.CutAfter(keep);
     }

@@ -1,4 +1,5 @@
 using Cluster.Storage.Slots;
+using Cluster.Storage.Time;
 
 namespace Cluster.Storage.Keys;
 
@@ -20,6 +21,10 @@ internal static class RecordRules
                 return 0;
             case RecordKind.ReplicationSlots:
                 CheckSlots(record);
+                return 0;
+            case RecordKind.Clock:
+                if (!ClockRecord.IsValid(record.Payload))
+                    throw new InvalidRecordException(record.Lsn, "its payload is not a clock record of this version");
                 return 0;
             default:
                 throw new InvalidRecordException(record.Lsn, $"this version does not know record kind {(byte)record.Kind}");

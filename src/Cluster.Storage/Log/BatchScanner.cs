@@ -95,7 +95,7 @@ internal sealed class BatchScanner(IDataFile file, SegmentHeader segment) : IDis
             digest = XxHash64.Compute(record.Bytes, digest);
             lsn = lsn.Next;
             term = record.Term;
-            timestamp = Math.Max(timestamp, record.Timestamp);
+            timestamp = record.Timestamp;
             rest = rest[record.Length..];
         }
 

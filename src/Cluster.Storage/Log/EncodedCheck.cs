@@ -32,7 +32,7 @@ internal ref struct EncodedCheck(Lsn last, Term term, long timestamp, ulong dige
             throw new InvalidRecordException(expected, $"kind {(byte)record.Kind} is not known to this version");
         if (record.Term < term)
             throw new InvalidRecordException(expected, $"its term {record.Term} is below {term}");
-        if (record.Timestamp < timestamp)
+        if (record.Timestamp < timestamp && record.Kind != RecordKind.Clock)
             throw new InvalidRecordException(expected, "its time is before that of its predecessor");
         term = record.Term;
         timestamp = record.Timestamp;

@@ -99,7 +99,9 @@ internal sealed unsafe class LogAppender(ShardLogOptions options, SegmentTable s
         BinaryPrimitives.WriteUInt16LittleEndian(record[RecordFormat.StampLengthOffset..], 0);
         BinaryPrimitives.WriteInt64LittleEndian(record[RecordFormat.LsnOffset..], LastLsn.Value + 1);
         BinaryPrimitives.WriteInt64LittleEndian(record[RecordFormat.TermOffset..], term.Value);
-        BinaryPrimitives.WriteInt64LittleEndian(record[RecordFormat.TimestampOffset..], Math.Max(timestamp, LastTimestamp));
+        if (kind != RecordKind.Clock)
+            timestamp = Math.Max(timestamp, LastTimestamp);
+        BinaryPrimitives.WriteInt64LittleEndian(record[RecordFormat.TimestampOffset..], timestamp);
         return record;
     }
 

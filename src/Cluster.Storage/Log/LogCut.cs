@@ -24,8 +24,8 @@ internal sealed class LogCut(ShardLogOptions options, SegmentTable segments, Log
     private CutIntent? _intent;
     private ulong _digest;
 
-    /// <summary>Of the last record kept; 0 if the log has it no more. After <see cref="Run"/>. The next leader's records may be older than those cut.</summary>
-    public long Timestamp { get; private set; }
+    /// <summary>Of the last record kept; null if the log has it no more. After <see cref="Run"/>. The next leader's records may be older than those cut.</summary>
+    public long? Timestamp { get; private set; }
 
     /// <summary>The rolling digest after the last record kept. Throws what may pass; then it is to be called again.</summary>
     public ulong Run()

@@ -185,7 +185,7 @@ internal sealed class LogOpening(ShardLogOptions options) : IDisposable
         segment.IsSealed = true;
         Last = name.Last;
         LastTerm = summary.LastTerm;
-        LastTimestamp = Math.Max(LastTimestamp, summary.LastTimestamp);
+        LastTimestamp = summary.LastTimestamp;
         Digest = summary.DigestAfter;
         _commit = Lsn.Max(_commit, name.Last);
         Segments.Add(segment);
@@ -255,7 +255,8 @@ internal sealed class LogOpening(ShardLogOptions options) : IDisposable
         }
 
         LastTerm = scanner.Term;
-        LastTimestamp = Math.Max(LastTimestamp, scanner.Timestamp);
+        if (scanner.NextLsn > segment.First)
+            LastTimestamp = scanner.Timestamp;
         Digest = scanner.Digest;
     }
 

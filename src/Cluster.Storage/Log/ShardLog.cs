@@ -269,7 +269,7 @@ public sealed class ShardLog
     /// On a disk that takes nothing for now (full, read-only) it waits and goes on by itself; what finds no space of the tail alone is not saved,
     /// and an event says so. A failure poisons the log. Owner only.
     /// </summary>
-    public void CutAfter(Lsn keep, Action<Exception?> done)
+    public void CutAfter(Lsn keep, Action<Exception?> done, Func<long>? mergedTimestamp = null)
     {
         CheckAppendable();
         Invariant.Check(keep >= _writer.Commit, "nothing committed is ever cut");
@@ -298,7 +298,8 @@ public sealed class ShardLog
             _buffer.Clear();
             var terms = _appender.Terms;
             terms.CutAfter(keep);
-            _appender.ContinueFrom(keep, terms.TermAt(keep), cut.Timestamp, digest, terms, null);
+            // A record that the log has released is the last one that was merged.
+            _appender.ContinueFrom(keep, terms.TermAt(keep), cut.Timestamp ?? mergedTimestamp?.Invoke() ?? 0, digest, terms, null);
         })));
     }
 

@@ -33,11 +33,14 @@ public sealed class SessionTable
     /// <summary>Everything through this is in the table.</summary>
     public Lsn Through { get; private set; }
 
-    /// <summary>The highest timestamp among the records applied, µs of the hybrid clock.</summary>
+    /// <summary>The cluster time of the newest record applied, µs.</summary>
     public long LogTime { get; private set; }
 
     /// <summary>No session that is not known and was born at or before this may begin: it may have been evicted.</summary>
     public long EvictedThrough { get; private set; }
+
+    /// <summary>The highest birth of any session, evicted or not. No eviction of these shuts out a session born later.</summary>
+    public long NewestBirth { get; private set; }
 
     public int Count => _sessions.Count;
 
@@ -136,12 +139,14 @@ public sealed class SessionTable
     internal void Restore(Lsn through, long logTime, long evictedThrough)
     {
         (Through, LogTime, EvictedThrough) = (through, logTime, evictedThrough);
+        NewestBirth = Math.Max(NewestBirth, evictedThrough);
     }
 
     internal bool TryRestore(ClientSession session)
     {
         if (!_sessions.TryAdd(session.Id, session) || (!session.Opening.IsNone && !_openings.TryAdd(session.Opening.Value, session)))
             return false;
+        NewestBirth = Math.Max(NewestBirth, SessionId.BirthOf(session.Id));
         PushNewest(session);
         Bytes += session.Bytes;
         return true;
@@ -150,7 +155,10 @@ public sealed class SessionTable
     private void Pass(Lsn lsn, long timestamp)
     {
         Through = lsn;
-        LogTime = Math.Max(LogTime, timestamp);
+        // Times from the future have ended. Every session keeps its age.
+        for (var session = timestamp < LogTime ? _oldest : null; session is not null; session = session.Newer)
+            session.LastUsed = Math.Max(0, session.LastUsed - (LogTime - timestamp));
+        LogTime = timestamp;
     }
 
     private ClientSession Open(Guid id, Lsn lsn, long sequence)
@@ -161,6 +169,7 @@ public sealed class SessionTable
             session = new ClientSession(id);
             session.Begin(sequence - 1);
             _sessions.Add(id, session);
+            NewestBirth = Math.Max(NewestBirth, SessionId.BirthOf(id));
             PushNewest(session);
             Bytes += session.Bytes;
         }

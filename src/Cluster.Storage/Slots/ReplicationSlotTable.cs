@@ -155,7 +155,7 @@ public sealed class ReplicationSlotTable
         {
             Confirmed = confirmed,
             Restart = Lsn.Max(slot.Restart, Lsn.Min(operation.Restart, confirmed.Restart)),
-            LastSeen = Math.Max(slot.LastSeen, Math.Min(operation.LastSeen, timestamp)),
+            LastSeen = Math.Min(Math.Max(slot.LastSeen, operation.LastSeen), timestamp),
         };
     }
 

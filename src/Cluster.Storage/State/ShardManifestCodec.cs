@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Runtime.InteropServices;
+using Cluster.Storage.Time;
 
 namespace Cluster.Storage.State;
 
@@ -235,6 +236,7 @@ public static class ShardManifestCodec
             {
                 RecordKind.Configuration => 1,
                 RecordKind.Topology => 2,
+                RecordKind.Clock when ClockRecord.IsValid(control.Payload.Span) => 4,
                 _ => throw new StateFileException(path, $"it holds a record of kind {(byte)control.Kind}"),
             };
             if ((kinds & bit) != 0 || control.Lsn.Value < 1 || control.Lsn > merged || control.Term.Value < 1 || control.Term > manifest.LastTerm)

@@ -1,5 +1,6 @@
 using Cluster.Storage.Keys;
 using Cluster.Storage.Log;
+using Cluster.Storage.Time;
 using Xunit;
 
 namespace Cluster.Storage.Tests.Model;
@@ -29,6 +30,7 @@ internal static class StoreComparison
         Control(model.NewestOf(RecordKind.Configuration, model.Commit), store.CommittedConfiguration);
         Control(model.NewestOf(RecordKind.Topology, model.Last), store.LastTopology);
         Control(model.NewestOf(RecordKind.Topology, model.Commit), store.CommittedTopology);
+        Assert.Equal(model.NewestOf(RecordKind.Clock, model.Last) is { } clock ? ClockRecord.Read(clock.Payload) : null, store.LastClock);
         CommittedRecords(store, model);
     }
 
@@ -38,6 +40,7 @@ internal static class StoreComparison
         Assert.Equal(model.Commit, store.CommitLsn);
         Assert.True(model.DigestAt(model.Last) == store.Digest, "the rolling digest is not that of the records");
         Assert.Equal(model.LastTerm, store.LastTerm);
+        Assert.Equal(model.Last.IsNone ? 0 : model[model.Last].Timestamp, store.Log.LastTimestamp);
         Assert.True(store.Log.SyncedLsn <= store.FlushedLsn && store.FlushedLsn <= store.LastLsn, "SyncedLsn <= FlushedLsn <= LastLsn");
         Timeline(store, model);
     }

@@ -2,6 +2,7 @@ using Cluster.Storage.Keys;
 using Cluster.Storage.Log;
 using Cluster.Storage.State;
 using Cluster.TestSupport.Storage;
+using Cluster.Storage.Time;
 using Xunit;
 
 namespace Cluster.Storage.Tests.Model;
@@ -157,7 +158,9 @@ internal sealed partial class StoreLife
         {
             var kind = ChooseKind(random);
             var changes = kind == RecordKind.Keys ? Changes(random) : [];
-            var payload = kind is RecordKind.Configuration or RecordKind.Topology ? BitConverter.GetBytes(random.Next()) : [];
+            var payload = ControlPayload(kind, random);
+            if (kind == RecordKind.Clock)
+                timestamp = Leapt(Now, random);
             bytes.AddRange(_model.Append(kind, _term, timestamp += random.Next(3), SessionStamp.None, changes, payload).Bytes);
         }
 
@@ -192,13 +195,14 @@ internal sealed partial class StoreLife
 
     private void AppendControl(RecordKind kind, long timestamp, Random random)
     {
-        var payload = kind is RecordKind.Configuration or RecordKind.Topology ? BitConverter.GetBytes(random.Next()) : [];
+        var payload = ControlPayload(kind, random);
         try
         {
             var lsn = kind switch
             {
                 RecordKind.Configuration => Store.AppendConfiguration(_term, timestamp, payload),
                 RecordKind.Topology => Store.AppendTopology(_term, timestamp, payload),
+                RecordKind.Clock => Store.AppendClock(_term, Leapt(timestamp, random), ClockRecord.Read(payload)),
                 RecordKind.Time => Store.AppendTime(_term, timestamp),
                 _ => Store.AppendNoOp(_term, timestamp),
             };
@@ -210,6 +214,15 @@ internal sealed partial class StoreLife
             NoteRefusal(AppendRefusal.LogFull);
         }
     }
+
+    private static byte[] ControlPayload(RecordKind kind, Random random) => kind switch
+    {
+        RecordKind.Configuration or RecordKind.Topology => BitConverter.GetBytes(random.Next()),
+        RecordKind.Clock => new ClockRecord { Epoch = random.Next(), ExpiryOffset = Leapt(0, random) }.Encode(),
+        _ => [],
+    };
+
+    private static long Leapt(long time, Random random) => time + random.NextInt64(-3_600_000_000, 3_600_000_000);
 
     private void NoteRefusal(AppendRefusal refusal)
     {
@@ -356,6 +369,7 @@ internal sealed partial class StoreLife
         2 => RecordKind.Configuration,
         3 => RecordKind.Topology,
         4 => RecordKind.Time,
+        5 => RecordKind.Clock,
         _ => RecordKind.Keys,
     };
 

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using Cluster.Storage.Time;
 
 namespace Cluster.Storage.Keys.Hints;
 
@@ -70,6 +71,7 @@ internal readonly ref struct HintEntry
             HintKind.PutWithExpiry => header.Version >= 2 && extra >= ExpiryBytes && IsPut(found, extra - ExpiryBytes, hasExpiry: true, header.SegmentBytes),
             HintKind.Delete => extra <= KeyOperationFormat.KeyBytesMax,
             HintKind.FlushKeys => extra == 0,
+            HintKind.Control when found.RecordKind == RecordKind.Clock => extra == 16 + ClockRecord.Bytes,
             HintKind.Control => extra >= 16 && found.RecordKind is RecordKind.Configuration or RecordKind.Topology or RecordKind.ReplicationSlots,
             HintKind.TermStart => extra == 8,
             HintKind.BatchPlace => extra == 16,

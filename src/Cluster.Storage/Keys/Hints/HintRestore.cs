@@ -62,10 +62,16 @@ internal static class HintRestore
     {
         if (keys)
         {
+            var controls = 0;
             foreach (var (first, stamps) in hint.Stamps)
-                HintStamps.Apply(stamps, first, state.Sessions.Committed);
-            foreach (var record in hint.Controls)
-                state.AddControl(record);
+            {
+                while (controls < hint.Controls.Count && hint.Controls[controls].Lsn <= first)
+                    state.AddControl(hint.Controls[controls++]);
+                HintStamps.Apply(stamps, first, state.ExpiryOffset, state.Sessions.Committed);
+            }
+
+            while (controls < hint.Controls.Count)
+                state.AddControl(hint.Controls[controls++]);
             state.CommitThrough(segment.Name.Last);
         }
 

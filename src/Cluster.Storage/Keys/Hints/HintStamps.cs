@@ -63,12 +63,12 @@ internal sealed class HintStamps
     }
 
     /// <summary>Entries that were found valid.</summary>
-    public static void Apply(ReadOnlySpan<byte> bytes, Lsn first, SessionTable table)
+    public static void Apply(ReadOnlySpan<byte> bytes, Lsn first, long expiryOffset, SessionTable table)
     {
         var lsn = first;
         long time = 0;
         while (TryTake(ref bytes, ref lsn, ref time, out var stamp))
-            table.Apply(lsn, time, stamp);
+            table.Apply(lsn, time + expiryOffset, stamp);
     }
 
     private static bool TryTake(ref ReadOnlySpan<byte> bytes, ref Lsn lsn, ref long time, out RecordStamp stamp)

@@ -105,6 +105,9 @@ internal sealed class HintWriter : IDisposable
             BinaryPrimitives.WriteInt64LittleEndian(Entry(HintKind.TermStart, 8, (ulong)record.Lsn.Value), record.Term.Value);
         }
 
+        // The times of one entry ascend, and one clock record holds for all of them.
+        if (record.Kind == RecordKind.Clock)
+            AddStamps();
         if (record.HasStamp)
         {
             _stamps.Add(record);
@@ -120,7 +123,7 @@ internal sealed class HintWriter : IDisposable
             case RecordKind.FlushKeys:
                 Entry(HintKind.FlushKeys, 0, 0);
                 break;
-            case RecordKind.Configuration or RecordKind.Topology or RecordKind.ReplicationSlots:
+            case RecordKind.Configuration or RecordKind.Topology or RecordKind.ReplicationSlots or RecordKind.Clock:
                 var extra = Entry(HintKind.Control, 16 + record.Payload.Length, (ulong)record.Lsn.Value, record.Kind);
                 BinaryPrimitives.WriteInt64LittleEndian(extra, record.Term.Value);
                 BinaryPrimitives.WriteInt64LittleEndian(extra[8..], record.Timestamp);

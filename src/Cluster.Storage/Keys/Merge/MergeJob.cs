@@ -4,6 +4,7 @@ using Cluster.Storage.Log;
 using Cluster.Storage.Sessions;
 using Cluster.Storage.Slots;
 using Cluster.Storage.State;
+using Cluster.Storage.Time;
 
 namespace Cluster.Storage.Keys.Merge;
 
@@ -28,6 +29,7 @@ internal sealed class MergeJob : IDisposable
     private long _timestamp;
     private ControlRecord? _configuration;
     private ControlRecord? _topology;
+    private ControlRecord? _clock;
 
     /// <summary>The client sessions as of the last record read. Null while there were none.</summary>
     private SessionTable? _sessions;
@@ -57,6 +59,7 @@ internal sealed class MergeJob : IDisposable
         _timestamp = _before.LastTimestamp;
         _configuration = _before.Control(RecordKind.Configuration);
         _topology = _before.Control(RecordKind.Topology);
+        _clock = _before.Control(RecordKind.Clock);
         _sessions = _before.SessionTable(ShardManifestFile.FileName);
         _slots = _before.SlotTable(ShardManifestFile.FileName);
         _olderClean = new Lsn(long.MaxValue);
@@ -112,6 +115,8 @@ internal sealed class MergeJob : IDisposable
             controls.Add(_configuration);
         if (_topology is not null)
             controls.Add(_topology);
+        if (_clock is not null)
+            controls.Add(_clock);
         return _before with
         {
             MergedThrough = Lsn.Max(_before.MergedThrough, Plan.Last),
@@ -230,7 +235,7 @@ internal sealed class MergeJob : IDisposable
             throw new WalCorruptException(segment.Path, scanner.Offset, scanner.NextLsn, scanner.Damage ?? "the segment ends too early");
         _digest = scanner.Digest;
         _term = scanner.Term;
-        _timestamp = Math.Max(_timestamp, scanner.Timestamp);
+        _timestamp = scanner.Timestamp;
         scanner.Dispose();
         _scanner = null;
         Done(SegmentHeader.Bytes);
@@ -245,7 +250,7 @@ internal sealed class MergeJob : IDisposable
         }
 
         if (record.HasStamp)
-            (_sessions ??= new SessionTable()).Apply(record.Lsn, record.Timestamp, record.Stamp);
+            (_sessions ??= new SessionTable()).Apply(record.Lsn, record.Timestamp + ClockRecord.Of(_clock).ExpiryOffset, record.Stamp);
         switch (record.Kind)
         {
             case RecordKind.Keys:
@@ -260,6 +265,9 @@ internal sealed class MergeJob : IDisposable
                 break;
             case RecordKind.Topology:
                 _topology = Copy(record);
+                break;
+            case RecordKind.Clock:
+                _clock = Copy(record);
                 break;
             case RecordKind.ReplicationSlots:
                 _slots = _slots.Apply(record.Lsn, record.Timestamp, record.Payload);

@@ -1,0 +1,22 @@
+using Cluster.Storage.Time;
+
+namespace Cluster.Storage;
+
+// Clock records: how the shard's timestamps relate to its expiry times (docs/time.md). Owner only.
+public sealed partial class ShardStore
+{
+    /// <summary>The newest clock record in the log, committed or not; null if there is none.</summary>
+    public ClockRecord? LastClock => _state.Clocks.Last is { } last ? ClockRecord.Of(last) : null;
+
+    /// <summary>What is added to a timestamp at the end of the log to compare it with expiry times, µs.</summary>
+    public long ExpiryOffset => _state.ExpiryOffset;
+
+    /// <summary>The timestamp is written as given, even if it is below that of the record before.</summary>
+    public Lsn AppendClock(Term term, long timestamp, ClockRecord clock)
+    {
+        var payload = clock.Encode();
+        var lsn = AppendControl(RecordKind.Clock, term, timestamp, payload, out var written);
+        _state.Clocks.Add(new ControlRecord(RecordKind.Clock, lsn, term, written, payload));
+        return lsn;
+    }
+}

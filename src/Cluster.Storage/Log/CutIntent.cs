@@ -61,10 +61,11 @@ internal sealed record CutIntent
         StateFile.Write(files, Path.Combine(folder, FileName), Magic, Version, content, crashPoints);
     }
 
-    public void Apply(IFileLayer files, string folder, ShardStateFile state, ICrashPoints crashPoints)
+    /// <summary>Only a repair has no state file; it creates one afterwards.</summary>
+    public void Apply(IFileLayer files, string folder, ShardStateFile? state, ICrashPoints crashPoints)
     {
         // Always written: what can be read may be the page of a save whose sync failed, over an older and higher one on the disk.
-        state.Save(state.Current with { Synced = Lsn.Min(state.Current.Synced, Keep), Commit = Lsn.Min(state.Current.Commit, Keep) });
+        state?.Save(state.Current with { Synced = Lsn.Min(state.Current.Synced, Keep), Commit = Lsn.Min(state.Current.Commit, Keep) });
         crashPoints.Reached("cut.synced-lowered");
         UnlinkLater(files, folder, crashPoints);
         if (!Shortened.IsNone)

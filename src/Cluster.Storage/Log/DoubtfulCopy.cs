@@ -12,9 +12,18 @@ namespace Cluster.Storage.Log;
 /// </summary>
 internal sealed class DoubtfulCopy(ShardLogOptions options, Lsn synced, SegmentTable segments) : IDisposable
 {
-    private const string CopyName = "doubtful-copy.tmp";
+    public const string CopyName = "doubtful-copy.tmp";
 
     private readonly IFileLayer _files = options.Environment.Files;
+
+    /// <summary>
+    /// A segment is created only after the one before it was synced (S1), whatever the state file says: a rebuilt one says nothing.
+    /// So the copy is never larger than one segment.
+    /// </summary>
+    private readonly Lsn _synced = SegmentListing.Read(options.Environment.Files, options.Folder) is [.., var newest]
+        ? Lsn.Max(synced, newest.First - 1)
+        : synced;
+
     private Lsn _shortened;
     private long _shortenedLength;
     private bool _finished;
@@ -25,7 +34,7 @@ internal sealed class DoubtfulCopy(ShardLogOptions options, Lsn synced, SegmentT
     private string CopyPath => Path.Combine(options.Folder, CopyName);
 
     /// <summary>Whether that batch is to be copied: it is behind the synced LSN, at least in part, or follows one that is.</summary>
-    public bool Wants(in BatchHeader header) => header.Last > synced;
+    public bool Wants(in BatchHeader header) => header.Last > _synced;
 
     /// <summary>Takes the next batch and returns where it is in the copy.</summary>
     public long Add(Segment source, long sourceOffset, in BatchHeader header, ReadOnlySpan<byte> batch, ulong digestBefore, Term termBefore)
@@ -34,7 +43,7 @@ internal sealed class DoubtfulCopy(ShardLogOptions options, Lsn synced, SegmentT
             Begin(source, sourceOffset, header.First, digestBefore, termBefore);
         var target = Segment!;
         var bytes = batch.ToArray();
-        (header with { SegmentId = target.Header.SegmentId, SyncedThrough = Lsn.Min(header.SyncedThrough, synced) }).Write(bytes);
+        (header with { SegmentId = target.Header.SegmentId, SyncedThrough = Lsn.Min(header.SyncedThrough, _synced) }).Write(bytes);
         var offset = target.WrittenBytes;
         options.Environment.WithReserve(forState: false, () => target.File!.Write(offset, bytes));
         target.Written(header.First, header.Last, offset, bytes.Length, digestBefore);

@@ -32,11 +32,8 @@ public static class LogRepair
     {
         var files = environment.Files;
         var before = LogVerifier.Verify(files, folder, progress, cancellation);
-        if (before.CutUnfinished && before.StateDamage is null)
-        {
-            FinishCut(environment, folder);
+        if (InterruptedCut.Finish(environment, before))
             before = LogVerifier.Verify(files, folder, progress, cancellation);
-        }
 
         var damage = before.Damage is { IsTornTail: false } found ? found : null;
         if (damage is not null && (before.Segments.Count == 0 || damage.Lsn <= before.Segments[0].First || damage.Lsn <= before.Manifest?.MergedThrough))
@@ -72,12 +69,6 @@ public static class LogRepair
         var kept = damage is null ? before.Last : damage.Lsn - 1;
         var lost = damage is null ? Lsn.None : damage.Lsn;
         return new LogRepairReport(kept, lost, damage is null ? Lsn.None : Lsn.Max(damage.LastKnown, damage.Lsn), copy, rebuild, acceptLoss);
-    }
-
-    private static void FinishCut(StorageEnvironment environment, string folder)
-    {
-        using var state = ShardStateFile.Open(environment.Files, folder);
-        CutIntent.Finish(environment.Files, folder, state, environment.CrashPoints);
     }
 
     /// <summary>
@@ -127,7 +118,7 @@ public static class LogRepair
         var damaged = damage is null ? null : Path.GetFileName(damage.Path);
         foreach (var name in files.ListFiles(folder))
         {
-            var wanted = name is ShardStateFile.FileName or CutIntent.FileName
+            var wanted = name is ShardStateFile.FileName or CutIntent.FileName or DoubtfulCopy.CopyName
                 || (damage is not null && SegmentName.TryParse(name, out var segment) && (name == damaged || segment.First >= damage.Lsn));
             if (wanted)
                 CopyFile(files, Path.Combine(folder, name), Path.Combine(unfinished, name));

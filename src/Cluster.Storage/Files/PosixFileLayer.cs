@@ -3,9 +3,12 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Cluster.Storage.Files;
 
-/// <summary>The file system of the operating system.</summary>
+/// <summary>The file system of the operating system. What it creates is accessible to its owner only.</summary>
 public sealed class PosixFileLayer : IFileLayer
 {
+    private const int NewFileMode = (int)(UnixFileMode.UserRead | UnixFileMode.UserWrite);
+    private const int NewFolderMode = NewFileMode | (int)UnixFileMode.UserExecute;
+
     public static Guid ReadBootId()
     {
         const string Path = "/proc/sys/kernel/random/boot_id";
@@ -14,19 +17,23 @@ public sealed class PosixFileLayer : IFileLayer
 
     public IDataFile Open(string path, FileOpening opening)
     {
-        const int Mode = 0x1B6; // rw-rw-rw-, less the process's mask
-        var flags = Libc.O_CLOEXEC | opening switch
+        var flags = opening switch
         {
             FileOpening.Read => Libc.O_RDONLY,
             FileOpening.Write => Libc.O_RDWR,
             FileOpening.Create => Libc.O_RDWR | Libc.O_CREAT | Libc.O_EXCL,
             _ => Libc.O_RDWR | Libc.O_CREAT | Libc.O_TRUNC,
         };
+        return new PosixDataFile(OpenHandle(path, flags), path);
+    }
+
+    internal static SafeFileHandle OpenHandle(string path, int flags)
+    {
         while (true)
         {
-            var descriptor = Libc.Open(path, flags, Mode);
+            var descriptor = Libc.Open(path, flags | Libc.O_CLOEXEC, NewFileMode);
             if (descriptor >= 0)
-                return new PosixDataFile(new SafeFileHandle(descriptor, ownsHandle: true), path);
+                return new SafeFileHandle(descriptor, ownsHandle: true);
             if (Marshal.GetLastPInvokeError() != Libc.EINTR)
                 throw Libc.LastError("open", path);
         }
@@ -38,7 +45,16 @@ public sealed class PosixFileLayer : IFileLayer
 
     public long FileLength(string path) => Run("measure", path, () => new FileInfo(path).Length);
 
-    public void CreateFolder(string path) => Run("create folder", path, () => Directory.CreateDirectory(path));
+    public void CreateFolder(string path)
+    {
+        if (Path.GetDirectoryName(path) is { Length: > 0 } parent && !FolderExists(parent))
+            CreateFolder(parent);
+        if (Libc.MakeFolder(path, NewFolderMode) == 0)
+            return;
+        var errno = Marshal.GetLastPInvokeError();
+        if (errno != Libc.EEXIST || !FolderExists(path))
+            throw Libc.Error("create folder", path, errno);
+    }
 
     public IReadOnlyList<string> ListFiles(string folder) => Run("list", folder, () =>
     {

@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text;
 using Cluster.Storage.Files;
 using Microsoft.Win32.SafeHandles;
 
@@ -22,32 +23,23 @@ public sealed class DataFolderLock : IDisposable
         _pidPath = pidPath;
     }
 
-    /// <summary>Creates the folder if needed. Throws <see cref="DataFolderInUseException"/> if another process has it.</summary>
+    /// <summary>Creates the folder if needed, durably. Throws <see cref="DataFolderInUseException"/> if another process has it.</summary>
     public static DataFolderLock Acquire(string folder)
     {
         var pidPath = Path.Combine(folder, PidFileName);
-        SafeFileHandle? handle = null;
+        var files = new PosixFileLayer();
+        DurableFolder.Ensure(files, folder);
+        var handle = PosixFileLayer.OpenHandle(Path.Combine(folder, LockFileName), Libc.O_RDWR | Libc.O_CREAT);
         try
         {
-            Directory.CreateDirectory(folder);
-            var path = Path.Combine(folder, LockFileName);
-            handle = File.OpenHandle(path, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None);
-
-            // .NET takes the same lock unless an environment variable forbids it; taking it twice is one lock.
             if (Libc.Lock(handle, Libc.LOCK_EX | Libc.LOCK_NB) != 0)
                 throw new DataFolderInUseException(folder, ReadPid(pidPath));
-            WritePid(pidPath);
+            WritePid(files, pidPath);
             return new DataFolderLock(handle, pidPath);
         }
-        catch (IOException error) when (IsSharingViolation(error))
+        catch
         {
-            throw new DataFolderInUseException(folder, ReadPid(pidPath));
-        }
-        catch (Exception error)
-        {
-            handle?.Dispose();
-            if (error is IOException or UnauthorizedAccessException)
-                throw Libc.Error("lock", folder, PosixFileLayer.NumberOf(error), error);
+            handle.Dispose();
             throw;
         }
     }
@@ -69,21 +61,18 @@ public sealed class DataFolderLock : IDisposable
     }
 
     /// <summary>On a full disk a node starts without it: nothing rests on it.</summary>
-    private static void WritePid(string path)
+    private static void WritePid(PosixFileLayer files, string path)
     {
         try
         {
-            File.WriteAllText(path, Environment.ProcessId.ToString(CultureInfo.InvariantCulture) + "\n");
+            using var file = files.Open(path, FileOpening.Replace);
+            file.Write(0, Encoding.ASCII.GetBytes(Environment.ProcessId.ToString(CultureInfo.InvariantCulture) + "\n"));
         }
-        catch (IOException error) when (PosixFileLayer.NumberOf(error) is Libc.ENOSPC or Libc.EDQUOT)
+        catch (StorageFailedException error) when (error.Failure == StorageFailure.NoSpace)
         {
             // Who asks for it finds an empty file, or none.
         }
     }
-
-    // What .NET reports when flock answers EWOULDBLOCK.
-    private static bool IsSharingViolation(IOException error) =>
-        error.HResult == Libc.EAGAIN || error.HResult == unchecked((int)0x80070020);
 
     private static int ReadPid(string path)
     {

@@ -1,0 +1,70 @@
+using System.Runtime.Versioning;
+using Cluster.Storage.Files;
+using Cluster.Storage.State;
+using Cluster.TestSupport.Storage;
+using Xunit;
+
+namespace Cluster.Storage.Tests.State;
+
+[SupportedOSPlatform("linux")]
+public sealed class DataFolderTests : IDisposable
+{
+    private const UnixFileMode ReadWrite = UnixFileMode.UserRead | UnixFileMode.UserWrite;
+
+    private readonly string _root = Directory.CreateTempSubdirectory("data-folder-").FullName;
+
+    public void Dispose() => Directory.Delete(_root, recursive: true);
+
+    [Fact]
+    public void A_new_folder_survives_a_power_loss_wherever_an_earlier_attempt_was_interrupted()
+    {
+        const string Folder = "/var/data/node";
+        var whole = new SimulatedFileLayer();
+        DurableFolder.Ensure(whole, Folder);
+        for (var call = 0; call < whole.OperationCount; call++)
+        {
+            var first = new SimulatedFileLayer { CrashAfter = call };
+            Assert.Throws<SimulatedCrashException>(() => DurableFolder.Ensure(first, Folder));
+            var second = first.AfterProcessDeath();
+            DurableFolder.Ensure(second, Folder + "/");
+            for (var seed = 0; seed < 20; seed++)
+                Assert.True(second.AfterPowerLoss(new Random(seed)).FolderExists(Folder), $"call {call}, seed {seed}");
+        }
+    }
+
+    [Fact]
+    public void An_existing_folder_in_an_unreadable_parent_is_accepted_but_a_failed_sync_is_not()
+    {
+        var files = new SimulatedFileLayer();
+        DurableFolder.Ensure(files, "/data");
+        files.Fault = call => Libc.Error(call.Name, call.Path, Libc.EACCES);
+        DurableFolder.Ensure(files, "/data");
+        files.Fault = call => Libc.Error(call.Name, call.Path, Libc.EIO);
+        Assert.Throws<StorageFailedException>(() => DurableFolder.Ensure(files, "/data"));
+    }
+
+    [Fact]
+    public void New_folders_and_files_are_private_and_existing_folders_keep_their_mode()
+    {
+        const UnixFileMode Shared = ReadWrite | UnixFileMode.UserExecute | UnixFileMode.GroupExecute;
+        File.SetUnixFileMode(_root, Shared);
+        var files = new PosixFileLayer();
+        using var existing = DataFolderLock.Acquire(_root);
+        using var created = DataFolderLock.Acquire(Path.Combine(_root, "data/node"));
+        files.CreateFolder(Path.Combine(_root, "other/shard"));
+        files.Open(Path.Combine(_root, "other/shard/log"), FileOpening.Create).Dispose();
+
+        Assert.Equal(Shared, File.GetUnixFileMode(_root));
+        Assert.All(
+            Directory.GetFileSystemEntries(_root, "*", SearchOption.AllDirectories),
+            path => Assert.Equal(File.Exists(path) ? ReadWrite : ReadWrite | UnixFileMode.UserExecute, File.GetUnixFileMode(path)));
+    }
+
+    [Fact]
+    public void The_directory_flag_of_this_processor_refuses_a_file()
+    {
+        var path = Path.Combine(_root, "file");
+        File.WriteAllText(path, "");
+        Assert.Equal(Libc.ENOTDIR, Assert.Throws<StorageFailedException>(() => new PosixFileLayer().SyncFolder(path)).Errno);
+    }
+}

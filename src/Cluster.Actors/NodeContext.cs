@@ -5,6 +5,7 @@ using Cluster.Actors.Peers;
 using Cluster.Actors.Peers.Security;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Slots;
+using Cluster.Actors.Time;
 using Cluster.Actors.Topology;
 using Cluster.Storage;
 
@@ -25,6 +26,10 @@ public sealed class NodeContext
     public required IBootstrapStore BootstrapStore { get; init; }
 
     public required NodeClocks Clocks { get; init; }
+
+    /// <summary>Tells the clocks which nodes count, and what the feature level allows.</summary>
+    internal void ShowClocks(TopologyContent content) => Clocks.SetNodes(
+        Contact.Self.Id, [.. content.Nodes.Select(node => node.Id)], content.MetaVoters, content.Level >= FeatureLevels.ClockRecords);
 
     public required TimeProvider Time { get; init; }
 

@@ -113,6 +113,7 @@ public sealed class NodeGuardian : ReceiveActor, IWithTimers
         var content = message.Content;
         var shards = message.Shards;
         _node.Shards = shards;
+        _node.ShowClocks(content);
         var gate = Context.ActorOf(
             PeerGate.Props(
                 new PeerSettings
@@ -142,7 +143,7 @@ public sealed class NodeGuardian : ReceiveActor, IWithTimers
     private void StartSlotManager()
     {
         if (Context.System.Settings.Config.GetString("cluster.persistence.journal.folder", "").Length == 0 || _node.Shards is not { } shards) return;
-        var manager = Context.ActorOf(SlotManager.Props(_node.Contact.Self.Id, shards.Directory, shards.SlotPolicies, _node.Time));
+        var manager = Context.ActorOf(SlotManager.Props(_node.Contact.Self.Id, shards.Directory, shards.SlotPolicies, _node.Clocks.Hybrid.TimeOfDay));
         _node.SlotManager = manager;
         Context.WatchWith(manager, SlotManagerEnded.Instance);
     }

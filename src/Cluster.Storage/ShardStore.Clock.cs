@@ -11,6 +11,9 @@ public sealed partial class ShardStore
     /// <summary>What is added to a timestamp at the end of the log to compare it with expiry times, µs.</summary>
     public long ExpiryOffset => _state.ExpiryOffset;
 
+    /// <summary>The timestamp of a record that is appended now: the time of day, as of the newest clock record.</summary>
+    public long Stamp(HybridClock clock) => clock.Next() - ExpiryOffset;
+
     /// <summary>The timestamp is written as given, even if it is below that of the record before.</summary>
     public Lsn AppendClock(Term term, long timestamp, ClockRecord clock)
     {

@@ -44,8 +44,12 @@ public sealed class LinkStatus(Guid node)
     /// <summary>Monotonic µs of the newest frame; 0: none.</summary>
     public long HeardAt => Interlocked.Read(ref _heardAt);
 
-    /// <summary>Its wall clock less ours when its newest frame came, µs; the way of the frame makes it look slow by as much.</summary>
-    public long SkewMicros => Interlocked.Read(ref _skew);
+    /// <summary>Its wall clock less ours, µs: the part that no delay explains.</summary>
+    public long SkewMicros
+    {
+        get => Interlocked.Read(ref _skew);
+        internal set => Interlocked.Exchange(ref _skew, value);
+    }
 
     internal void Attach(LinkPort? port)
     {
@@ -71,11 +75,10 @@ public sealed class LinkStatus(Guid node)
         Interlocked.Add(ref _bytesSent, bytes);
     }
 
-    internal void Received(int bytes, long skewMicros, long now)
+    internal void Received(int bytes, long now)
     {
         Interlocked.Increment(ref _framesReceived);
         Interlocked.Add(ref _bytesReceived, bytes);
-        Interlocked.Exchange(ref _skew, skewMicros);
         Interlocked.Exchange(ref _heardAt, now);
     }
 }

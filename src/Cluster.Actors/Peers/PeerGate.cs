@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Event;
 using Cluster.Actors.Membership;
+using Cluster.Actors.Time;
 using Cluster.Actors.Topology;
 
 namespace Cluster.Actors.Peers;
@@ -58,7 +59,6 @@ public sealed class PeerGate : ReceiveActor
         {
             Context.Stop(_links[node].Link);
             _links.Remove(node);
-            _clocks.Forget(node);
         }
     }
 

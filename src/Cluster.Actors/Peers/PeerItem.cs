@@ -33,6 +33,9 @@ public enum PeerItemKind : byte
     /// <summary>Between the links themselves: for all shards that are parked on both nodes.</summary>
     NodeHeartbeat = 20,
 
+    /// <summary>Between the links themselves: the clocks of the sender.</summary>
+    ClockReading = 21,
+
     /// <summary>A piece of an item that is too large for one frame: u8 kind, i32 bytes of the whole, i32 offset, bytes.</summary>
     Part = 255,
 }

@@ -38,6 +38,7 @@ public sealed partial class PeerLink
 
     private void OnHello(Hello hello)
     {
+        NotePeerLevels(hello.Levels);
         if (!_settings.Secrets.AreNeeded)
         {
             // First the answer: frames that overtook it would be dropped as coming from a stranger.
@@ -88,6 +89,7 @@ public sealed partial class PeerLink
     private void OnAccepted(HelloAccepted message)
     {
         if (message.Attempt != _attempt) return;
+        NotePeerLevels(message.Levels);
         if ((message.Levels ?? FeatureRange.Unsaid).RefusalOfOlder(_address.Name, _settings.RequiredLevel()) is { } tooOld)
         {
             if (_refusal != tooOld) _log.Error("no link with {0} ({1}): {2}", _address.Name, _address.Remote, tooOld);

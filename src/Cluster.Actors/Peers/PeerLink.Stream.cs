@@ -2,7 +2,6 @@ using Akka.Actor;
 using Akka.Event;
 using Cluster.Actors.Peers.Security;
 using Cluster.Actors.Shards;
-using Cluster.Actors.Shards.Core;
 using Cluster.Actors.Wire;
 
 namespace Cluster.Actors.Peers;
@@ -197,6 +196,7 @@ public sealed partial class PeerLink
 
     private void SendFrame()
     {
+        AppendReadingIfDue();
         int length = _out.Length + (_seal is null ? 0 : FrameSeal.TrailerBytes);
         _outSent += length;
         var frame = GC.AllocateUninitializedArray<byte>(length);
@@ -232,8 +232,8 @@ public sealed partial class PeerLink
         try
         {
             var header = PeerFrameHeader.Read(ref reader);
-            if (_clocks.Heard(_address.Node, header.Wall, header.Hlc)) TellVerdict();
-            _status.Received(frame.Bytes.Length, header.Wall - _clocks.Hybrid.MachineWall, _peers.Parked.Now);
+            OnHeaderClocks(header);
+            _status.Received(frame.Bytes.Length, _peers.Parked.Now);
             if (header.Stream != _inStream || header.SentBytes != _inBytes + frame.Bytes.Length) _gathered.Clear();
             _inStream = header.Stream;
             _inBytes = header.SentBytes;
@@ -249,30 +249,13 @@ public sealed partial class PeerLink
         // Confirm without waiting for the heartbeat when the peer may be filling its window.
         _unconfirmedBytes += frame.Bytes.Length;
         Pump();
-        if (_unconfirmedBytes >= UnconfirmedBytesMax) SendFrame();
+        if (_unconfirmedBytes >= UnconfirmedBytesMax || IsAskedForReading) SendFrame();
     }
 
     private void Confirmed(long bytes)
     {
         _outConfirmed = Math.Max(_outConfirmed, Math.Min(bytes, _outSent));
         while (_pieces.TryPeek(out long end) && end <= _outConfirmed) _pieces.Dequeue();
-    }
-
-    private void TellVerdict()
-    {
-        double offset = _clocks.OffsetMicros / 1000.0;
-        switch (_clocks.Verdict)
-        {
-            case ClockVerdict.Wrong:
-                _log.Error("the wall clock of this node is wrong: its peers agree, and are {0:0} ms from it; it hands over what it leads until the clock is set", offset);
-                break;
-            case ClockVerdict.Doubtful:
-                _log.Warning("the wall clock of this node differs by {0:0} ms from the median of its peers, which do not agree among themselves; it goes on leading", offset);
-                break;
-            default:
-                _log.Info("the wall clock of this node is within the permitted skew of its peers");
-                break;
-        }
     }
 
     private void OnItem(ref WireReader reader)
@@ -283,6 +266,12 @@ public sealed partial class PeerLink
         if (kind == PeerItemKind.NodeHeartbeat)
         {
             OnNodeHeartbeat(body);
+            return;
+        }
+
+        if (kind == PeerItemKind.ClockReading)
+        {
+            OnReading(body);
             return;
         }
 

@@ -3,6 +3,7 @@ using Akka.Event;
 using Akka.Remote;
 using Cluster.Actors.Peers.Security;
 using Cluster.Actors.Shards;
+using Cluster.Actors.Time;
 using Cluster.Actors.Wire;
 
 namespace Cluster.Actors.Peers;

@@ -194,6 +194,9 @@ public sealed partial class ShardActor : UntypedActor
             case ValueFetch fetch:
                 replica.ValuesFetched(fetch);
                 break;
+            case FutureExpiryScan scan:
+                replica.ExpiryScanDone(scan);
+                break;
             case ExpiryRead names:
                 replica.ExpiryReadDone(names);
                 break;

@@ -1,5 +1,5 @@
-using Cluster.Actors.Peers;
 using Cluster.Actors.Slots;
+using Cluster.Actors.Time;
 using Cluster.Storage.Time;
 
 namespace Cluster.Actors.Shards;
@@ -46,6 +46,6 @@ public sealed record ShardServices
     /// <summary>The queue of a data shard; the meta shard has none, for clients have no business there.</summary>
     internal ShardQueue? QueueOf(int shard) => shard == ShardId.Meta ? null : Router.QueueOf(shard);
 
-    /// <summary>Wall clock µs: larger at every start, unless the clock goes back (which the streams survive).</summary>
-    internal long FirstForwardStream() => (Time.GetUtcNow().UtcTicks - DateTime.UnixEpoch.Ticks) / TimeSpan.TicksPerMicrosecond;
+    /// <summary>Cluster time, µs: larger at every start, unless the clock goes back (which the streams survive).</summary>
+    internal long FirstForwardStream() => Hybrid.Now;
 }

@@ -32,6 +32,13 @@ public sealed class ShardTicker : IDisposable
         lock (_changes) _entries = [.. _entries.Where(e => e != entry)];
     }
 
+    /// <summary>Gives every shard a tick now, also those that are parked.</summary>
+    public void WakeAll()
+    {
+        long now = _clock.Now;
+        foreach (var entry in Volatile.Read(ref _entries)) entry.Tick(now);
+    }
+
     public void Dispose() => _timer.Dispose();
 
     private void TickAll()
@@ -59,7 +66,12 @@ public sealed class ShardTicker : IDisposable
 
         internal void TickIfDue(long now)
         {
-            if (Volatile.Read(ref _dueAt) > now || Interlocked.Exchange(ref _told, 1) != 0) return;
+            if (Volatile.Read(ref _dueAt) <= now) Tick(now);
+        }
+
+        internal void Tick(long now)
+        {
+            if (Interlocked.Exchange(ref _told, 1) != 0) return;
             Volatile.Write(ref _toldAt, now);
             tick();
         }

@@ -24,6 +24,9 @@ public sealed class CommittedRecords(int shard, ReadVerdict verdict, Lsn after, 
     /// <summary>Everything up to here was committed when this was read.</summary>
     public Lsn Commit { get; init; }
 
+    /// <summary>Cluster time less the time of day when this was read, µs.</summary>
+    public long ExpiryOffset { get; init; }
+
     /// <summary>The oldest record in this replica's log.</summary>
     public Lsn First { get; init; }
 

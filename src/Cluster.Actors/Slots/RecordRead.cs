@@ -10,13 +10,16 @@ internal sealed class RecordRead(int shard, ShardStore store, ReadRecords reques
     /// <summary>Whoever wants more asks again.</summary>
     private const int BytesMax = 4 << 20;
 
+    /// <summary>Read by the shard's actor, which makes this object.</summary>
+    private readonly long _expiryOffset = store.ExpiryOffset;
+
     public void Run()
     {
         CommittedRecords? answer = null;
         var verdict = ReadVerdict.Unavailable;
         try
         {
-            answer = new CommittedRecords(shard, ReadVerdict.Done, request.After, request.Tag) { Commit = store.CommitLsn, First = store.FirstLsn };
+            answer = new CommittedRecords(shard, ReadVerdict.Done, request.After, request.Tag) { Commit = store.CommitLsn, First = store.FirstLsn, ExpiryOffset = _expiryOffset };
             Read(answer);
             asker.Tell(answer, ActorRefs.NoSender);
             return;

@@ -20,6 +20,7 @@ public sealed class SlotKeeper
     private readonly Dictionary<string, Heard> _heard = new(StringComparer.Ordinal);
     private long _since;
     private long _recordedAt;
+    private long _decidedAt;
 
     /// <summary>Of the slot that this record created.</summary>
     private sealed class Heard(Lsn created)
@@ -28,8 +29,14 @@ public sealed class SlotKeeper
 
         public SlotProgress Confirmed { get; set; }
 
-        /// <summary>µs of the hybrid clock.</summary>
+        /// <summary>µs since 1970.</summary>
         public long SeenAt { get; set; }
+
+        /// <summary>The holder has spoken since the last decision.</summary>
+        public bool HasSpoken { get; set; } = true;
+
+        /// <summary>Monotonic µs, so that no leap of the time of day makes a holder idle.</summary>
+        public long IdleSince { get; set; }
 
         public bool WasAtRisk { get; set; }
     }
@@ -41,25 +48,29 @@ public sealed class SlotKeeper
     {
         _replicas.Clear();
         _heard.Clear();
-        (_since, _recordedAt) = (now, now);
+        (_since, _recordedAt, _decidedAt) = (now, now, now);
         HasUnrecorded = false;
     }
 
-    /// <summary>A member of the shard, this leader among them, has said in this term how far it is, and that at <paramref name="time"/> (µs of the hybrid clock).</summary>
+    /// <summary>A member of the shard, this leader among them, has said in this term how far it is, and that at <paramref name="time"/> (µs since 1970).</summary>
     public void ReplicaAt(Member member, SlotProgress progress, long time) => _replicas[member.Node] = (member.Incarnation, progress, time);
 
     /// <summary>The holder of a valid slot that is no replica's has confirmed everything up to there. Going back changes nothing, what lies beyond the log counts as its end.</summary>
     public void Confirmed(ReplicationSlot slot, Lsn through, Lsn last, long time)
     {
         var heard = Of(slot);
-        heard.SeenAt = Math.Max(heard.SeenAt, time);
+        Seen(slot, time);
         through = Lsn.Min(through, last);
         if (through > heard.Confirmed.Flushed)
             heard.Confirmed = new SlotProgress(through, through, through);
     }
 
     /// <summary>The holder of a slot was here: it is not idle.</summary>
-    public void Seen(ReplicationSlot slot, long time) => Of(slot).SeenAt = time;
+    public void Seen(ReplicationSlot slot, long time)
+    {
+        var heard = Of(slot);
+        (heard.SeenAt, heard.HasSpoken) = (time, true);
+    }
 
     /// <summary>The slot with what is known beyond its records.</summary>
     public ReplicationSlot Newest(ReplicationSlot slot)
@@ -74,7 +85,7 @@ public sealed class SlotKeeper
             (told, seenAt) = (heard.Confirmed, heard.SeenAt);
         var confirmed = new SlotProgress(
             Lsn.Max(slot.Confirmed.Written, told.Written), Lsn.Max(slot.Confirmed.Flushed, told.Flushed), Lsn.Max(slot.Confirmed.Applied, told.Applied));
-        return slot with { Confirmed = confirmed, Restart = Lsn.Max(slot.Restart, told.Restart), LastSeen = Math.Max(slot.LastSeen, seenAt) };
+        return slot with { Confirmed = confirmed, Restart = Lsn.Max(slot.Restart, told.Restart), LastSeen = seenAt != 0 ? seenAt : slot.LastSeen };
     }
 
     /// <summary>What has to be recorded now, as one record; nothing: none. What is decided here counts as recorded: if it is not, the caller says so with <see cref="BeginLeading"/>.</summary>
@@ -83,7 +94,7 @@ public sealed class SlotKeeper
     /// <param name="log">Of this leader.</param>
     /// <param name="policy">Now.</param>
     /// <param name="now">Monotonic µs.</param>
-    /// <param name="time">µs of the hybrid clock.</param>
+    /// <param name="time">µs since 1970.</param>
     /// <param name="operations">Gets them.</param>
     /// <param name="news">Gets what operators want to hear: slots newly at risk, and those that are invalidated by this.</param>
     public void Decide(
@@ -112,6 +123,7 @@ public sealed class SlotKeeper
             operations.Add(SlotOperation.Advance(slot, newest.Restart, newest.Confirmed, newest.LastSeen));
         }
 
+        _decidedAt = now;
         if (!due)
         {
             for (int i = operations.Count - 1; i >= before; i--)
@@ -185,9 +197,12 @@ public sealed class SlotKeeper
     private SlotInvalidation Judge(ReplicationSlot newest, ISlotLog log, SlotPolicy policy, long now, long time, List<SlotStanding> news)
     {
         var heard = Of(newest);
-        if (heard.SeenAt == 0)
-            heard.SeenAt = time; // nobody was idle while nobody led
-        var standing = SlotStanding.Of(newest with { LastSeen = Math.Max(newest.LastSeen, heard.SeenAt) }, log, policy, time);
+        // Nobody was idle while nobody led: a slot begins as one that has spoken.
+        if (heard.HasSpoken)
+            heard.IdleSince = heard.SeenAt == 0 ? now : now - Math.Clamp(time - heard.SeenAt, 0, Math.Max(0, now - _decidedAt));
+        heard.HasSpoken = false;
+        heard.SeenAt = time - (now - heard.IdleSince);
+        var standing = SlotStanding.Of(newest with { LastSeen = heard.SeenAt }, log, policy, time);
         if (standing.State == SlotState.Reserved)
         {
             heard.WasAtRisk = false;

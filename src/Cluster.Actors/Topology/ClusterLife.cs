@@ -16,7 +16,7 @@ public enum NodeDuty : byte
     GivenUp = 2,
 }
 
-/// <summary>A node that does not simply serve. <paramref name="AwaySince"/>: when it fell silent, µs since 1970 by the clock of the meta shard's leader then; 0: it is here.</summary>
+/// <summary>A node that does not simply serve. <paramref name="AwaySince"/>: when it fell silent, in cluster time, µs; 0: it is here.</summary>
 public sealed record NodeMark(Guid Node, NodeDuty Duty, long AwaySince);
 
 /// <summary>

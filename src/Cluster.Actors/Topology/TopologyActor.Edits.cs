@@ -36,8 +36,7 @@ public sealed partial class TopologyActor
     {
         _sweptAt = now;
         if (_proposing) return;
-        long wall = (_node.Time.GetUtcNow().UtcTicks - DateTime.UnixEpoch.Ticks) / TimeSpan.TicksPerMicrosecond;
-        if (_sweep.Next(_content, _node.Members, now, wall) is not { } next) return;
+        if (_sweep.Next(_content, _node.Members, now, _node.Clocks.Hybrid.Now) is not { } next) return;
         LogChanges(next);
         Record(next with { Epoch = _content.Epoch + 1 }, []);
     }

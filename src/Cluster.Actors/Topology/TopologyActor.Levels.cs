@@ -37,6 +37,16 @@ public sealed partial class TopologyActor
             Edit(content => ("", LevelRules.Finish(content, _node.Members.LevelsOf)), static _ => { });
     }
 
+    /// <summary>The one raise without an order: timestamps stay wrong after a clock incident until leaders may write clock records.</summary>
+    private void RaiseForClockRecords()
+    {
+        if (_content.RequiredLevel >= FeatureLevels.ClockRecords || _proposing || _edits.Count > 0 || !_node.Clocks.RecordsNeeded) return;
+        if (LevelRules.Begin(_content, LevelsOf).Changed is not { RequiredLevel: >= FeatureLevels.ClockRecords }) return;
+        _log.Warning("a shard's timestamps differ from the time of day; the feature level is raised so that they can be corrected");
+        // A failed edit is repeated at the next tick.
+        Edit(content => LevelRules.Begin(content, LevelsOf), static _ => { });
+    }
+
     private void OnRaised()
     {
         _log.Info("the cluster is at feature level {0}: builds that cannot run at it are refused from now on", _content.Level);

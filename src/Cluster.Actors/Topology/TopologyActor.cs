@@ -107,6 +107,7 @@ public sealed partial class TopologyActor : ReceiveActor, IWithTimers
         // The first content of a cluster was agreed upon outside of the log: its first leader records it.
         if (_recordLsn == Lsn.None || _recordIsOutdated) Record(_content, []);
         else if (now - _sweptAt >= SweepMicros) Sweep(now);
+        RaiseForClockRecords();
         GoOnRaising();
     }
 
@@ -136,6 +137,7 @@ public sealed partial class TopologyActor : ReceiveActor, IWithTimers
 
         bool isRaised = content.Level > _content.Level;
         _content = content;
+        _node.ShowClocks(content);
         _contact.Tell(new TopologyChanged(content));
         TellPeers();
         Publish();

@@ -48,6 +48,8 @@ public sealed record ClusterSettings
 
     public required TimeSpan MaxClockSkew { get; init; }
 
+    public required bool TrustClock { get; init; }
+
     public required TimeSpan DownAfter { get; init; }
 
     /// <summary>The replicas of a node that was silent for this long are made anew on others; zero: only when ordered.</summary>

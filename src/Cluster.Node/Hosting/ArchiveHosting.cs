@@ -16,12 +16,12 @@ internal static class ArchiveHosting
     /// <summary>Below the data folder; emptied at every start.</summary>
     public const string SpoolFolder = "archive-spool";
 
-    public static NodeArchive Create(ArchiveTarget target, NodeStorage storage, ClusterSettings settings, ClusterLineage lineage, int shards)
+    public static NodeArchive Create(ArchiveTarget target, NodeStorage storage, ClusterSettings settings, ClusterLineage lineage, int shards, TimeProvider time)
     {
         var root = RootOf(target, lineage);
 
         // Few attempts at once: the archiver comes back by itself, with longer and longer waits.
-        var retries = new RetryPolicy { Attempts = 2, AttemptTimeout = TimeSpan.FromSeconds(20) };
+        var retries = new RetryPolicy { Attempts = 2, AttemptTimeout = TimeSpan.FromSeconds(20), Time = time };
         var archiver = new NodeArchiver(new ArchiverOptions
         {
             Open = cancellation => target.OpenAsync(retries, cancellation),

@@ -7,6 +7,7 @@ using Cluster.Actors.Membership;
 using Cluster.Actors.Peers;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
+using Cluster.Actors.Time;
 using Cluster.Actors.Topology;
 using Cluster.Node.Configuration;
 using Cluster.Storage;
@@ -61,7 +62,7 @@ internal sealed class HostedShards : NodeShards
         };
         _transfers = new NodeTransfers(TimeProvider.System, bytesPerSecond: settings.CopyBytesPerSecond);
         SlotPolicies.Current = SlotPolicies.Current with { Others = settings.SlotLimits };
-        Archive = settings.Archive is { } target ? ArchiveHosting.Create(target, storage, settings, lineage, shards) : null;
+        Archive = settings.Archive is { } target ? ArchiveHosting.Create(target, storage, settings, lineage, shards, clocks.Hybrid.TimeOfDay) : null;
         Directory = new ShardDirectory(shards);
         Router = new ShardRouter(shards, _shardSettings, time);
         _ticker = new ShardTicker(time, _shardSettings.TickInterval);
@@ -78,6 +79,8 @@ internal sealed class HostedShards : NodeShards
 
     /// <summary>Replicas of this node whose files are still being read.</summary>
     public int Opening => _local.Values.Count(static shard => shard.IsOpening);
+
+    public void WakeAll() => _ticker.WakeAll();
 
     public override Props PropsOf(int shard, TopologyContent topology, IShardPeers peers)
     {

@@ -6,6 +6,7 @@ using Cluster.Actors.Peers.Security;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Slots;
 using Cluster.Actors.Slots.Changes;
+using Cluster.Actors.Time;
 using Cluster.Actors.Topology;
 using Cluster.Node.CommandLine;
 using Cluster.Node.Configuration;
@@ -52,6 +53,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
     private WatchedFile? _secretFile;
     private NodeCertificate? _certificate;
     private NodeContext? _node;
+    private ClockKeeper? _clockKeeper;
     private Task _becomingReady = Task.CompletedTask;
     private volatile bool _stopping;
     private int _started;
@@ -60,7 +62,10 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
     {
         _loaded = loaded;
         _settings = loaded.Settings;
-        _clocks = new NodeClocks(new HybridClock(_time, _settings.MaxClockSkew), _time);
+        _clocks = new NodeClocks(new HybridClock(_time, _settings.MaxClockSkew), Random.Shared.NextInt64(1, long.MaxValue))
+        {
+            TrustsOwnClock = _settings.TrustClock,
+        };
         _output = output;
         _logs = NodeLog.Create(loaded.AkkaConfig.GetString("akka.loglevel"));
         _log = _logs.CreateLogger("node");
@@ -85,7 +90,8 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         foreach (string warning in _loaded.Warnings) _log.LogWarning("{Warning}", warning);
         _storage = NodeStorage.Open(_settings, _logs);
         RefuseUnfit(_storage);
-        _resp = new RespServices(_storage.State.NodeId, _settings.NodeName, VersionVerb.Version, _settings.Routing, _topology, new RespMetrics()) { DefaultPolicy = _settings.CommitPolicy, MaxStaleness = _settings.MaxStaleness, Passwords = _settings.RespPassword };
+        _clockKeeper = new ClockKeeper(_clocks, _storage, _logs.CreateLogger("clock"));
+        _resp = new RespServices(_storage.State.NodeId, _settings.NodeName, VersionVerb.Version, _settings.Routing, _topology, new RespMetrics()) { Clock = _clocks.Hybrid, DefaultPolicy = _settings.CommitPolicy, MaxStaleness = _settings.MaxStaleness, Passwords = _settings.RespPassword };
         if (_settings.Tls.AreGiven)
         {
             _certificate = new NodeCertificate(_settings.Tls, _log);
@@ -208,7 +214,9 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
             _health.Restore = new RestoreEndpoint(archive, root, TestRestore.Start(archive, root, _storage.Folder, () => _node!.LeadsMeta, _logs.CreateLogger("test-restore")));
         }
 
-        return new HostedShards(_storage, _settings, topology.Lineage, topology.ShardCount, _clocks, _time);
+        var shards = new HostedShards(_storage, _settings, topology.Lineage, topology.ShardCount, _clocks, _time);
+        _clockKeeper!.Attach(shards.WakeAll);
+        return shards;
     }
 
     private static string HostAndPort(string address) => address[(address.IndexOf('@') + 1)..];
@@ -240,6 +248,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         await _becomingReady.ConfigureAwait(false);
         if (_health.Restore?.Test is { } test) await test.DisposeAsync().ConfigureAwait(false);
         _node?.Shards?.Dispose();
+        if (_clockKeeper is not null) await _clockKeeper.DisposeAsync().ConfigureAwait(false);
         _storage?.Dispose();
         _logs.Dispose();
     }

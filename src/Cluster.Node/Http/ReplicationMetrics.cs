@@ -74,7 +74,7 @@ internal static class ReplicationMetrics
         Each(to.Counter("cluster_link_sent_bytes_total", "Bytes of these frames."), static link => link.BytesSent);
         Each(to.Counter("cluster_link_received_frames_total", "Frames from the node."), static link => link.FramesReceived);
         Each(to.Counter("cluster_link_received_bytes_total", "Bytes of these frames."), static link => link.BytesReceived);
-        Each(to.Gauge("cluster_link_clock_skew_seconds", "The node's wall clock less this one's when its newest frame came; the way makes it look slow by as much."), static link => link.SkewMicros / 1e6);
+        Each(to.Gauge("cluster_link_clock_skew_seconds", "The node's wall clock less this one's: the part that no delay explains."), static link => link.SkewMicros / 1e6);
     }
 
     private static void PerShard(PrometheusWriter metric, ShardDirectory directory, Func<ShardCell, double> value)

@@ -7,6 +7,7 @@ using Cluster.Actors.Shards.Core;
 using Cluster.Actors.Slots;
 using Cluster.Actors.Slots.Changes;
 using Cluster.Actors.Topology;
+using Cluster.Storage.Time;
 
 namespace Cluster.Node.Resp;
 
@@ -62,6 +63,9 @@ public sealed class RespServices(Guid nodeId, string nodeName, string version, R
     public ITopologyView Topology { get; } = topology;
 
     public RespMetrics Metrics { get; } = metrics;
+
+    /// <summary>Cluster time on this node.</summary>
+    public HybridClock Clock { get; init; } = new(TimeProvider.System);
 
     public DateTimeOffset StartedAt { get; } = TimeProvider.System.GetUtcNow();
 

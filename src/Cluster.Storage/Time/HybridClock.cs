@@ -1,116 +1,120 @@
 namespace Cluster.Storage.Time;
 
 /// <summary>
-/// Hybrid logical clock in microseconds since 1970: follows the wall clock, never goes back, never gives a value twice, and stays
-/// ahead of every remote value that it was shown. Any thread.
+/// Cluster time on one node, in µs (docs/time.md). It runs on the steady clock, so no step of the wall clock moves it. It starts at the
+/// wall clock's reading; from then on only <see cref="Set"/> moves it. The time of day is cluster time plus <see cref="Leaps"/>.
+/// Any thread.
 ///
-/// Invariant H1: once guarded, a wall clock that leaps ahead of the steady clock by more than the permitted skew moves nothing: the steady
-/// clock carries on from where the wall clock was, until someone who has seen other clocks calls <see cref="Believe"/>. Values given out
-/// meanwhile stand in logs for ever, so it is asked before, not after. Nothing of the guard survives a crash: a process begins with
-/// the wall clock that it finds.
+/// Invariant H1: no value is further ahead of <see cref="Now"/> than twice the permitted skew, whatever was given out or seen before.
 /// </summary>
-public sealed class HybridClock(TimeProvider time, TimeSpan skewMax)
+public sealed class HybridClock
 {
-    /// <summary>The steady clock and the wall clock drift apart all the time; what they agree on is written this seldom.</summary>
-    private const long DriftStepMicros = 1_000;
-
-    private readonly long _skewMax = (long)skewMax.TotalMicroseconds;
-    private readonly double _microsPerTick = 1e6 / time.TimestampFrequency;
+    private readonly TimeProvider _time;
+    private readonly double _microsPerTick;
+    private long _offset;
     private long _last;
+    private long _newestBirth;
+    private volatile ClockLeaps _leaps = ClockLeaps.None;
 
-    /// <summary>Wall clock less steady clock, µs, as last believed. Of no meaning before the guard.</summary>
-    private long _believed;
-    private long _correction;
-    private volatile bool _guarded;
+    public HybridClock(TimeProvider time, TimeSpan skewMax)
+    {
+        _time = time;
+        _microsPerTick = 1e6 / time.TimestampFrequency;
+        SkewMax = (long)skewMax.TotalMicroseconds;
+        _offset = MachineWall - Steady;
+        TimeOfDay = new TimeOfDayProvider(this, time);
+    }
 
     public HybridClock(TimeProvider time)
         : this(time, TimeSpan.FromMilliseconds(500))
     {
     }
 
-    /// <summary>The newest value given or seen.</summary>
-    public long Last => Volatile.Read(ref _last);
-
-    public TimeSpan SkewMax => skewMax;
+    /// <summary>How far two clocks that agree may differ, µs.</summary>
+    public long SkewMax { get; }
 
     /// <summary>The machine's wall clock as it is, µs since 1970.</summary>
-    public long MachineWall => (time.GetUtcNow().UtcTicks - DateTime.UnixEpoch.Ticks) / TimeSpan.TicksPerMicrosecond;
+    public long MachineWall => (_time.GetUtcNow().UtcTicks - DateTime.UnixEpoch.Ticks) / TimeSpan.TicksPerMicrosecond;
 
-    /// <summary>H1: the wall clock has leapt ahead and is not followed.</summary>
-    public bool HoldsBack => _guarded && MachineWall - Steady - Volatile.Read(ref _believed) > _skewMax;
+    public long Steady => (long)(_time.GetTimestamp() * _microsPerTick);
 
-    /// <summary>A value above all before it.</summary>
+    /// <summary>Cluster time less the steady clock.</summary>
+    public long Offset => Volatile.Read(ref _offset);
+
+    public long Now => Steady + Offset;
+
+    public ClockLeaps Leaps => _leaps;
+
+    /// <summary>The machine's timers and steady clock, with the agreed time of day in place of its wall clock.</summary>
+    public TimeProvider TimeOfDay { get; }
+
+    /// <summary>The highest birth of a client session that this node knows of.</summary>
+    public long NewestBirth => Volatile.Read(ref _newestBirth);
+
+    /// <summary>Cluster time for a record: above every value given or observed before, as far as H1 allows.</summary>
     public long Next()
     {
-        var wall = Wall();
         while (true)
         {
             var seen = Volatile.Read(ref _last);
-            var next = wall > seen ? wall : seen + 1;
+            var now = Now;
+            var lead = seen - now;
+            var next = lead < 0 || lead > 2 * SkewMax ? now : lead > SkewMax ? seen : seen + 1;
             if (Interlocked.CompareExchange(ref _last, next, seen) == seen)
                 return next;
         }
     }
 
+    /// <summary>Takes up a peer's value, unless it is further ahead than the permitted skew.</summary>
+    public void Observe(long remote)
+    {
+        if (remote <= Now + SkewMax)
+            Raise(ref _last, remote);
+    }
+
     /// <summary>
-    /// Takes up a peer's value. False, and nothing changes, if it is further ahead of the own wall clock than the permitted skew:
-    /// one node with a wrong clock must not carry the others off.
+    /// The birth of a new session. Births only order sessions, so H1 does not bound them. A shard refuses unknown sessions that are no
+    /// younger than one it has evicted, and that one may have been born in the future.
     /// </summary>
-    public bool Observe(long remote)
+    public long NextBirth() => Math.Max(Next(), NewestBirth + 1);
+
+    public void ObserveBirth(long birth) => Raise(ref _newestBirth, birth);
+
+    /// <summary>The expiry time for a time of day. Never 0, which means no expiry.</summary>
+    public long FromTimeOfDay(long timeOfDay) => Shift(timeOfDay, -_leaps.Sum);
+
+    public long ToTimeOfDay(long clusterTime) => Shift(clusterTime, _leaps.Sum);
+
+    /// <summary>Takes up what the nodes have agreed on.</summary>
+    public void Set(long offset, ClockLeaps leaps)
     {
-        if (remote - Wall() > _skewMax)
-            return false;
-        Raise(remote);
-        return true;
+        Volatile.Write(ref _offset, offset);
+        _leaps = leaps;
     }
 
-    /// <summary>Takes up a value that is already durable in a log and therefore binding, however far ahead it is.</summary>
-    public void Restore(long recorded) => Raise(recorded);
+    /// <summary>Moves a time, within 1 and the end of time.</summary>
+    public static long Shift(long time, long by) => by > 0 && time > long.MaxValue - by ? long.MaxValue : Math.Max(1, time + by);
 
-    /// <summary>H1 holds from now on. Only where there is somebody to ask: without peers nothing would ever end it.</summary>
-    public void Guard()
-    {
-        if (_guarded)
-            return;
-        Volatile.Write(ref _believed, MachineWall - Steady);
-        _guarded = true;
-    }
-
-    /// <summary>The wall clock as it is now is right.</summary>
-    public void Believe()
-    {
-        Volatile.Write(ref _correction, 0);
-        Volatile.Write(ref _believed, MachineWall - Steady);
-    }
-
-    /// <summary>The wall clock is wrong: true time is this much later, µs (earlier if negative). Holds until <see cref="Believe"/>.</summary>
-    public void Correct(long micros) => Volatile.Write(ref _correction, micros);
-
-    private long Steady => (long)(time.GetTimestamp() * _microsPerTick);
-
-    private void Raise(long value)
+    private static void Raise(ref long place, long value)
     {
         while (true)
         {
-            var seen = Volatile.Read(ref _last);
-            if (value <= seen || Interlocked.CompareExchange(ref _last, value, seen) == seen)
+            var seen = Volatile.Read(ref place);
+            if (value <= seen || Interlocked.CompareExchange(ref place, value, seen) == seen)
                 return;
         }
     }
 
-    /// <summary>The wall clock, as far as it is believed.</summary>
-    private long Wall()
+    private sealed class TimeOfDayProvider(HybridClock clock, TimeProvider machine) : TimeProvider
     {
-        var machine = MachineWall;
-        if (!_guarded)
-            return machine;
-        var steady = Steady;
-        var believed = Volatile.Read(ref _believed);
-        var offset = machine - steady;
-        if (offset - believed > _skewMax)
-            return steady + believed;
-        if (Math.Abs(offset - believed) > DriftStepMicros)
-            Volatile.Write(ref _believed, offset);
-        return machine + Volatile.Read(ref _correction);
+        public override long TimestampFrequency => machine.TimestampFrequency;
+
+        public override long GetTimestamp() => machine.GetTimestamp();
+
+        public override DateTimeOffset GetUtcNow() =>
+            DateTimeOffset.UnixEpoch.AddTicks(clock.ToTimeOfDay(clock.Now) * TimeSpan.TicksPerMicrosecond);
+
+        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>
+            machine.CreateTimer(callback, state, dueTime, period);
     }
 }

@@ -7,6 +7,7 @@ using Cluster.Actors.Peers;
 using Cluster.Actors.Peers.Security;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
+using Cluster.Actors.Time;
 using Cluster.Actors.Topology;
 using Cluster.Storage;
 using Cluster.Storage.Time;
@@ -444,7 +445,7 @@ public sealed class PeerLinkTests : IAsyncLifetime
     {
         public Parent(PeerSettings settings, NodePeers peers)
         {
-            var gate = Context.ActorOf(PeerGate.Props(settings, peers, new NodeClocks(new HybridClock(TimeProvider.System), TimeProvider.System)), PeerGate.Name);
+            var gate = Context.ActorOf(PeerGate.Props(settings, peers, new NodeClocks(new HybridClock(TimeProvider.System), process: 1)), PeerGate.Name);
             ReceiveAny(m => gate.Forward(m));
         }
     }

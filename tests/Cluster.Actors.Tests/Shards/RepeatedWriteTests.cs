@@ -85,5 +85,5 @@ public sealed class RepeatedWriteTests : ShardTestKit
         Assert.All(replies, reply => Assert.StartsWith("APPLIED", reply));
     }
 
-    private static NamedWrite NewName() => new(Guid.ParseExact(NamedWrite.NewId(TimeProvider.System), "N"), 1);
+    private static NamedWrite NewName() => new(Guid.ParseExact(NamedWrite.NewId(new(TimeProvider.System)), "N"), 1);
 }

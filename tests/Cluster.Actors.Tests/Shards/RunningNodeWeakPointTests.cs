@@ -21,7 +21,7 @@ public sealed class RunningNodeWeakPointTests : ShardTestKit
         // What only the old leader has: acknowledged under a policy that a failover may lose, and never under quorum.
         var writer = old.Client();
         writer.Policy = WritePolicy.Local;
-        Assert.True(NamedWrite.TryReadId(TestClient.Bytes(NamedWrite.NewId(TimeProvider.System)), TimeProvider.System, out var session));
+        Assert.True(NamedWrite.TryReadId(TestClient.Bytes(NamedWrite.NewId(new(TimeProvider.System))), new(TimeProvider.System), out var session));
         bool kept = await SetNamed(writer) == "OK";
         var (lsn, term) = (old.Cell.AppendedLsn, old.Cell.Leadership.Term);
         var others = shards.Nodes.Where(n => n != old).ToArray();

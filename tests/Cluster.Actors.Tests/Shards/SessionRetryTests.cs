@@ -62,7 +62,7 @@ public sealed class SessionRetryTests : ShardTestKit
         shards.StartAll();
         var first = shards.Nodes[0].Client();
         await first.SetUntilAcknowledged(0, "big", new string('b', 1000));
-        Assert.True(NamedWrite.TryReadId(TestClient.Bytes(NamedWrite.NewId(TimeProvider.System)), TimeProvider.System, out var session));
+        Assert.True(NamedWrite.TryReadId(TestClient.Bytes(NamedWrite.NewId(new(TimeProvider.System))), new(TimeProvider.System), out var session));
         var commands = new (string Reply, Action<CommandBatch> Add)[]
         {
             ("5", b => b.AddWithNumber(CommandKind.Increment, "counter"u8, 5)),

@@ -3,6 +3,7 @@ using Akka.Actor;
 using Cluster.Actors.Peers;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
+using Cluster.Actors.Time;
 using Cluster.Storage;
 using Cluster.Storage.Log;
 using Cluster.Storage.State;
@@ -71,7 +72,8 @@ internal sealed class TestShardNode : IDisposable
             SegmentBytes = 1 << 20,
             BufferBytes = _owner.BufferBytes,
         }));
-        Clocks = new NodeClocks(new HybridClock(TimeProvider.System), TimeProvider.System);
+        Clocks = new NodeClocks(new HybridClock(TimeProvider.System), process: 1);
+        Clocks.SetNodes(Id, [Id], [Id], recordsAllowed: true);
         _services = new ShardServices
         {
             NodeId = Id,

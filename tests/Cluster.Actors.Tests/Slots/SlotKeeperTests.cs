@@ -142,6 +142,27 @@ public sealed class SlotKeeperTests
 
     private ReplicationSlot Slot(int member) => _table.Find(ReplicationSlotName.OfReplica(Members[member].Node))!;
 
+    [Theory]
+    [InlineData(3600)]
+    [InlineData(-3600)]
+    public void A_leap_of_the_time_of_day_does_not_change_when_a_slot_is_idle(int leap)
+    {
+        Decide();
+        Record([SlotOperation.Create("changes", ReplicationSlotKind.Consumer)]);
+        _log.Write(50);
+        _keeper.Confirmed(_table.Find("changes")!, _log.Last - 20, _log.Last, _now);
+        Decide();
+        long spokeAt = _now;
+        var operations = new List<SlotOperation>();
+        while (!operations.Exists(o => o.Kind == SlotOperationKind.Invalidate && o.Name == "changes") && _now - spokeAt < 7200 * Second)
+        {
+            _now += Second;
+            _keeper.Decide(_table, _configuration, _log, _policy, _now, _now + leap * Second, operations, _news);
+        }
+
+        Assert.Equal(_policy.Others.IdleMicros + Second, _now - spokeAt);
+    }
+
     private void Hear(int member, long lsn) => _keeper.ReplicaAt(Members[member], new SlotProgress(new Lsn(lsn), new Lsn(lsn), new Lsn(lsn)), _now);
 
     private int Decide(long after = 0)

@@ -1,51 +1,72 @@
+using System.Collections.Immutable;
 using Cluster.Simulation.Replicas;
 using Cluster.Simulation.World;
 
 namespace Cluster.Simulation.Checks;
 
 /// <summary>
-/// Hybrid time (DESIGN section 10): a clock never goes back, and no message carries it further ahead of the true time than the permitted skew, however wrong its sender's
-/// wall clock is. What stands in a record is binding all the same, and so is a time that two peers have: of three clocks nobody can say that the two
-/// that agree are the wrong ones (PeerClocks, K3).
+/// Judges cluster time by the true time (docs/time.md). No wrong clock moves it, whether of a minority or of all nodes. The one exception
+/// is a start from wall clocks alone after a majority of them was wrong: nothing can know then how long the cluster was down.
 /// </summary>
 public sealed class ClockChecker(SimulatedWorld world)
 {
-    /// <summary>What right clocks may be off from the true time, µs.</summary>
-    public const long RightMicros = 200_000;
+    /// <summary>Simulated steady clocks drift by 2 % while wall clocks are wrong, and every leap may add the permitted skew.</summary>
+    public const long ToleranceMicros = 3_000_000;
 
-    private long _recorded;
+    private ImmutableArray<Guid> _nodes = [];
+    private bool _majorityWasWrong;
 
-    /// <summary>A record was appended by a leader.</summary>
-    public void Recorded(long timestamp) => _recorded = Math.Max(_recorded, timestamp);
+    /// <summary>False after the exception.</summary>
+    public bool IsTimeKnowable { get; private set; } = true;
 
-    public void Heard(SimulatedNode node, long before)
+    private long TrueTime => SimulatedWorld.EpochMicros + world.Loop.Now;
+
+    public long ErrorOf(SimulatedNode node) => node.Hybrid.Now - TrueTime;
+
+    /// <summary>A node starts, and counts the clocks of these nodes.</summary>
+    public void Counts(SimulatedNode node, ImmutableArray<Guid> nodes)
     {
-        long now = node.Hybrid.Last;
-        if (now < before)
-            world.Fail($"node {node.Index}: the hybrid clock falls from {before} to {now}");
-        long limit = SimulatedWorld.EpochMicros + world.Loop.Now + RightMicros + SimulatedNode.SkewMaxMicros;
-        if (now > limit && now > _recorded && now > before && node.Clock.IsRight && !IsOutvoted(node, now - SimulatedWorld.EpochMicros - world.Loop.Now))
-            world.Fail($"node {node.Index}: a message carries the hybrid clock {(now - limit) / 1e6:F3} s beyond the permitted skew");
+        if (node.IsCurrent)
+            _nodes = nodes;
+        Jumped();
     }
-    /// <summary>
-    /// Two others are, or were when they were heard last, off by about the same and by at least so much. Anything less is a breach: one
-    /// wrong clock, or two that differ, move nobody.
-    /// </summary>
-    private bool IsOutvoted(SimulatedNode node, long ahead)
-    {
-        // Each of the two may be off from their median by the permitted skew.
-        const long tolerance = 2 * SimulatedNode.SkewMaxMicros;
-        foreach (SimulatedNode one in world.Nodes)
-        {
-            if (one == node)
-                continue;
-            foreach (long offset in one.Clock.Offsets)
-            {
-                if (offset >= ahead - tolerance && Array.Exists(world.Nodes, other => other != one && other != node && other.Clock.WasOffBy(offset, tolerance)))
-                    return true;
-            }
-        }
 
-        return false;
+    public void Jumped() =>
+        _majorityWasWrong |= _nodes.Count(id => world.Nodes[SimulatedWorld.IndexOf(id)].Clock.WasWrongLately) > _nodes.Length / 2
+            || world.Nodes.Count(static node => node.Clock.WasWrongLately) > world.Nodes.Length / 2;
+
+    public void Founded()
+    {
+        world.Coverage.StartsFromWallClocks++;
+        if (!_majorityWasWrong || !IsTimeKnowable)
+            return;
+        IsTimeKnowable = false;
+        world.Coverage.TimeUnknowable++;
+    }
+
+    public void Accused(SimulatedNode node)
+    {
+        world.Coverage.ClocksWrong++;
+        if (!node.Clock.WasWrongLately && !_majorityWasWrong)
+            world.Fail($"node {node.Index}: its wall clock is right, and is called wrong");
+    }
+
+    /// <summary>A leader stamps a record.</summary>
+    public void Stamps(SimulatedNode node)
+    {
+        if (!node.Clocks.IsAgreed)
+            world.Fail($"node {node.Index} stamps a record before it knows cluster time");
+    }
+
+    public void Check(SimulatedNode node)
+    {
+        if (!node.Clocks.IsAgreed)
+            return;
+        long error = ErrorOf(node);
+        if (IsTimeKnowable && Math.Abs(error) > ToleranceMicros)
+            world.Fail($"node {node.Index}: cluster time is off by {error / 1e6:F3} s");
+        error += node.Hybrid.Leaps.Sum;
+        if (node.IsCurrent && world.Faults.QuietMicros > 5_000_000 && Math.Abs(error) > 2 * SimulatedNode.SkewMaxMicros)
+            world.Fail($"node {node.Index}: all clocks are right again, and the time of day is off by {error / 1e6:F3} s");
     }
 }

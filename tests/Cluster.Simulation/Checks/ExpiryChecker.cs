@@ -11,12 +11,27 @@ namespace Cluster.Simulation.Checks;
 /// </summary>
 public sealed class ExpiryChecker(SimulatedWorld world, int shard)
 {
+    /// <summary>Two leaders may each be off by the permitted skew, and measure with some error.</summary>
+    private const long EarlyMax = 3 * SimulatedNode.SkewMaxMicros;
+
     private readonly Dictionary<RecordIdentity, (Lsn Lsn, int Key, long Value, long At)> _begun = [];
+
+    /// <summary>By value: when its first write was to expire, in true time.</summary>
+    private readonly Dictionary<long, long> _dueAt = [];
+
+    /// <summary>Returns the expiry time of a value that the node writes now.</summary>
+    public long Written(SimulatedNode node, long value, long livesFor)
+    {
+        _dueAt.TryAdd(value, world.Loop.Now + livesFor);
+        return node.Hybrid.Now + livesFor;
+    }
 
     public void Begun(RecordIdentity identity, Lsn lsn, int key, long value, long expiresAt, long timestamp)
     {
         if (timestamp < expiresAt)
             world.Fail($"shard {shard}: record {lsn} of time {timestamp} ends key {key}, whose time is {expiresAt}");
+        if (world.Clocks.IsTimeKnowable && _dueAt.TryGetValue(value, out long dueAt) && dueAt - world.Loop.Now > EarlyMax)
+            world.Fail($"shard {shard}: record {lsn} ends key {key} {(dueAt - world.Loop.Now) / 1e6:F3} s before its time");
         _begun[identity] = (lsn, key, value, world.Loop.Now);
     }
 

@@ -45,7 +45,7 @@ public sealed class SessionChecker
         }
     }
 
-    /// <summary>Runs are too short for sessions to be evicted.</summary>
+    /// <summary>Runs are too short for sessions to be evicted, unless the cluster took wrong clocks for a long downtime.</summary>
     public void CheckTable(ReplicaProcess process, Lsn through, Action<string> fail)
     {
         if (_committed.Count == 0)
@@ -54,7 +54,8 @@ public sealed class SessionChecker
         for (int i = _committed.Count - 1; i >= 0; i--)
         {
             (Lsn lsn, SessionStamp stamp) = _committed[i];
-            if (lsn <= through && seen.Add(stamp.Id) && process.Store.HighestOf(stamp.Id) is var highest && highest != stamp.Sequence)
+            if (lsn <= through && seen.Add(stamp.Id) && process.Store.HighestOf(stamp.Id) is var highest && highest != stamp.Sequence
+                && (highest != 0 || process.Node.IsTimeKnowable))
                 fail($"through {through} the table of sessions has {highest} as the highest of one that has committed {stamp.Sequence}");
         }
     }

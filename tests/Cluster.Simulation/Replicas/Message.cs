@@ -1,6 +1,7 @@
 using Cluster.Actors.Membership;
 using Cluster.Actors.Peers.Parking;
 using Cluster.Actors.Shards.Core;
+using Cluster.Actors.Time;
 using Cluster.Actors.Topology;
 using Cluster.Simulation.World;
 
@@ -23,6 +24,7 @@ public enum MessageKind : byte
 
     /// <summary>Between two nodes: what one of them knows of the placement.</summary>
     Topology,
+    ClockReading,
 }
 
 /// <summary>One message between two replicas of a shard, on its way. Reused: see <see cref="Network.Rent"/>.</summary>
@@ -58,8 +60,7 @@ public sealed class Message(SimulatedWorld world) : NodeInput
     /// <summary>It was here before, and was given to nobody yet.</summary>
     public bool IsDelayed;
 
-    /// <summary>The sender's wall clock, µs since 1970.</summary>
-    public long Wall;
+    public ClockReading? Reading;
 
     /// <summary>The sender's hybrid clock.</summary>
     public long Hybrid;
@@ -101,7 +102,7 @@ public sealed class Message(SimulatedWorld world) : NodeInput
         Topology = other.Topology;
         Lineage = other.Lineage;
         SnapshotPlace = other.SnapshotPlace;
-        Wall = other.Wall;
+        Reading = other.Reading;
         Hybrid = other.Hybrid;
     }
 
@@ -121,8 +122,12 @@ public sealed class Message(SimulatedWorld world) : NodeInput
             return;
         }
 
-        world.Nodes[To].HeardClocks(From, Wall, Hybrid);
-        if (Kind == MessageKind.NodeHeartbeat)
+        world.Nodes[To].Hybrid.Observe(Hybrid);
+        if (Kind == MessageKind.ClockReading)
+        {
+            world.Nodes[To].TakeReading(From, Reading!);
+        }
+        else if (Kind == MessageKind.NodeHeartbeat)
         {
             world.Nodes[To].TakeHeartbeat(From, Heartbeat!);
         }

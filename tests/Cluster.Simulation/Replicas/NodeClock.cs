@@ -1,4 +1,4 @@
-using Cluster.Actors.Shards.Core;
+using Cluster.Actors.Time;
 using Cluster.Simulation.World;
 
 namespace Cluster.Simulation.Replicas;
@@ -10,7 +10,7 @@ namespace Cluster.Simulation.Replicas;
 public sealed class NodeClock : TimeProvider
 {
     /// <summary>Peers judge by what they heard so long ago, by their own clock; a message may have been under way for a while.</summary>
-    public const long PastMicros = PeerClocks.FreshMicros + 5_000_000;
+    public const long PastMicros = PeerClock.FreshMicros + 5_000_000;
 
     private static readonly DateTimeOffset Start = DateTimeOffset.UnixEpoch.AddTicks(SimulatedWorld.EpochMicros * TimeSpan.TicksPerMicrosecond);
 
@@ -18,7 +18,7 @@ public sealed class NodeClock : TimeProvider
     private readonly long _offset;
     private readonly double _rate;
     private readonly double _wallDrift;
-    private readonly List<(long Offset, long Until)> _past = [];
+    private long _forgottenAt;
     private long _wallOffset;
 
     public NodeClock(EventLoop loop, SimulationRandom random)
@@ -39,32 +39,17 @@ public sealed class NodeClock : TimeProvider
     /// <summary>µs since 1970.</summary>
     public long Wall => SimulatedWorld.EpochMicros + _loop.Now + _wallOffset + (long)(_loop.Now * _wallDrift);
 
-    /// <summary>It has not jumped further than right clocks may be off.</summary>
-    public bool IsRight => Math.Abs(_wallOffset) <= 100_000;
+    /// <summary>It is further off than right clocks may be, or was within the last <see cref="PastMicros"/>.</summary>
+    public bool WasWrongLately => IsWrong || _loop.Now < _forgottenAt;
+
+    private bool IsWrong => Math.Abs(_wallOffset) > 100_000;
 
     public void JumpTo(long wallOffset)
     {
-        _past.RemoveAll(p => p.Until < _loop.Now - PastMicros);
-        _past.Add((_wallOffset, _loop.Now));
+        if (IsWrong)
+            _forgottenAt = _loop.Now + PastMicros;
         _wallOffset = wallOffset;
     }
-
-    /// <summary>Whether the wall clock was off by about so much, now or within the last <see cref="PastMicros"/>.</summary>
-    public bool WasOffBy(long offset, long tolerance)
-    {
-        if (Math.Abs(_wallOffset - offset) <= tolerance)
-            return true;
-        foreach ((long past, long until) in _past)
-        {
-            if (until >= _loop.Now - PastMicros && Math.Abs(past - offset) <= tolerance)
-                return true;
-        }
-
-        return false;
-    }
-
-    /// <summary>What the wall clock is off by, and was within the last <see cref="PastMicros"/>; drift aside.</summary>
-    public IEnumerable<long> Offsets => _past.Where(p => p.Until >= _loop.Now - PastMicros).Select(static p => p.Offset).Append(_wallOffset);
 
     public override long TimestampFrequency => 1_000_000;
 

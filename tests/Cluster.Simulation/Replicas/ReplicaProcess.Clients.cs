@@ -50,7 +50,7 @@ public sealed partial class ReplicaProcess
         {
             own = isAnswer ? Store.AppendAnswer(Core.Term, write)
                 : next == 0 ? Store.AppendDelete(Core.Term, operation.Key, write)
-                : Store.AppendPut(Core.Term, operation.Key, next, RecordLength(), write, operation.LivesFor > 0 ? Node.Hybrid.Next() + operation.LivesFor : 0);
+                : Store.AppendPut(Core.Term, operation.Key, next, RecordLength(), write, operation.LivesFor > 0 ? Shard.Expiries.Written(Node, next, operation.LivesFor) : 0);
             if (own.IsNone)
             {
                 // The store refused the append: definitely not in the log.
@@ -67,7 +67,6 @@ public sealed partial class ReplicaProcess
         if (!own.IsNone)
         {
             identity = Store.IdentityAt(own);
-            _world.Clocks.Recorded(Store.TimestampAt(own));
             Core.LeaderAppended(own, Now);
             Store.RequestFlush();
         }

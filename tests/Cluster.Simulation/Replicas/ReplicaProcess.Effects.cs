@@ -282,7 +282,6 @@ public sealed partial class ReplicaProcess
             return;
         }
 
-        Node.Hybrid.Restore(Store.TimestampAt(batch.Last));
         foreach (Configuration configuration in batch.Configurations)
             Core.ConfigurationAppended(configuration);
         Core.RecordsAppended(batch.Last, Now);
@@ -348,8 +347,7 @@ public sealed partial class ReplicaProcess
         message.Shard = Shard.Index;
         message.From = Node.Index;
         message.To = SimulatedWorld.IndexOf(to);
-        message.Wall = Node.Clock.Wall;
-        message.Hybrid = Math.Max(message.Wall, Node.Hybrid.Last);
+        message.Hybrid = Node.Hybrid.Next();
         return message;
     }
 }

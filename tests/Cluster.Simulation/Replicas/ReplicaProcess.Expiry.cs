@@ -10,7 +10,11 @@ public sealed partial class ReplicaProcess
 
     private readonly List<(int Key, long Value, long ExpiresAt)> _expired = [];
 
-    public long NextTimestamp() => Node.Hybrid.Next();
+    public long NextTimestamp()
+    {
+        _world.Clocks.Stamps(Node);
+        return Node.Hybrid.Next();
+    }
 
     /// <summary>One for the whole life of the process: it is planned again and again.</summary>
     private sealed class SweepTimer(ReplicaProcess process) : ReplicaInput(process)
@@ -41,7 +45,7 @@ public sealed partial class ReplicaProcess
         if (!MaySweep)
             return;
         _expired.Clear();
-        Store.FindExpired(Node.Hybrid.Next(), SweepMax, _expired);
+        Store.FindExpired(Node.Hybrid.Now, SweepMax, _expired);
         foreach ((int key, long value, long expiresAt) in _expired)
         {
             Lsn lsn = Store.AppendDelete(Core.Term, key);

@@ -64,7 +64,7 @@ public sealed partial class ReplicaProcess
             _world.Fail($"shard {Shard.Index}, node {Node.Index}: leads with a log from {Store.Base.Next} on; slot {slot.Name} still needs {holder.Through.Next}");
         _world.Coverage.SlotReads++;
         holder.Takes(Core.Commit);
-        _slots.Confirmed(slot, holder.Through, Core.Commit, Node.Hybrid.Last);
+        _slots.Confirmed(slot, holder.Through, Core.Commit, Node.Hybrid.Now);
         if (!holder.IsDone || !Core.CanAppend)
             return;
         RecordSlots([SlotOperation.Drop(slot)]);
@@ -93,7 +93,6 @@ public sealed partial class ReplicaProcess
         Lsn lsn = Store.AppendSlots(Core.Term, operations);
         if (lsn.IsNone)
             return lsn;
-        _world.Clocks.Recorded(Store.TimestampAt(lsn));
         Core.LeaderAppended(lsn, Now);
         Store.RequestFlush();
         return lsn;
@@ -104,7 +103,7 @@ public sealed partial class ReplicaProcess
         HearMembers();
         // A configuration that may be cut decides nothing that lasts longer than itself.
         Configuration? members = Core.Configuration.Lsn <= Core.Commit ? Core.Configuration : null;
-        _slots.Decide(Store.Slots.Newest, members, Store.SlotLog, _world.SlotPolicy!, Now, Node.Hybrid.Last, _slotOperations, _slotNews);
+        _slots.Decide(Store.Slots.Newest, members, Store.SlotLog, _world.SlotPolicy!, Now, Node.Hybrid.Now, _slotOperations, _slotNews);
         if (_slotOperations.Count > 0 && RecordSlots(CollectionsMarshal.AsSpan(_slotOperations)).IsNone)
             _slots.BeginLeading(Now);
         _slotOperations.Clear();
@@ -113,7 +112,7 @@ public sealed partial class ReplicaProcess
 
     private void HearMembers()
     {
-        long time = Node.Hybrid.Last;
+        long time = Node.Hybrid.Now;
         if (Core.Configuration.TryFind(Node.Id, out Member self))
             _slots.ReplicaAt(self, new SlotProgress(Core.Last, Core.Flushed, Core.Commit), time);
         for (int i = 0; i < Core.MemberCount; i++)

@@ -35,8 +35,6 @@ public sealed partial class ReplicaProcess : IStoreOwner
         Disk = node.Machine.DiskOf(shard.Index);
         Store = Disk.Open(this);
         _startState = state;
-        if (Store.Last > Store.Base)
-            node.Hybrid.Restore(Store.TimestampAt(Store.Last));
         _released = Store.Base;
         StoreRecovery recovery = Store.Recovery;
         Core = new ReplicaCore(new ReplicaStart
@@ -52,6 +50,7 @@ public sealed partial class ReplicaProcess : IStoreOwner
             Settings = world.Settings,
             Seed = node.Model.Random.Next() + (ulong)node.Starts,
             Now = node.Clock.Now,
+            AwaitsTime = !node.Clocks.IsAgreed,
         });
     }
 
@@ -99,10 +98,12 @@ public sealed partial class ReplicaProcess : IStoreOwner
         Core.Resign(Now);
     }
 
-    public void ClockJudged(bool wrong)
+    public void ClocksChanged()
     {
         GoOn();
-        Core.ClockJudged(wrong, Now);
+        if (Node.Clocks.IsAgreed)
+            Core.TimeAgreed();
+        Core.ClockJudged(Node.Clocks.IsWrong, Now);
     }
 
     public void AddReplica(Guid node) => NoteChange(Core.AddReplica(node, vote: true, Now));
@@ -213,7 +214,7 @@ public sealed partial class ReplicaProcess : IStoreOwner
             Core.HeldUp(Now);
         }
 
-        Core.ClockJudged(Node.ClockIsWrong, Now);
+        Core.ClockJudged(Node.Clocks.IsWrong, Now);
         if (Now >= Core.NextTickAt)
             Core.Tick(Now);
         ParkIfIdle();

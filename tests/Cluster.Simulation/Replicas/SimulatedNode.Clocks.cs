@@ -1,50 +1,87 @@
-using Cluster.Actors.Shards.Core;
+using System.Collections.Immutable;
+using Cluster.Actors.Time;
 using Cluster.Storage.Time;
 
 namespace Cluster.Simulation.Replicas;
 
-// Wall clocks of peers, and the hybrid clock that follows them.
+// The product's agreement on time, over the simulated network. Records are stamped in cluster time; there are no clock records.
 public sealed partial class SimulatedNode
 {
     public const long SkewMaxMicros = 500_000;
 
-    private PeerClocks _peers;
-    private bool _clockWrong;
+    private const long ReadingMicros = 500_000;
 
-    /// <summary>Of the process: a new one has it from its logs.</summary>
-    public HybridClock Hybrid { get; private set; }
+    private ClockState? _savedClock;
+    private (bool Agreed, bool Wrong, long Epoch) _clockNews;
+    private int _boots = 1;
 
-    /// <summary>Every message between nodes carries the sender's clocks.</summary>
-    public void HeardClocks(int from, long wall, long hybrid)
+    public NodeClocks Clocks { get; private set; } = null!;
+
+    public HybridClock Hybrid => Clocks.Hybrid;
+
+    public bool IsTimeKnowable => _world.Clocks.IsTimeKnowable;
+
+    private Guid Boot => new(_boots, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0);
+
+    public void TakeReading(int from, ClockReading reading)
     {
-        long own = Clock.Wall;
-        _peers.Heard(_world.Nodes[from].Id, wall, own, Clock.Now);
-        long before = Hybrid.Last;
-        // Below the own wall clock there is nothing to follow, unless that is the wrong one.
-        if (hybrid > before && (hybrid > own || _clockWrong) && _peers.MayFollow(hybrid, own, Clock.Now))
-        {
-            Hybrid.Restore(hybrid);
-            _world.Clocks.Heard(this, before);
-        }
-
-        bool wrong = Math.Abs(wall - own) > SkewMaxMicros && _peers.Judge(Clock.Now) == ClockVerdict.Wrong;
-        if (wrong == _clockWrong || (_clockWrong && _peers.Judge(Clock.Now) == ClockVerdict.Wrong))
-            return;
-        _clockWrong = wrong;
-        Give(p => p.ClockJudged(wrong));
-        if (!wrong)
-            return;
-        _world.Coverage.ClocksWrong++;
-        _world.Trace(this, $"its wall clock is wrong by its peers' word");
+        Clocks.Heard(_world.Nodes[from].Id, reading);
+        NoteClocks();
+        if (reading.Flags.HasFlag(ClockFlags.WantsAnswer))
+            SendReading(from);
     }
-
-    /// <summary>By its peers' word, as of the newest message.</summary>
-    public bool ClockIsWrong => _clockWrong;
 
     private void BeginClocks()
     {
-        Hybrid = new HybridClock(Clock, TimeSpan.FromMicroseconds(SkewMaxMicros));
-        _peers = new PeerClocks(SkewMaxMicros, _world.Settings.Planted);
-        _clockWrong = false;
+        // Every other start follows a reboot, after which the steady clock says nothing of the time before.
+        _boots += (Starts + Index) % 2;
+        Clocks = new NodeClocks(new HybridClock(Clock, TimeSpan.FromMicroseconds(SkewMaxMicros)), Starts) { Planted = _world.Settings.Planted };
+        if (_savedClock is not null)
+            Clocks.Restore(_savedClock, Boot);
+        _clockNews = (Clocks.IsAgreed, false, Hybrid.Leaps.Epoch);
+        // An unsafe recovery takes the nodes that it gives up out of the topology.
+        ImmutableArray<Guid> nodes = [.. _world.Nodes.Where(node => Lineage.Generation == 0 || node.Lineage == Lineage).Select(node => node.Id)];
+        Clocks.SetNodes(Id, nodes, nodes, recordsAllowed: true);
+        _world.Clocks.Counts(this, nodes);
+        TickClocks();
+    }
+
+    private void TickClocks()
+    {
+        Clocks.Tick();
+        NoteClocks();
+        _world.Clocks.Check(this);
+        _savedClock = Clocks.State(Boot) ?? _savedClock;
+        for (int peer = 0; peer < _world.Nodes.Length; peer++)
+        {
+            if (peer != Index && _world.Nodes[peer].Lineage == Lineage)
+                SendReading(peer);
+        }
+
+        _world.Loop.After(ReadingMicros, new NodeTimer(this, Starts, TickClocks));
+    }
+
+    private void SendReading(int peer)
+    {
+        Message message = _world.Network.Rent();
+        (message.Kind, message.From, message.To) = (MessageKind.ClockReading, Index, peer);
+        message.Hybrid = 0;
+        message.Reading = Clocks.ReadingFor(_world.Nodes[peer].Id);
+        _world.Network.Send(message);
+    }
+
+    private void NoteClocks()
+    {
+        var before = _clockNews;
+        _clockNews = (Clocks.IsAgreed, Clocks.IsWrong, Hybrid.Leaps.Epoch);
+        if (_clockNews == before)
+            return;
+        _world.Trace(this, $"clocks: agreed {Clocks.IsAgreed}, {Clocks.Verdict}, {Hybrid.Leaps}, off by {_world.Clocks.ErrorOf(this)} µs");
+        _world.Coverage.LeapsFollowed += _clockNews.Epoch != before.Epoch ? 1 : 0;
+        if (!before.Agreed && Clocks.IsFounded)
+            _world.Clocks.Founded();
+        if (_clockNews.Wrong && !before.Wrong)
+            _world.Clocks.Accused(this);
+        Give(static process => process.ClocksChanged());
     }
 }

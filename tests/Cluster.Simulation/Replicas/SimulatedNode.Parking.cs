@@ -110,8 +110,7 @@ public sealed partial class SimulatedNode
         message.Kind = MessageKind.NodeHeartbeat;
         message.From = Index;
         message.To = peer;
-        message.Wall = Clock.Wall;
-        message.Hybrid = Math.Max(message.Wall, Hybrid.Last);
+        message.Hybrid = Hybrid.Next();
         message.Heartbeat = _links[peer].Pair.Write(Starts, Clock.Now);
         _world.Network.Send(message);
     }

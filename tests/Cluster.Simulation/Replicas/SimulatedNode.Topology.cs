@@ -55,8 +55,7 @@ public sealed partial class SimulatedNode
         message.Kind = MessageKind.Topology;
         message.From = Index;
         message.To = to;
-        message.Wall = Clock.Wall;
-        message.Hybrid = Math.Max(message.Wall, Hybrid.Last);
+        message.Hybrid = Hybrid.Next();
         message.Topology = Topology;
         _world.Network.Send(message);
     }

@@ -32,9 +32,6 @@ public sealed partial class SimulatedNode
         _replicas = new ReplicaProcess?[shards];
         _saving = new int[shards];
         _configurations = new Configuration?[shards];
-        _peers = null!;
-        Hybrid = null!;
-        BeginClocks();
     }
 
     public int Index { get; }

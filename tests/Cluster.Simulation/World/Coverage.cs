@@ -73,6 +73,11 @@ public sealed class Coverage
     public long Merges;
     public long Expiries;
     public long ClocksWrong;
+    public long SeedsWithClockFaults;
+    public long LeapsOfAllClocks;
+    public long LeapsFollowed;
+    public long StartsFromWallClocks;
+    public long TimeUnknowable;
     public long SessionRetries;
     public long SessionRepeats;
     public long SessionGaps;

@@ -12,6 +12,7 @@ public sealed partial class FaultPlan
     private bool _active;
     private int _electionsAtHalf;
     private long _endsAt;
+    private long? _endedAt;
 
     public FaultPlan(SimulatedWorld world, SimulationRandom random)
     {
@@ -26,6 +27,9 @@ public sealed partial class FaultPlan
 
     /// <summary>Faults have begun and not stopped.</summary>
     public bool IsActive => _active;
+
+    /// <summary>How long ago faults have stopped; 0 before that.</summary>
+    public long QuietMicros => _world.Loop.Now - _endedAt ?? 0;
 
     public void Begin(long duration)
     {
@@ -56,6 +60,9 @@ public sealed partial class FaultPlan
         });
         if (_world.Recovers)
             PlanRecovery(duration);
+        _world.Coverage.SeedsWithClockFaults += _world.HasClockFaults ? 1 : 0;
+        if (_world.HasClockFaults)
+            PlanClockFault();
         PlanNext(duration);
     }
 
@@ -63,6 +70,7 @@ public sealed partial class FaultPlan
     public void End()
     {
         _active = false;
+        _endedAt = _world.Loop.Now;
         _world.Trace($"faults stop");
         _world.Network.HealAll();
         foreach (SimulatedNode node in Nodes)

@@ -89,6 +89,10 @@ public sealed class SimulatedWorld : IDisposable
     /// <summary>One node will go on without the others.</summary>
     public bool Recovers { get; }
 
+    public bool HasClockFaults => _options.Seed % 3 == 0;
+
+    public bool AllClocksMayLeap => _options.Seed % 6 == 0;
+
     public long ApartMicros => _options.ApartMicros;
 
     public static ClusterLineage FirstLineage { get; } = new(new Guid(99, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0), 0, Guid.Empty);

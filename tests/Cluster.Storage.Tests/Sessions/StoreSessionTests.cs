@@ -6,6 +6,7 @@ using Cluster.Storage.Tests.Keys.Hints;
 using Cluster.Storage.Tests.Keys.Merge;
 using Cluster.Storage.Tests.Log;
 using Cluster.Storage.Tests.Snapshots;
+using Cluster.Storage.Time;
 using Xunit;
 
 namespace Cluster.Storage.Tests.Sessions;
@@ -56,6 +57,7 @@ public sealed class StoreSessionTests
             Assert.Equal(source.Store.CommitLsn, replica.Store.CommitLsn);
             Assert.True(replica.Store.Sessions.Committed.Count > 0);
             Assert.Equal(Bytes(source.Store), Bytes(replica.Store));
+            Assert.Equal(source.Store.LastClock, replica.Store.LastClock);
         }
     }
 
@@ -119,6 +121,33 @@ public sealed class StoreSessionTests
         Assert.Equal(0, bench.Store.Count);
     }
 
+    [Fact]
+    public void A_leap_of_the_time_of_day_evicts_no_session()
+    {
+        using var bench = ReplicaBench.Empty(1).Open();
+        const long Hour = 3_600_000_000;
+        var id = SessionId.Create(Start, 1);
+        Put(bench.Store, id, 1, "one"u8);
+        bench.Store.AppendClock(new Term(1), Start + Hour, new ClockRecord { Epoch = 1, ExpiryOffset = -Hour, Leap = Hour });
+        Put(bench.Store, SessionId.Create(Start, 2), 1, "two"u8);
+        bench.Flush();
+        bench.Commit();
+        Assert.Equal((SessionVerdict.Repeat, 1, "one"), Judge(bench.Store.Sessions, id, 1));
+    }
+
+    [Fact]
+    public void An_evicted_session_from_the_future_stays_unknown_and_shuts_out_no_new_one()
+    {
+        var clock = new HybridClock(TimeProvider.System);
+        var table = new SessionTable();
+        var ahead = SessionId.Create(clock.Now + 1000 * SessionLimits.IdleMicros, 1);
+        table.Apply(new Lsn(1), Start, new SessionStamp(ahead, 1), "a"u8);
+        table.Apply(new Lsn(2), Start + SessionLimits.IdleMicros + 1, new SessionStamp(SessionId.Create(Start, 2), 1), "b"u8);
+        clock.ObserveBirth(table.NewestBirth);
+        Assert.Equal(SessionVerdict.Unknown, Judge(new ShardSessions(table), ahead, 1).Verdict);
+        Assert.Equal(SessionVerdict.Append, Judge(new ShardSessions(table), SessionId.Create(clock.NextBirth(), 3), 1).Verdict);
+    }
+
     private static (SessionVerdict Verdict, long Lsn, string Reply) Judge(ShardSessions sessions, Guid id, long sequence)
     {
         var verdict = sessions.Judge(new SessionStamp(id, sequence), mayLeaveOut: true, out var lsn, out var reply, out _);
@@ -147,6 +176,13 @@ public sealed class StoreSessionTests
         public void Write()
         {
             _now += _random.Next(40) == 0 ? SessionLimits.IdleMicros / 2 : 1000;
+            if (_random.Next(25) == 0)
+            {
+                var clock = new ClockRecord { ExpiryOffset = _random.Next(-9, 10) * SessionLimits.IdleMicros };
+                store.AppendClock(term(), _now - clock.ExpiryOffset, clock);
+                return;
+            }
+
             if (_sessions.Count == 0 || _random.Next(12) == 0)
                 _sessions.Add((SessionId.Create(_now, (ulong)_random.NextInt64()), 0));
             var index = Math.Max(0, _sessions.Count - 1 - _random.Next(6));
@@ -159,12 +195,12 @@ public sealed class StoreSessionTests
             var key = BitConverter.GetBytes(_random.Next(60));
             var result = _random.Next(8) switch
             {
-                0 => store.AppendDelete(term(), _now, write, key),
-                1 => store.AppendAnswer(term(), _now, write),
-                2 => _random.Next(10) == 0 ? store.AppendFlushKeys(term(), _now, write) : store.AppendPut(term(), _now, write, key, new byte[9], 1_000_000),
-                3 => store.AppendPut(term(), _now, SessionStamp.None, key, new byte[50]),
-                4 => store.AppendKeys(term(), _now, write, key, [new KeyOperation(KeyOperationKind.Put, 0, 2, 2, 2), new KeyOperation(KeyOperationKind.Delete, 1, 3, 0, 0)]),
-                _ => store.AppendPut(term(), _now, write, key, new byte[_random.Next(150)]),
+                0 => store.AppendDelete(term(), _now - store.ExpiryOffset, write, key),
+                1 => store.AppendAnswer(term(), _now - store.ExpiryOffset, write),
+                2 => _random.Next(10) == 0 ? store.AppendFlushKeys(term(), _now - store.ExpiryOffset, write) : store.AppendPut(term(), _now - store.ExpiryOffset, write, key, new byte[9], 1_000_000),
+                3 => store.AppendPut(term(), _now - store.ExpiryOffset, SessionStamp.None, key, new byte[50]),
+                4 => store.AppendKeys(term(), _now - store.ExpiryOffset, write, key, [new KeyOperation(KeyOperationKind.Put, 0, 2, 2, 2), new KeyOperation(KeyOperationKind.Delete, 1, 3, 0, 0)]),
+                _ => store.AppendPut(term(), _now - store.ExpiryOffset, write, key, new byte[_random.Next(150)]),
             };
             Assert.True(result.Appended, $"{result.Refusal} {store.Log.Failure}");
         }
@@ -292,7 +328,7 @@ public sealed class StoreSessionTests
                 var bytes = new byte[slice!.Length];
                 slice.CopyTo(bytes);
                 Assert.True(RecordView.TryParse(bytes, out var record));
-                _records.Add((record.Lsn, record.Timestamp, record.StampBytes.ToArray()));
+                _records.Add((record.Lsn, record.Timestamp + Store.ExpiryOffset, record.StampBytes.ToArray()));
             }
         }
     }

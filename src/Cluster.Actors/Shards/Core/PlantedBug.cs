@@ -56,6 +56,12 @@ internal enum PlantedBug : byte
     /// <summary>One peer's clock far ahead carries the hybrid clock of all others off.</summary>
     ClockFollowsOnePeer = 16,
 
+    /// <summary>A node that starts believes its own wall clock.</summary>
+    LeadsBeforeClocksAgree = 40,
+
+    /// <summary>A leap of the wall clocks moves the clock by which keys expire.</summary>
+    LeapMovesExpiry = 41,
+
     /// <summary>(owner) Term and vote lie in the folder that a snapshot replaces.</summary>
     VoteInsideSwappedFolder = 17,
 

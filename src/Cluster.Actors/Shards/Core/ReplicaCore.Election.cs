@@ -28,7 +28,7 @@ public sealed partial class ReplicaCore
 
     /// <summary>Could be elected as far as its own data is concerned.</summary>
     private bool MayStand =>
-        !InFlux && Configuration.IsVoter(_self, _incarnation);
+        _knowsTime && !InFlux && Configuration.IsVoter(_self, _incarnation);
 
     private bool MayCampaign => MayStand && PromisesDurable;
 

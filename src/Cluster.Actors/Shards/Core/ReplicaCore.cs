@@ -81,8 +81,9 @@ public sealed partial class ReplicaCore
         _pullNumber = (long)(_random.Next() & 0x7FFF_FFFF) << 32;
         _role = RestingRole;
         _stopped = start.Diverged;
+        _knowsTime = !start.AwaitsTime;
         _electionAt = start.Now + ElectionDelay();
-        if (_role == ReplicaRole.Follower && Configuration.Majority == 1 && !_stopped)
+        if (_role == ReplicaRole.Follower && Configuration.Majority == 1 && !_stopped && _knowsTime)
             StartElection(start.Now);
         Finish();
     }

@@ -53,4 +53,7 @@ public sealed record ReplicaStart
     /// nothing until its folder was set aside.
     /// </summary>
     public bool Diverged { get; init; }
+
+    /// <summary>The node does not know cluster time yet.</summary>
+    public bool AwaitsTime { get; init; }
 }

@@ -1,25 +1,29 @@
 using System.Buffers.Binary;
 using Cluster.Actors.Shards.Core;
 using Cluster.Storage.Keys;
+using Cluster.Storage.Time;
 
 namespace Cluster.Actors.Shards;
 
 // Commands on when a key expires. The time is part of the key's put, so another time is another put of the same value.
 internal sealed partial class CommandEvaluator
 {
+    /// <summary>When the key that was looked up last was judged to be alive, in cluster time.</summary>
+    private long _foundAt;
+
     private ReplyDependency TimeToLive(CommandBatch batch, int index)
     {
         if (!TryFind(batch, index, out var lookup)) return ReplyDependency.None;
-        batch.SetInteger(index, TimeLeft(lookup, batch[index].Flags, clock.Last));
+        batch.SetInteger(index, TimeLeft(lookup, batch[index].Flags, _foundAt, clock));
         return ReplyDependency.Look(lookup.PendingLsn);
     }
 
     /// <summary>The reply of <see cref="CommandKind.TimeToLive"/>. Rounded up to ms: a key is never told to be gone earlier than it is.</summary>
-    public static long TimeLeft(in KeyLookup lookup, CommandFlags flags, long now)
+    public static long TimeLeft(in KeyLookup lookup, CommandFlags flags, long now, HybridClock clock)
     {
         if (!lookup.Found || lookup.IsExpired(now)) return -2;
         if (lookup.ExpiresAt == 0) return -1;
-        long micros = (flags & CommandFlags.Absolute) != 0 ? lookup.ExpiresAt : Math.Max(0, lookup.ExpiresAt - now);
+        long micros = (flags & CommandFlags.Absolute) != 0 ? clock.ToTimeOfDay(lookup.ExpiresAt) : Math.Max(0, lookup.ExpiresAt - now);
         long millis = micros / 1000 + (micros % 1000 == 0 ? 0 : 1);
         return (flags & CommandFlags.Seconds) != 0 ? (millis + 500) / 1000 : millis;
     }
@@ -34,7 +38,7 @@ internal sealed partial class CommandEvaluator
             return ReplyDependency.Look(lookup.PendingLsn);
         }
 
-        if (at <= clock.Last)
+        if (at <= clock.Now)
         {
             batch.SetInteger(index, 1);
             var removed = Remove(batch, index);
@@ -68,7 +72,7 @@ internal sealed partial class CommandEvaluator
 
         long at = expires ? ReadTime(batch.Value(index)) : 0;
         AnswerOld(batch, index, hasOld: true);
-        var result = expires && at <= clock.Last ? Remove(batch, index) : Put(batch, index, _value.Written, at);
+        var result = expires && at <= clock.Now ? Remove(batch, index) : Put(batch, index, _value.Written, at);
         if (!Appended(batch, index, result)) return ReplyDependency.None;
         return ReplyDependency.Write(result.Lsn, lookup.PendingLsn, _policy);
     }
@@ -98,14 +102,14 @@ internal sealed partial class CommandEvaluator
     }
 
     /// <summary>
-    /// The time at the front of a value, in µs since 1970. A relative one becomes absolute here, by the leader's clock; one behind the end of time is its end.
+    /// The time at the front of a value, in cluster time. A relative one becomes absolute here, by the leader's clock; one behind the end of time is its end.
     /// 0: none was given.
     /// </summary>
     private long ReadTime(ReadOnlySpan<byte> value)
     {
         long given = BinaryPrimitives.ReadInt64LittleEndian(value);
-        if (given >= 0) return given;
-        long now = clock.Next();
+        if (given >= 0) return given == 0 ? 0 : clock.FromTimeOfDay(given);
+        long now = clock.Now;
         return given < now - long.MaxValue ? long.MaxValue : now - given;
     }
 }

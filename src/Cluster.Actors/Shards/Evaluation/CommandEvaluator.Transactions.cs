@@ -66,7 +66,7 @@ internal sealed partial class CommandEvaluator
         while (reader.NextWatch())
         {
             var lookup = store.Find(reader.Key);
-            if (lookup.IsExpired(clock.Next()))
+            if (lookup.IsExpired(clock.Now))
             {
                 // Its end is a change like any other, and a record (S11), whatever becomes of the transaction.
                 var ended = AppendExpired(reader.Key);
@@ -104,7 +104,7 @@ internal sealed partial class CommandEvaluator
         commands.WriteReplies(batch.SetArray(index, commands.EncodedRepliesBytes));
         if (!_staged.Operations.IsEmpty)
         {
-            var result = store.AppendKeys(_term, clock.Next(), Write(batch, index), _staged.Bytes, _staged.Operations);
+            var result = store.AppendKeys(_term, store.Stamp(clock), Write(batch, index), _staged.Bytes, _staged.Operations);
             if (!Appended(batch, index, result)) return ReplyDependency.None;
             NoteChanges(_staged.Bytes, _staged.Operations, result.Lsn);
             dependency = dependency.And(ReplyDependency.BlindWrite(result.Lsn, _policy));

@@ -35,7 +35,7 @@ internal sealed partial class CommandEvaluator
             if (_wanted?.Count >= most) return false;
             var key = batch.Key(i);
             var lookup = store.Find(key);
-            if (!lookup.Found || lookup.IsExpired(clock.Last)) continue;
+            if (!lookup.Found || lookup.IsExpired(clock.Now)) continue;
             if (batch[i].Kind == CommandKind.Increment && lookup.ValueLength(key.Length) > StrictInteger.LengthMax) continue;
             if (store.ReadRangeFromMemory(lookup.Location, key, 0, default, out _) == ValueReadOutcome.NotInMemory && !Want(lookup.Location, key)) return false;
         }

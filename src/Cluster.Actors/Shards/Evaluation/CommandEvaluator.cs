@@ -161,7 +161,7 @@ internal sealed partial class CommandEvaluator(ShardStore store, HybridClock clo
             case CommandKind.Transaction:
                 return Transaction(batch, index);
             case CommandKind.Scan:
-                Cold.Add(new ColdValue(index, default, Pin: null, clock.Next()));
+                Cold.Add(new ColdValue(index, default, Pin: null, clock.Now));
                 return ReplyDependency.Look(Lsn.None);
             case CommandKind.Count:
                 batch.SetInteger(index, store.CountWithPending());
@@ -169,7 +169,7 @@ internal sealed partial class CommandEvaluator(ShardStore store, HybridClock clo
             case CommandKind.FlushAll:
             {
                 batch.SetOk(index);
-                var result = store.AppendFlushKeys(_term, clock.Next(), Write(batch, index));
+                var result = store.AppendFlushKeys(_term, store.Stamp(clock), Write(batch, index));
                 if (!Appended(batch, index, result)) return ReplyDependency.None;
                 _watched.AllChanged(result.Lsn);
                 return ReplyDependency.BlindWrite(result.Lsn, _policy);
@@ -279,7 +279,7 @@ internal sealed partial class CommandEvaluator(ShardStore store, HybridClock clo
         }
 
         batch.SetOk(index);
-        var result = store.AppendKeys(_term, clock.Next(), Write(batch, index), batch.Value(index), _operations.AsSpan(0, count));
+        var result = store.AppendKeys(_term, store.Stamp(clock), Write(batch, index), batch.Value(index), _operations.AsSpan(0, count));
         if (!Appended(batch, index, result)) return ReplyDependency.None;
         NoteChanges(batch.Value(index), _operations.AsSpan(0, count), result.Lsn);
         return ReplyDependency.BlindWrite(result.Lsn, _policy);
@@ -293,7 +293,7 @@ internal sealed partial class CommandEvaluator(ShardStore store, HybridClock clo
     {
         var key = batch.Key(index);
         if (!_staged.IsOpen || !_staged.TryFind(key, out lookup)) lookup = store.Find(key);
-        if (lookup.ExpiresAt == 0 || !lookup.IsExpired(clock.Next())) return true;
+        if (lookup.ExpiresAt == 0 || !lookup.IsExpired(_foundAt = clock.Now)) return true;
         var result = RemoveExpired(key);
         if (!result.Appended)
         {
@@ -311,7 +311,7 @@ internal sealed partial class CommandEvaluator(ShardStore store, HybridClock clo
     {
         var key = batch.Key(index);
         if (_staged.IsOpen) return _staged.Put(key, value, expiresAt);
-        var result = store.AppendPut(_term, clock.Next(), Write(batch, index), key, value, expiresAt);
+        var result = store.AppendPut(_term, store.Stamp(clock), Write(batch, index), key, value, expiresAt);
         if (!_watched.IsEmpty) _watched.Changed(store.HashOf(key), result.Lsn);
         return result;
     }
@@ -321,7 +321,7 @@ internal sealed partial class CommandEvaluator(ShardStore store, HybridClock clo
     {
         var key = batch.Key(index);
         if (_staged.IsOpen) return _staged.Remove(key);
-        var result = store.AppendDelete(_term, clock.Next(), Write(batch, index), key);
+        var result = store.AppendDelete(_term, store.Stamp(clock), Write(batch, index), key);
         if (!_watched.IsEmpty) _watched.Changed(store.HashOf(key), result.Lsn);
         return result;
     }
@@ -331,7 +331,7 @@ internal sealed partial class CommandEvaluator(ShardStore store, HybridClock clo
 
     private AppendResult AppendExpired(ReadOnlySpan<byte> key)
     {
-        var result = store.AppendDelete(_term, clock.Next(), SessionStamp.None, key);
+        var result = store.AppendDelete(_term, store.Stamp(clock), SessionStamp.None, key);
         if (!_watched.IsEmpty) _watched.Changed(store.HashOf(key), result.Lsn);
         return result;
     }

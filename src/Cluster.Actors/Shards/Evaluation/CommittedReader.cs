@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using Cluster.Storage;
 using Cluster.Storage.Keys;
+using Cluster.Storage.Time;
 
 namespace Cluster.Actors.Shards;
 
@@ -44,10 +45,10 @@ internal static class CommittedReader
     }
 
     /// <summary>
-    /// Answers what memory can answer; the rest goes to <paramref name="cold"/>. Keys past their time at <paramref name="now"/> (µs since 1970) are hidden, not
+    /// Answers what memory can answer; the rest goes to <paramref name="cold"/>. Keys past their time at <paramref name="now"/> (cluster time) are hidden, not
     /// deleted: only their leader does that. They are counted until then. Writes do not belong here.
     /// </summary>
-    public static void Evaluate(ShardStore store, CommandBatch batch, List<ColdValue> cold, long now)
+    public static void Evaluate(ShardStore store, CommandBatch batch, List<ColdValue> cold, long now, HybridClock clock)
     {
         cold.Clear();
         for (int i = 0; i < batch.Count; i++)
@@ -77,7 +78,7 @@ internal static class CommittedReader
                 }
 
                 case CommandKind.TimeToLive:
-                    batch.SetInteger(i, CommandEvaluator.TimeLeft(store.FindCommitted(batch.Key(i)), batch[i].Flags, now));
+                    batch.SetInteger(i, CommandEvaluator.TimeLeft(store.FindCommitted(batch.Key(i)), batch[i].Flags, now, clock));
                     break;
                 case CommandKind.Scan:
                     cold.Add(new ColdValue(i, default, Pin: null, now));

@@ -41,7 +41,7 @@ internal sealed class ExpirySweep(ShardStore store, HybridClock clock, WatchedKe
     {
         if (now < DueAt) return false;
         _found.Clear();
-        long time = clock.Next();
+        long time = clock.Now;
         store.NextExpired(time, KeysPerRound, ref _cursor, _found);
         _nextAt = now + (_cursor.IsAtStart ? PauseMicros : BusyPauseMicros);
         bool appended = false;
@@ -72,7 +72,7 @@ internal sealed class ExpirySweep(ShardStore store, HybridClock clock, WatchedKe
         _reading = null;
         if (!mayAppend || term != read.Term) return false;
         bool appended = false;
-        long time = clock.Next();
+        long time = clock.Now;
         foreach (byte[] key in read.Keys) appended |= Delete(key, term, time);
         return appended;
     }
@@ -81,7 +81,7 @@ internal sealed class ExpirySweep(ShardStore store, HybridClock clock, WatchedKe
     private bool Delete(ReadOnlySpan<byte> key, Term term, long time)
     {
         if (!store.Find(key).IsExpired(time)) return false;
-        var result = store.AppendDelete(term, clock.Next(), SessionStamp.None, key);
+        var result = store.AppendDelete(term, store.Stamp(clock), SessionStamp.None, key);
         if (!watched.IsEmpty) watched.Changed(store.HashOf(key), result.Lsn);
         return result.Appended;
     }

@@ -74,7 +74,7 @@ internal sealed class MetaDesk(HybridClock hybrid, ShardSettings settings, IActo
             return false;
         }
 
-        var lsn = _store.AppendTopology(_term, hybrid.Next(), proposal.Payload.Span);
+        var lsn = _store.AppendTopology(_term, _store.Stamp(hybrid), proposal.Payload.Span);
         Add(new Waiter { ReplyTo = from, Tag = proposal.Tag, ExpiresAt = now + _timeoutMicros, Lsn = lsn }, ReplyDependency.BlindWrite(lsn, CommitPolicy.Quorum));
         return true;
     }

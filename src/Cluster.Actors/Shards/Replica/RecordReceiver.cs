@@ -1,7 +1,6 @@
 using Cluster.Actors.Shards.Core;
 using Cluster.Storage;
 using Cluster.Storage.Log;
-using Cluster.Storage.Time;
 
 namespace Cluster.Actors.Shards;
 
@@ -9,7 +8,7 @@ namespace Cluster.Actors.Shards;
 /// The replica's side of a pull: appends what an answer brought, and puts large records together from their parts. These are copied and hashed as they come: a record
 /// of 64 MiB takes no longer turn of the actor than any other answer.
 /// </summary>
-internal sealed class RecordReceiver(ShardStore store, HybridClock hybrid)
+internal sealed class RecordReceiver(ShardStore store)
 {
     private readonly PooledBytes _scratch = new();
 
@@ -78,11 +77,9 @@ internal sealed class RecordReceiver(ShardStore store, HybridClock hybrid)
     private bool TryAppendPrepared(PreparedRecord record, in PullAnswer answer, ulong? digest, ReplicaCore core)
     {
         var kind = RecordView.TryParse(record.Bytes, out var view) ? view.Kind : default;
-        long timestamp = view.Bytes.IsEmpty ? 0 : view.Timestamp;
         byte[]? configuration = kind == RecordKind.Configuration ? view.Payload.ToArray() : null;
         if (!store.AppendPrepared(record, digest).Appended) return false;
         if (configuration is not null) core.ConfigurationAppended(ConfigurationCodec.Read(answer.Last, configuration));
-        hybrid.Restore(timestamp);
         return true;
     }
 
@@ -105,15 +102,11 @@ internal sealed class RecordReceiver(ShardStore store, HybridClock hybrid)
 
     private void Report(ReadOnlySpan<byte> records, ReplicaCore core)
     {
-        long newest = 0;
         while (RecordView.TryParse(records, out var record))
         {
             if (record.Kind == RecordKind.Configuration) core.ConfigurationAppended(ConfigurationCodec.Read(record.Lsn, record.Payload));
-            newest = record.Timestamp;
             records = records[record.Length..];
         }
-
-        hybrid.Restore(newest);
     }
 
     private ReadOnlySpan<byte> Contiguous(RecordBytes bytes)

@@ -101,7 +101,8 @@ internal sealed partial class ShardReplica
 
     private void AppendNoOp(Term term, long now)
     {
-        var lsn = _store.AppendNoOp(term, _services.Hybrid.Next());
+        // A clock record opens a term as well as a no-op does.
+        var lsn = AppendClockIfDue(term) ?? _store.AppendNoOp(term, Stamp());
         _store.RequestFlush();
         _core.NoOpAppended(lsn, now);
     }
@@ -111,7 +112,7 @@ internal sealed partial class ShardReplica
         if (!_core.IsLeading || _core.Term != effect.Term) return;
         byte[] payload = new byte[ConfigurationCodec.Size(effect.Configuration!)];
         ConfigurationCodec.Write(effect.Configuration!, payload);
-        var lsn = _store.AppendConfiguration(effect.Term, _services.Hybrid.Next(), payload);
+        var lsn = _store.AppendConfiguration(effect.Term, Stamp(), payload);
         _core.ConfigurationAppended(effect.Configuration!.At(lsn));
         _core.LeaderAppended(lsn, now);
         _store.RequestFlush();

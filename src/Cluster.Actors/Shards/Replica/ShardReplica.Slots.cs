@@ -93,7 +93,7 @@ internal sealed partial class ShardReplica
         var standings = new List<SlotStanding>();
         var policy = SlotPolicy;
         foreach (var slot in SlotTable.Committed.Slots)
-            standings.Add(SlotStanding.Of(_leading ? _slots.Newest(slot) : slot, SlotLog, policy, _services.Hybrid.Last));
+            standings.Add(SlotStanding.Of(_leading ? _slots.Newest(slot) : slot, SlotLog, policy, Stamp()));
         return standings;
     }
 
@@ -137,7 +137,7 @@ internal sealed partial class ShardReplica
         if (slot.Kind == ReplicationSlotKind.Replica) return (SlotVerdict.OfReplica, slot, Lsn.None);
         if (!slot.IsValid) return (SlotVerdict.Invalidated, slot, Lsn.None);
         // Nobody outside has what is not committed.
-        _slots.Confirmed(slot, request.Through, _store.CommitLsn, _services.Hybrid.Last);
+        _slots.Confirmed(slot, request.Through, _store.CommitLsn, Stamp());
         var newest = _slots.Newest(slot);
         if (request.Record && newest.Restart > slot.Restart) return (SlotVerdict.Done, newest, Record([SlotOperation.Advance(slot, newest.Restart, newest.Confirmed, newest.LastSeen)], now));
         // Whoever rests would not record it.
@@ -148,14 +148,14 @@ internal sealed partial class ShardReplica
     private (SlotVerdict Verdict, ReplicationSlot? Slot, Lsn Lsn) Drop(DropSlot request, long now)
     {
         // As there: the next leader may know of one.
-        if (SlotTable.Newest.Find(request.Name) is not { } slot) return (SlotVerdict.Done, null, Record(_store.AppendTime(_ledTerm, _services.Hybrid.Next()), now));
+        if (SlotTable.Newest.Find(request.Name) is not { } slot) return (SlotVerdict.Done, null, Record(_store.AppendTime(_ledTerm, Stamp()), now));
         if (slot.Kind == ReplicationSlotKind.Replica) return (SlotVerdict.OfReplica, slot, Lsn.None);
         var lsn = Record([SlotOperation.Drop(slot)], now);
         _journal.Info(string.Create(CultureInfo.InvariantCulture, $"replication slot {request.Name} is dropped by LSN {lsn.Value}, as asked"));
         return (SlotVerdict.Done, null, lsn);
     }
 
-    private Lsn Record(ReadOnlySpan<SlotOperation> operations, long now) => Record(_store.AppendSlots(_ledTerm, _services.Hybrid.Next(), operations), now);
+    private Lsn Record(ReadOnlySpan<SlotOperation> operations, long now) => Record(_store.AppendSlots(_ledTerm, Stamp(), operations), now);
 
     private Lsn Record(Lsn lsn, long now)
     {
@@ -184,7 +184,7 @@ internal sealed partial class ShardReplica
         HearMembers(now);
         // A configuration that may be cut decides nothing that lasts longer than itself.
         var members = _core.Configuration.Lsn <= _store.CommitLsn ? _core.Configuration : null;
-        _slots.Decide(SlotTable.Newest, members, SlotLog, SlotPolicy, now, _services.Hybrid.Last, _slotOperations, _slotNews);
+        _slots.Decide(SlotTable.Newest, members, SlotLog, SlotPolicy, now, Stamp(), _slotOperations, _slotNews);
         foreach (var standing in _slotNews) _journal.Warning(SlotAlarm.Describe(standing, _shard));
         if (_slotOperations.Count > 0)
         {
@@ -199,7 +199,7 @@ internal sealed partial class ShardReplica
 
     private void HearMembers(long now)
     {
-        long time = _services.Hybrid.Last;
+        long time = Stamp();
         if (_core.Configuration.TryFind(_services.NodeId, out var self)) _slots.ReplicaAt(self, new SlotProgress(_store.LastLsn, _store.FlushedLsn, _store.CommitLsn), time);
         for (int i = 0; i < _core.MemberCount; i++)
         {

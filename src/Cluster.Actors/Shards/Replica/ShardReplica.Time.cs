@@ -29,7 +29,7 @@ internal sealed partial class ShardReplica
         if (now < _timedAt + TimeRecordMicros || _store.Log.Shortage is not null) return;
         EndOldSegment();
         long busyAt = _busyAt;
-        _timedLsn = _store.AppendTime(_ledTerm, _services.Hybrid.Next());
+        _timedLsn = _store.AppendTime(_ledTerm, Stamp());
         _timedAt = now;
         _burst = true;
         FlushBurst(now);
@@ -40,6 +40,7 @@ internal sealed partial class ShardReplica
     {
         long ageMax = (long)_services.Settings.SegmentAgeMax.TotalMicroseconds;
         if (ageMax == 0 || _store.Log.SegmentBegunAt is not { } begun) return;
-        if ((_services.Time.GetUtcNow().UtcTicks - DateTime.UnixEpoch.Ticks) / TimeSpan.TicksPerMicrosecond - begun >= ageMax) _store.Log.EndSegment();
+        // The header holds a reading of the wall clock, which may have gone back since.
+        if (Math.Abs(_services.Hybrid.MachineWall - begun) >= ageMax) _store.Log.EndSegment();
     }
 }

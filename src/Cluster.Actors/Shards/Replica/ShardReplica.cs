@@ -70,7 +70,8 @@ internal sealed partial class ShardReplica
         _large = new LargeWrites(local.Shard, services.NodeId, services.Peers);
         _sweep = new ExpirySweep(_store, services.Hybrid, _evaluator.Watched, services.Workers, mailbox);
         _waiting = new WaitingBatches(_shard, services.Settings);
-        _records = new RecordReceiver(_store, services.Hybrid);
+        _records = new RecordReceiver(_store);
+        _repair = new ExpiryRepair(_store, services.Hybrid, _evaluator.Watched, services.Workers, mailbox, journal);
         _logCopies = new LogCopies(services.Transfers.Throttle);
         _source = new SnapshotSource(local.Shard, services, _store, local.Options.WalKeepBytes, local.Options.RecoveryGeneration, mailbox, journal);
         _fetch = new SnapshotFetch(local, services, mailbox, journal);
@@ -81,7 +82,7 @@ internal sealed partial class ShardReplica
         if (local.FullResyncs == _cell.FullResyncs) BeginResync(_clock.Now);
         _cell.Resyncs.Installed(local.FullResyncs);
         _registry = new ReplicaRegistry(_shard, services.NodeId, services.Peers);
-        services.Hybrid.Restore(_store.Recovery.LastTimestamp);
+        RestoreClock();
         StayDiverged();
         _core = new ReplicaCore(StartOf(local, services, _clock.Now));
         _inDoubt = _store.Recovery.MayHaveLostAcknowledged && _core.Incarnation < 0;
@@ -101,7 +102,7 @@ internal sealed partial class ShardReplica
         {
             long due = Math.Min(IsParked ? long.MaxValue : _core.NextTickAt, Math.Min(_waiting.NextTimeoutAt, _meta?.NextTimeoutAt ?? long.MaxValue));
             if (_forwards.QueuedCount + _forwards.UnansweredCount + _held.Count + _large.Count > 0) due = Math.Min(due, _clock.Now + ForwardTickMicros);
-            if (CanEvaluate) due = Math.Min(due, Math.Min(_sweep.DueAt, TimeDueAt));
+            if (CanEvaluate) due = Math.Min(due, Math.Min(_sweep.DueAt, Math.Min(TimeDueAt, _clockDueAt)));
             if (_leading) due = Math.Min(due, _placementDueAt);
             if (_transfers.Count + _handOverAskers.Count + _bookmarkWaits.Count > 0) due = Math.Min(due, _clock.Now + ForwardTickMicros);
             due = Math.Min(due, Math.Min(_readersDueAt, Math.Min(_source.DueAt, Math.Min(_fetch.DueAt, _logCopies.DueAt))));
@@ -114,7 +115,7 @@ internal sealed partial class ShardReplica
         long now = _clock.Now;
         FlushBurst(now);
         _core.FlushLag(_store.Log.UnflushedBytes, now);
-        _core.ClockJudged(_services.Clocks is { IsWrong: true }, now);
+        FollowClock(now);
         _core.Tick(now);
         if (CanEvaluate && _sweep.Run(_ledTerm, now))
         {
@@ -413,6 +414,7 @@ internal sealed partial class ShardReplica
             Seed = services.NextSeed(),
             Now = now,
             Counts = !store.Recovery.MayHaveLostAcknowledged,
+            AwaitsTime = services.Clocks is { IsAgreed: false },
             Diverged = local.Divergence is not null,
         };
     }

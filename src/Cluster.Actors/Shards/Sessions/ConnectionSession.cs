@@ -51,7 +51,7 @@ public sealed class ConnectionSession
 
     private Towards Begin(int shard, HybridClock clock)
     {
-        var begun = new Towards(SessionId.Create(clock.Next(), unchecked((ulong)Random.Shared.NextInt64(long.MinValue, long.MaxValue))));
+        var begun = new Towards(SessionId.Create(clock.NextBirth(), unchecked((ulong)Random.Shared.NextInt64(long.MinValue, long.MaxValue))));
         lock (_growing)
         {
             var shards = _shards;

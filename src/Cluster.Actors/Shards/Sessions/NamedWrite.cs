@@ -1,5 +1,6 @@
 using System.Text;
 using Cluster.Storage.Sessions;
+using Cluster.Storage.Time;
 
 namespace Cluster.Actors.Shards;
 
@@ -14,18 +15,16 @@ public readonly record struct NamedWrite(Guid Session, long Sequence)
     public bool IsPresent => Session != Guid.Empty;
 
     /// <summary>A new session, as clients write it: 32 hexadecimal digits, which tell when it was born.</summary>
-    public static string NewId(TimeProvider time) =>
-        SessionId.Create(Now(time), unchecked((ulong)Random.Shared.NextInt64(long.MinValue, long.MaxValue))).ToString("N");
+    public static string NewId(HybridClock clock) =>
+        SessionId.Create(clock.NextBirth(), unchecked((ulong)Random.Shared.NextInt64(long.MinValue, long.MaxValue))).ToString("N");
 
     /// <summary>False if the text cannot have come from <see cref="NewId"/>.</summary>
-    public static bool TryReadId(ReadOnlySpan<byte> text, TimeProvider time, out Guid session)
+    public static bool TryReadId(ReadOnlySpan<byte> text, HybridClock clock, out Guid session)
     {
         session = Guid.Empty;
         Span<char> digits = stackalloc char[IdDigits];
         if (text.Length != IdDigits || !Ascii.IsValid(text)) return false;
         Encoding.ASCII.GetChars(text, digits);
-        return Guid.TryParseExact(digits, "N", out session) && SessionId.BirthOf(session) is var birth && birth > 0 && birth <= Now(time) + AheadMax;
+        return Guid.TryParseExact(digits, "N", out session) && SessionId.BirthOf(session) is var birth && birth > 0 && birth <= clock.NextBirth() + Math.Max(AheadMax, 2 * clock.SkewMax);
     }
-
-    private static long Now(TimeProvider time) => (time.GetUtcNow().UtcTicks - DateTime.UnixEpoch.Ticks) / TimeSpan.TicksPerMicrosecond;
 }

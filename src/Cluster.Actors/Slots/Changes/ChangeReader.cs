@@ -1,5 +1,6 @@
 using Cluster.Storage;
 using Cluster.Storage.Keys;
+using Cluster.Storage.Time;
 
 namespace Cluster.Actors.Slots.Changes;
 
@@ -42,8 +43,9 @@ public struct ChangeReader(CommittedRecords records)
         Invariant.Check(isWhole, "what is committed was checked when it was appended");
         int key = _record + record.PayloadOffset + _operation + operation.Length - operation.Key.Length - operation.Value.Length;
         _operation += operation.Length;
+        long expiresAt = operation.HasExpiry ? HybridClock.Shift(operation.ExpiresAt, -records.ExpiryOffset) : 0;
         return new Change(
             records.Shard, record.Lsn, record.Term, record.Timestamp, operation.Kind == KeyOperationKind.Put ? ChangeKind.Put : ChangeKind.Delete,
-            bytes.Slice(key, operation.Key.Length), bytes.Slice(key + operation.Key.Length, operation.Value.Length), operation.ExpiresAt, _operation == record.Payload.Length);
+            bytes.Slice(key, operation.Key.Length), bytes.Slice(key + operation.Key.Length, operation.Value.Length), expiresAt, _operation == record.Payload.Length);
     }
 }

@@ -11,4 +11,7 @@ public static class FeatureLevels
 
     /// <summary>The topology has a format that names the level (4).</summary>
     public const int NamedInTopology = 2;
+
+    /// <summary>Logs may hold clock records, at which timestamps may go back.</summary>
+    public const int ClockRecords = 3;
 }

@@ -34,67 +34,72 @@ internal sealed class PlacementSweep(MembershipSettings settings)
     public bool IsHere(ShardMembersMap members, Guid node, long now) => members.HeardAt(node) is { } at && now - at < HereMicros;
 
     /// <param name="now">Monotonic µs, as of the reports.</param>
-    /// <param name="wall">µs since 1970.</param>
-    public TopologyContent? Next(TopologyContent content, ShardMembersMap members, long now, long wall)
+    /// <param name="time">Cluster time, µs.</param>
+    public TopologyContent? Next(TopologyContent content, ShardMembersMap members, long now, long time)
     {
         _ledSince ??= now;
         var marked = content;
-        foreach (var node in content.Nodes) marked = marked.WithMark(MarkOf(content.MarkOf(node.Id), members, now, wall)) ?? marked;
+        foreach (var node in content.Nodes) marked = marked.WithMark(MarkOf(content.MarkOf(node.Id), members, now, time)) ?? marked;
         if (now - _ledSince.Value < SettleMicros) return ReferenceEquals(marked, content) ? null : marked;
 
-        string nodes = string.Join(' ', content.Nodes.Select(node => $"{StandingOf(marked, node.Id, members, now, wall)}{IsHere(members, node.Id, now)}"));
+        string nodes = string.Join(' ', content.Nodes.Select(node => $"{StandingOf(marked, node.Id, members, now, time)}{IsHere(members, node.Id, now)}"));
         if (ReferenceEquals(marked, _done.Content) && members.Version == _done.Members && nodes == _done.Nodes) return null;
-        var planned = PlacementPlanner.Plan(InputOf(marked, members, now, wall));
-        var next = Unpin(marked, now, members, wall).WithMoves(planned) ?? marked;
+        var planned = PlacementPlanner.Plan(InputOf(marked, members, now, time));
+        var next = Unpin(marked, now, members, time).WithMoves(planned) ?? marked;
         if (!ReferenceEquals(next, content)) return next;
         _done = (content, members.Version, nodes);
         return null;
     }
 
-    private NodeMark MarkOf(NodeMark mark, ShardMembersMap members, long now, long wall)
+    private NodeMark MarkOf(NodeMark mark, ShardMembersMap members, long now, long time)
     {
         if (IsHere(members, mark.Node, now)) return mark with { AwaySince = 0, Duty = mark.Duty == NodeDuty.GivenUp ? NodeDuty.Serving : mark.Duty };
         if (!_knownSince.TryGetValue(mark.Node, out long knownSince)) _knownSince[mark.Node] = knownSince = now;
         long silentSince = Math.Max(members.HeardAt(mark.Node) ?? 0, knownSince);
-        return mark.AwaySince == 0 && now - silentSince >= _awayMicros ? mark with { AwaySince = wall - (now - silentSince) } : mark;
+        // A mark from the future was made by a wrong clock, and would never grow old.
+        return (mark.AwaySince == 0 || mark.AwaySince > time) && now - silentSince >= _awayMicros ? mark with { AwaySince = time - (now - silentSince) } : mark;
     }
 
-    private PlannerInput InputOf(TopologyContent content, ShardMembersMap members, long now, long wall)
+    private PlannerInput InputOf(TopologyContent content, ShardMembersMap members, long now, long time)
     {
         var shards = ImmutableArray.CreateBuilder<PlannedShard>(content.ShardCount + 1);
         for (int shard = ShardId.Meta; shard < content.ShardCount; shard++)
         {
             var known = members[shard];
             // What an operator has placed stays; it counts for the balance of the others.
-            bool isMovable = known.Leader is { } leader && IsHere(members, leader, now) && !IsHeldByHand(content, shard, members, now, wall);
+            bool isMovable = known.Leader is { } leader && IsHere(members, leader, now) && !IsHeldByHand(content, shard, members, now, time);
             shards.Add(new PlannedShard(shard, content.PlacementOf(shard), known.Voters, known.Learners, isMovable ? known.Leader : null));
         }
 
         return new PlannerInput(
-            [.. content.Nodes.Select(node => new PlannedNode(node.Id, node.Region, StandingOf(content, node.Id, members, now, wall)))],
+            [.. content.Nodes.Select(node => new PlannedNode(node.Id, node.Region, StandingOf(content, node.Id, members, now, time)))],
             shards.MoveToImmutable(),
             content.Replicas,
             settings.MovesPerNode);
     }
 
-    private NodeStanding StandingOf(TopologyContent content, Guid node, ShardMembersMap members, long now, long wall)
+    private NodeStanding StandingOf(TopologyContent content, Guid node, ShardMembersMap members, long now, long time)
     {
         var mark = content.MarkOf(node);
         if (mark.Duty == NodeDuty.Draining) return NodeStanding.Draining;
         if (mark.Duty == NodeDuty.GivenUp) return NodeStanding.Gone;
-        if (mark.AwaySince != 0) return _replaceMicros > 0 && wall - mark.AwaySince >= _replaceMicros ? NodeStanding.Gone : NodeStanding.Away;
+        if (mark.AwaySince != 0) return _replaceMicros > 0 && AwayFor(mark, members, now, time) >= _replaceMicros ? NodeStanding.Gone : NodeStanding.Away;
         if (IsHere(members, node, now)) return NodeStanding.Serving;
         return content.MetaVoters.Contains(node) || content.Placements.Any(p => p.Contains(node)) ? NodeStanding.Away : NodeStanding.Joining;
     }
 
+    /// <summary>Whatever clock made the mark, a node has not been away for longer than since it was heard here.</summary>
+    private static long AwayFor(NodeMark mark, ShardMembersMap members, long now, long time) =>
+        Math.Min(time - mark.AwaySince, now - members.HeardAt(mark.Node) ?? long.MaxValue);
+
     /// <summary>Placed by hand, and nobody has to leave it.</summary>
-    private bool IsHeldByHand(TopologyContent content, int shard, ShardMembersMap members, long now, long wall) =>
-        content.IsPinned(shard) && !content.PlacementOf(shard).Any(node => StandingOf(content, node, members, now, wall) is NodeStanding.Draining or NodeStanding.Gone);
+    private bool IsHeldByHand(TopologyContent content, int shard, ShardMembersMap members, long now, long time) =>
+        content.IsPinned(shard) && !content.PlacementOf(shard).Any(node => StandingOf(content, node, members, now, time) is NodeStanding.Draining or NodeStanding.Gone);
 
     /// <summary>A shard that has to leave a node is placed by the planner from then on.</summary>
-    private TopologyContent Unpin(TopologyContent content, long now, ShardMembersMap members, long wall)
+    private TopologyContent Unpin(TopologyContent content, long now, ShardMembersMap members, long time)
     {
         if (content.Life is not { Pinned.Length: > 0 } life) return content;
-        return content.WithPinned([.. life.Pinned.Where(shard => IsHeldByHand(content, shard, members, now, wall))]) ?? content;
+        return content.WithPinned([.. life.Pinned.Where(shard => IsHeldByHand(content, shard, members, now, time))]) ?? content;
     }
 }

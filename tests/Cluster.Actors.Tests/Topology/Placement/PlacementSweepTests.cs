@@ -14,6 +14,7 @@ public sealed class PlacementSweepTests
     private readonly PlacementSweep _sweep = new(new MembershipSettings { DownAfter = TimeSpan.FromSeconds(5), ReplaceAfter = TimeSpan.FromSeconds(60) });
     private TopologyContent _content;
     private double _now = 1_000;
+    private double _clockError;
 
     public PlacementSweepTests()
     {
@@ -38,6 +39,19 @@ public sealed class PlacementSweepTests
         Assert.All(_content.Placements, placement => Assert.Equal(3, placement.Length));
         // What a shard's log begins with is not forgotten with it.
         for (int shard = 0; shard < 3; shard++) Assert.Equal(before.Placements[shard], _content.BirthOf(shard));
+    }
+
+    [Theory]
+    [InlineData(900)]
+    [InlineData(-900)]
+    public void A_mark_made_by_another_clock_neither_hastens_nor_delays_the_replacement(int error)
+    {
+        After(20, []);
+        After(10, [3]);
+        _sweep.Rest();
+        _clockError = error;
+        Assert.Contains(After(40, [3]).Placements, placement => placement.Contains(_ids[3]));
+        Assert.DoesNotContain(After(40, [3]).Placements, placement => placement.Contains(_ids[3]));
     }
 
     [Fact]
@@ -86,7 +100,7 @@ public sealed class PlacementSweepTests
                 _members.Take(new NodeReport(_ids[node], 1, _content.Epoch, 0, (long)_now, led), Micros(_now), (_, _) => { });
             }
 
-            _content = _sweep.Next(_content, _members, Micros(_now), Micros(_now)) is { } next ? next with { Epoch = _content.Epoch + 1 } : _content;
+            _content = _sweep.Next(_content, _members, Micros(_now), Micros(_now + _clockError)) is { } next ? next with { Epoch = _content.Epoch + 1 } : _content;
         }
 
         return _content;

@@ -1,0 +1,57 @@
+using Cluster.Actors.Time;
+using Cluster.Actors.Topology;
+
+namespace Cluster.Actors.Peers;
+
+// Clock readings ride on frames that are sent anyway. A peer of a build that cannot read them is judged by its frames' headers.
+public sealed partial class PeerLink
+{
+    private const long ReadingMicros = 200_000;
+
+    private bool _exchangesReadings;
+    private long _readingDueAt;
+
+    private void NotePeerLevels(FeatureRange? levels)
+    {
+        _exchangesReadings = levels?.Highest >= FeatureLevels.ClockRecords && _settings.Levels.Highest >= FeatureLevels.ClockRecords;
+        _readingDueAt = 0;
+    }
+
+    private bool IsAskedForReading => _exchangesReadings && _readingDueAt == 0;
+
+    private bool TakeReadingTurn()
+    {
+        long now = _clocks.Hybrid.Steady;
+        if (now < _readingDueAt) return false;
+        _readingDueAt = now + ReadingMicros;
+        return true;
+    }
+
+    private void AppendReadingIfDue()
+    {
+        if (!_exchangesReadings || !TakeReadingTurn()) return;
+        _out.U8((byte)PeerItemKind.ClockReading);
+        _out.I32(0);
+        int lengthAt = _out.PlaceI32();
+        int start = _out.Length;
+        _clocks.ReadingFor(_address.Node).WriteTo(_out);
+        _out.PatchI32(lengthAt, _out.Length - start);
+        _outItems++;
+    }
+
+    private void OnHeaderClocks(in PeerFrameHeader header)
+    {
+        _clocks.Hybrid.Observe(header.Hlc);
+        if (_exchangesReadings || !TakeReadingTurn()) return;
+        _clocks.HeardWall(_address.Node, header.Wall);
+        _status.SkewMicros = _clocks.SkewOf(_address.Node);
+    }
+
+    private void OnReading(ReadOnlyMemory<byte> body)
+    {
+        var reading = ClockReading.Read(body);
+        _clocks.Heard(_address.Node, reading);
+        _status.SkewMicros = _clocks.SkewOf(_address.Node);
+        if (reading.Flags.HasFlag(ClockFlags.WantsAnswer)) _readingDueAt = 0;
+    }
+}

@@ -1,0 +1,116 @@
+using System.Security.Cryptography;
+using Cluster.Actors.Time;
+using Cluster.Storage;
+using Cluster.Storage.Time;
+using Microsoft.Extensions.Logging;
+
+namespace Cluster.Node.Hosting;
+
+/// <summary>Runs the node's clocks: ticks them, logs what changes, and keeps their state in the data folder.</summary>
+internal sealed class ClockKeeper : IAsyncDisposable
+{
+    private const long SaveMicros = 60_000_000;
+    private const long WaitWarningMicros = 10_000_000;
+    private static readonly TimeSpan TickInterval = TimeSpan.FromMilliseconds(100);
+
+    private readonly NodeClocks _clocks;
+    private readonly NodeStorage _storage;
+    private readonly ILogger _log;
+    private readonly Guid _boot;
+    private readonly PeriodicTimer _timer = new(TickInterval);
+    private readonly Task _running;
+    private Task _saving = Task.CompletedTask;
+    private ClockState? _saved;
+    private volatile Action? _wakeShards;
+
+    public ClockKeeper(NodeClocks clocks, NodeStorage storage, ILogger log)
+    {
+        (_clocks, _storage, _log) = (clocks, storage, log);
+        _boot = SteadyClockId(storage.Environment.BootId);
+        try
+        {
+            if (ClockState.Load(storage.Environment.Files, storage.Folder) is { } saved) clocks.Restore(saved, _boot);
+        }
+        catch (StateFileException damaged)
+        {
+            log.LogWarning("{Cause}; the node learns the time from its peers and its logs, and writes the file again", damaged.Message);
+        }
+
+        _running = RunAsync();
+    }
+
+    /// <summary>The node has shards from now on. They are woken when the clocks have news for them.</summary>
+    public void Attach(Action wakeShards) => _wakeShards = wakeShards;
+
+    public async ValueTask DisposeAsync()
+    {
+        _timer.Dispose();
+        await _running.ConfigureAwait(false);
+        await _saving.ConfigureAwait(false);
+        if (_clocks.State(_boot) is { } state) Save(state);
+    }
+
+    /// <summary>A time namespace shifts the steady clock under the same boot id.</summary>
+    private static Guid SteadyClockId(Guid boot)
+    {
+        const string Offsets = "/proc/self/timens_offsets";
+        if (boot == Guid.Empty || BootClock.Instance is null) return Guid.Empty;
+        return File.Exists(Offsets) ? new Guid(SHA256.HashData([.. boot.ToByteArray(), .. File.ReadAllBytes(Offsets)]).AsSpan(0, 16)) : boot;
+    }
+
+    private async Task RunAsync()
+    {
+        var before = (_clocks.Verdict, _clocks.Hybrid.Leaps, _clocks.IsAgreed, _clocks.RecordsAllowed);
+        long? warnAt = null;
+        while (await _timer.WaitForNextTickAsync().ConfigureAwait(false))
+        {
+            _clocks.Tick();
+            var now = (_clocks.Verdict, _clocks.Hybrid.Leaps, _clocks.IsAgreed, _clocks.RecordsAllowed);
+            if (now != before) _wakeShards?.Invoke();
+            if (now.Verdict != before.Verdict) LogVerdict(now.Verdict);
+            if (now.Leaps.Sum - before.Leaps.Sum is var leap && Math.Abs(leap) > _clocks.Hybrid.SkewMax)
+                _log.LogWarning("the time of day has leapt by {Seconds:0.0} s; timestamps follow, and no time to live changes", leap / 1e6);
+            before = now;
+            SaveIfDue();
+            if (now.IsAgreed || _wakeShards is null) continue;
+            warnAt ??= _clocks.Hybrid.Steady + WaitWarningMicros;
+            if (_clocks.Hybrid.Steady < warnAt) continue;
+            warnAt = long.MaxValue;
+            _log.LogWarning(
+                "this node leads no shard until the wall clocks of a majority of the nodes agree: start the other nodes and set their clocks, "
+                + "or check this clock and restart with -D cluster.trust-clock=on");
+        }
+    }
+
+    private void LogVerdict(ClockVerdict verdict)
+    {
+        if (verdict == ClockVerdict.Wrong)
+            _log.LogError("the wall clock of this node is wrong: a majority agrees on another time; it hands over what it leads until the clock is set");
+        else if (verdict == ClockVerdict.Doubtful)
+            _log.LogWarning("the wall clocks of the nodes differ, and no majority agrees: set them; /api/replication shows each peer's skew");
+        else
+            _log.LogInformation("the wall clock of this node is within the permitted skew of its peers");
+    }
+
+    /// <summary>On a thread of its own: a disk that hangs must not stop the ticks.</summary>
+    private void SaveIfDue()
+    {
+        if (!_saving.IsCompleted || _clocks.State(_boot) is not { } state) return;
+        if (_saved is { } saved && saved.Leaps == state.Leaps && state.Steady - saved.Steady < SaveMicros
+            && Math.Abs(state.Time - state.Steady - (saved.Time - saved.Steady)) < _clocks.Hybrid.SkewMax / 2) return;
+        _saved = state;
+        _saving = Task.Factory.StartNew(() => Save(state), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+    }
+
+    private void Save(ClockState state)
+    {
+        try
+        {
+            state.Save(_storage.Environment.Files, _storage.Folder);
+        }
+        catch (StorageException failure)
+        {
+            _log.LogWarning("{File} was not saved: {Cause}", ClockState.FileName, failure.Message);
+        }
+    }
+}

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Globalization;
 using Cluster.Scenarios.Faults;
 using Cluster.Scenarios.Harness;
+using Cluster.Scenarios.Workloads;
 using Xunit;
 using Xunit.Abstractions;
 
@@ -10,6 +11,7 @@ namespace Cluster.Scenarios;
 /// <summary>
 /// All workloads under faults that a seed picks. CLUSTER_NEMESIS_SEED and CLUSTER_NEMESIS_FAULTS (how many) repeat one, CLUSTER_NEMESIS_NODES and CLUSTER_NEMESIS_KINDS (names of
 /// <see cref="FaultKind"/>, one after the other) take the place of its choices; CLUSTER_NEMESIS_MINUTES goes on with further seeds for that long.
+/// CLUSTER_NEMESIS_PACE is the time between two commands of a client, in milliseconds.
 /// </summary>
 public class NemesisScenarios(ITestOutputHelper output)
 {
@@ -21,41 +23,50 @@ public class NemesisScenarios(ITestOutputHelper output)
         int faults = (int)Number("CLUSTER_NEMESIS_FAULTS", 8);
         FaultKind[]? kinds = Environment.GetEnvironmentVariable("CLUSTER_NEMESIS_KINDS") is { Length: > 0 } names ? [.. names.Split(',').Select(Enum.Parse<FaultKind>)] : null;
         int? nodes = Number("CLUSTER_NEMESIS_NODES", 0) is > 0 and var count ? (int)count : null;
+        var pace = TimeSpan.FromMilliseconds(Number("CLUSTER_NEMESIS_PACE", minutes > 0 ? 50 : 10));
         if (seed == 0)
         {
-            await new Nemesis(4, Say) { Nodes = 3, Count = 2, LongestHold = TimeSpan.FromSeconds(2), Faults = [FaultKind.IsolateLeader, FaultKind.HungDisk, FaultKind.KillLeader] }.RunAsync();
+            FaultKind[] few = [FaultKind.IsolateLeader, FaultKind.HungDisk, FaultKind.KillLeader, FaultKind.ClockLeap];
+            var brief = new Nemesis(4, Say) { Nodes = 3, Count = few.Length, LongestHold = TimeSpan.FromSeconds(2), Faults = few };
+            await brief.RunAsync(pace);
+            Assert.All(
+                (string[])["expiry.expired", "scan.keys", "policy.local.acknowledged", "policy.regions-2.acknowledged", "outages"],
+                name => Assert.True(brief.Tally[name] > 0, name));
             return;
         }
 
         var failed = new List<int>();
         var clock = Stopwatch.StartNew();
-        var plans = new Queue<Nemesis>(minutes > 0 ? Directed() : []);
+        var total = new Tally();
+        var plans = new Queue<Nemesis>(Number("CLUSTER_NEMESIS_SEED", 0) == 0 ? Directed() : []);
         do
         {
-            int number = plans.Count > 0 ? 0 : seed++;
-            var plan = plans.Count > 0 ? plans.Dequeue() : new Nemesis(number, Say) { Count = faults, Faults = kinds, Nodes = nodes };
+            var plan = plans.Count > 0 ? plans.Dequeue() : new Nemesis(seed++, Say) { Count = faults, Faults = kinds, Nodes = nodes };
             runs++;
             try
             {
-                await plan.RunAsync();
+                await plan.RunAsync(pace);
+                total.Add(plan.Tally);
             }
             catch (Exception failure)
             {
-                failed.Add(number);
+                failed.Add(plan.Seed);
                 Say(failure.ToString());
             }
         }
         while (clock.Elapsed.TotalMinutes < minutes);
 
         Say($"nemesis: {runs} runs, seeds up to {seed - 1}, {clock.Elapsed.TotalHours:F2} h, {failed.Count} failed {string.Join(' ', failed)}");
+        Say($"total of the runs that passed: {total}");
         Assert.Empty(failed);
     }
 
-    /// <summary>What no seed is sure to pick, before the seeds of a long run.</summary>
+    /// <summary>What no seed is sure to pick, before the seeds of a long run that names no first seed.</summary>
     private IEnumerable<Nemesis> Directed() =>
     [
         new(5, Say) { Nodes = 5, Count = 3, Faults = [FaultKind.ShardMajorityInMinority] },
         new(6, Say) { Nodes = 3, Count = 3, Faults = [FaultKind.StopLeader], ShortestHold = TimeSpan.FromSeconds(60) },
+        new(7, Say) { Nodes = 3, Count = 4, Faults = [FaultKind.RestartWithWrongClock, FaultKind.TransferWithoutOne] },
     ];
 
     /// <summary>At once as well, where somebody watches a run of hours.</summary>

@@ -1,6 +1,7 @@
 using Cluster.Scenarios.Harness;
 using Xunit;
 using Xunit.Abstractions;
+using static Cluster.Scenarios.Harness.Certificates;
 
 namespace Cluster.Scenarios;
 
@@ -103,16 +104,6 @@ public class StrangerScenarios(ITestOutputHelper output)
         }
 
         static bool IsRefusal(string line) => line.Contains("its certificate is refused", StringComparison.Ordinal);
-
-        static string SeedNodes(params int[] ports) => $"akka.cluster.seed-nodes=[{string.Join(", ", ports.Select(port => $"\"akka.ssl.tcp://cluster@127.0.0.1:{port}\""))}]";
-    }
-
-    /// <summary>By the script of the example.</summary>
-    private static void Issue(string folder, int days)
-    {
-        var root = new DirectoryInfo(AppContext.BaseDirectory);
-        while (!File.Exists(Path.Combine(root!.FullName, "Cluster.sln"))) root = root.Parent;
-        Shell.Run("env", $"DAYS={days}", Path.Combine(root.FullName, "hocon", "three-nodes-tls", "make-secrets"), folder);
     }
 
     /// <summary>What the node has said about that stranger; the stranger itself about everybody.</summary>

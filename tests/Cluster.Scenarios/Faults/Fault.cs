@@ -1,4 +1,6 @@
+using System.Net.Sockets;
 using Cluster.Scenarios.Harness;
+using Cluster.Scenarios.Workloads;
 
 namespace Cluster.Scenarios.Faults;
 
@@ -22,10 +24,18 @@ internal enum FaultKind
     HungDisk,
     FullDisk,
     RollingRestart,
+
+    /// <summary>Leaders change while a node is dead: writes that wait for its copy are repeated to the next leader.</summary>
+    TransferWithoutOne,
+    ClockLeap,
+    RestartWithWrongClock,
+
+    /// <summary>Comes alone: a leap of all clocks while all nodes are down would be the same as a long power cut.</summary>
+    AllClocksLeap,
 }
 
 /// <summary>One fault of a kind, at nodes that the seed picks, begun at once; <see cref="FaultyCluster.EndFaultsAsync"/> ends all faults.</summary>
-internal sealed class Fault(FaultyCluster cluster, Random random, FaultKind kind)
+internal sealed class Fault(FaultyCluster cluster, WallClock[] clocks, Random random, FaultKind kind)
 {
     private const int StormRestarts = 4;
 
@@ -33,7 +43,7 @@ internal sealed class Fault(FaultyCluster cluster, Random random, FaultKind kind
     private const long BytesLeft = 8 << 10;
 
     /// <returns>What was done, and to whom.</returns>
-    public async Task<string> BeginAsync()
+    public async Task<string> BeginAsync(ClusterObserver observer)
     {
         var running = cluster.All.Where(node => node is { Runs: true, Process: { IsStopped: false, WasEnded: false } }).ToArray();
         if (running.Length == 0) return $"{kind}: nobody is left";
@@ -114,6 +124,17 @@ internal sealed class Fault(FaultyCluster cluster, Random random, FaultKind kind
                 }
 
                 return Said(running);
+            case FaultKind.TransferWithoutOne:
+                one.Process!.Send(Signal.Kill);
+                await Hold.ForAsync(TimeSpan.FromMilliseconds(200));
+                observer.BeginOutages();
+
+                // Writes from before the kill time out first; those after them cannot have reached the dead node.
+                await Hold.ForAsync(MixedLoad.ReplyLimit);
+                random.Shuffle(running);
+                return $"{Said(one)}: {await TransferAsync(running.Where(node => node != one).Take(2))}";
+            case FaultKind.ClockLeap or FaultKind.RestartWithWrongClock or FaultKind.AllClocksLeap:
+                return await SetClocksAsync(random.Next(2) == 0 ? leader : one);
             default:
                 throw new InvalidOperationException($"{kind}");
         }
@@ -121,11 +142,54 @@ internal sealed class Fault(FaultyCluster cluster, Random random, FaultKind kind
 
     private string Said(params Member[] nodes) => $"{kind} {string.Join(",", nodes.Select(node => node.Name))}";
 
+    private async Task<string> SetClocksAsync(Member node)
+    {
+        int offset = WallClock.OffsetsInSeconds[random.Next(WallClock.OffsetsInSeconds.Length)];
+        if (clocks.Any(clock => clock.IsWrong)) return $"{kind}: a clock is wrong already";
+        if (kind == FaultKind.AllClocksLeap)
+        {
+            foreach (var clock in clocks) clock.Set(offset);
+            await Hold.ForAsync(WallClock.Settling);
+            return $"{kind} by {offset} s";
+        }
+
+        bool restarts = kind == FaultKind.RestartWithWrongClock;
+        if (restarts && node == cluster.OnDisk && (cluster.Disk.IsFrozen || cluster.Disk.IsFull)) return $"{kind}: its disk takes nothing";
+        if (restarts) await node.KillAsync();
+        clocks[cluster.PlaceOf(node)].Set(offset);
+        await (restarts ? node.StartAsync() : Hold.ForAsync(WallClock.Settling / 2));
+        return $"{Said(node)} by {offset} s";
+    }
+
+    /// <summary>Asks for every shard to go to each of these nodes in turn. Under faults any answer is in order.</summary>
+    public static async Task<string> TransferAsync(IEnumerable<Member> targets)
+    {
+        int done = 0;
+        foreach (var target in targets)
+        {
+            try
+            {
+                using var client = target.Connect();
+                int shards = (await target.TopologyAsync()).Shards.Length;
+                await client.SendAsync(Enumerable.Range(0, shards).Select(i => (string[])["CLUSTER", "TRANSFER", $"{i}", target.Name]));
+                done += (await client.ReceiveAsync(shards)).Count(reply => reply.IsOk);
+            }
+            catch (Exception e)
+                when (e is HttpRequestException or IOException or SocketException or TimeoutException or TaskCanceledException)
+            {
+                return $"{done} transfers, then {target.Name} did not answer";
+            }
+        }
+
+        return $"{done} transfers";
+    }
+
     private async Task<string> CutOffMajorityOfAShardAsync(CutKind cut)
     {
         if (cluster.All.Length != 5 || cluster.All.Any(node => node is not { Runs: true, Process: { IsStopped: false, WasEnded: false } })) return $"{kind}: needs five running nodes";
         if (cluster.Network.IsCut) return $"{kind}: with another cut nobody has a majority of the meta shard, and nobody is taken out of the Akka cluster";
         if (cluster.Disk.IsFrozen || cluster.Disk.IsFull) return $"{kind}: with a disk that takes nothing neither two replicas nor three nodes are sure to be a majority";
+        if (clocks.Any(clock => clock.IsWrong)) return $"{kind}: a node with a wrong clock does not lead";
         int pick = random.Next(1_000);
         TopologyDocument topology = null!;
         await Poll.UntilAsync("every replica's node is known by its name", async () =>

@@ -12,6 +12,9 @@ internal sealed class Nemesis(int seed, Action<string> say)
 {
     private static readonly FaultKind[] All = Enum.GetValues<FaultKind>();
 
+    /// <summary>After this a signal has usually taken effect.</summary>
+    private static readonly TimeSpan SignalDelay = TimeSpan.FromMilliseconds(100);
+
     /// <summary>Overwritten for a directed run; null = the seed picks.</summary>
     public FaultKind[]? Faults { get; init; }
 
@@ -24,28 +27,45 @@ internal sealed class Nemesis(int seed, Action<string> say)
 
     public TimeSpan ShortestHold { get; init; } = TimeSpan.FromSeconds(0.2);
 
-    public async Task RunAsync()
+    public int Seed => seed;
+
+    /// <summary>What was done and checked.</summary>
+    public Tally Tally { get; } = new();
+
+    /// <param name="pace">Between two commands of a client.</param>
+    public async Task RunAsync(TimeSpan pace)
     {
+        using var folder = new Folder();
         var random = new Random(seed);
         int nodes = Nodes ?? (random.Next(3) == 0 ? 5 : 3);
         // Small limits, so that a disk becomes full before anything else, and files are closed and merged within a run.
         using var cluster = new FaultyCluster(nodes, "cluster.free-bytes-low=0", "cluster.free-bytes-high=0", "cluster.segment-bytes=1MiB", "cluster.merge.min-bytes=1MiB");
+        WallClock[] clocks = [.. cluster.All.Select(node => new WallClock(node, folder.Path))];
+        var observer = new ClusterObserver(cluster);
         try
         {
             await cluster.StartAsync();
             await cluster.IsWholeAsync();
-            await using var load = await MixedLoad.StartAsync(cluster, $"s{seed}", seed);
+            await observer.SampleAsync();
+            await using var load = await MixedLoad.StartAsync(cluster, $"s{seed}", seed, pace, observer.History);
             await load.MoreAsync(200);
             var clock = Stopwatch.StartNew();
             for (int i = 0; i < Count; i++)
             {
-                await FaultsAsync(cluster, random, i, clock);
+                await FaultsAsync(cluster, clocks, observer, random, i, clock);
                 await load.MoreAsync(100);
+                await observer.SampleAsync();
             }
 
             var members = await cluster.AreMembersAsync();
             say($"seed {seed}: all are members again {members.TotalSeconds:F1} s later");
-            say($"seed {seed}: {nodes} nodes, {Count} faults in {clock.Elapsed.TotalSeconds:F0} s: {await load.StopAndJudgeAsync(cluster.All[random.Next(nodes)])}");
+            await load.StopAsync();
+            await cluster.IsWholeUnderLoadAsync();
+            await observer.SampleAsync();
+            Tally.Add("seconds", (long)clock.Elapsed.TotalSeconds);
+            Tally.Add("outages", observer.History.Outages.Count);
+            await load.JudgeAsync(cluster.All[random.Next(nodes)], Tally);
+            say($"seed {seed}: {nodes} nodes: {Tally}");
         }
         catch (Exception failure)
         {
@@ -54,20 +74,32 @@ internal sealed class Nemesis(int seed, Action<string> say)
         }
     }
 
-    private async Task FaultsAsync(FaultyCluster cluster, Random random, int number, Stopwatch clock)
+    private async Task FaultsAsync(
+        FaultyCluster cluster, WallClock[] clocks, ClusterObserver observer, Random random, int number, Stopwatch clock)
     {
         int atOnce = random.Next(3) == 0 ? 2 : 1;
         for (int i = 0; i < atOnce; i++)
         {
             var kind = Faults is { } given ? given[(number + i) % given.Length] : All[random.Next(All.Length)];
-            string what = $"{clock.Elapsed.TotalSeconds,6:F1} s: {await new Fault(cluster, random, kind).BeginAsync()}";
+            if (i > 0 && (kind == FaultKind.AllClocksLeap || clocks.All(wall => wall.IsWrong))) break;
+            Tally.Add($"fault.{kind}");
+            string what = $"{clock.Elapsed.TotalSeconds,6:F1} s: {await new Fault(cluster, clocks, random, kind).BeginAsync(observer)}";
             say($"seed {seed}: {what}");
             foreach (var node in cluster.All) node.Log.Note(what);
+            await Hold.ForAsync(SignalDelay);
+            observer.BeginOutages();
             await Hold.ForAsync(ShortestHold + (LongestHold * random.NextDouble() * random.NextDouble()));
         }
 
+        observer.EndOutages();
+        var wrong = Array.FindAll(clocks, wall => wall.IsWrong);
+        foreach (var wall in wrong) wall.Set(0);
         await cluster.EndFaultsAsync();
+        if (wrong.Length > 0) await Hold.ForAsync(WallClock.Settling);
         var whole = await cluster.IsWholeUnderLoadAsync();
         say($"seed {seed}: {clock.Elapsed.TotalSeconds,6:F1} s: whole {whole.TotalSeconds:F1} s after the last process was ready");
+
+        // What a wrong clock has left in a node shows once that node leads.
+        if (wrong is [{ Node: var corrected }]) say($"seed {seed}: to {corrected.Name}: {await Fault.TransferAsync([corrected])}");
     }
 }

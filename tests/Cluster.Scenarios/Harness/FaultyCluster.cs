@@ -2,7 +2,7 @@ namespace Cluster.Scenarios.Harness;
 
 /// <summary>
 /// Nodes each on a host of its own, on networks that can be cut, one of them (the last) on a disk that can hang or be full. Configured as shipped, but for what is
-/// given.
+/// given. The nodes alternate between two regions.
 /// </summary>
 internal sealed class FaultyCluster : NodeGroup
 {
@@ -20,7 +20,8 @@ internal sealed class FaultyCluster : NodeGroup
         Disk = new SmallDisk(FolderOf(nodes - 1), DiskBytes);
         All = [.. Enumerable.Range(0, nodes).Select(place => new Member(
             Network[place], $"node-{place + 1}", place == nodes - 1 ? Path.Combine(Disk.Folder, "data") : FolderOf(place), RemotingPort,
-            [$"akka.cluster.seed-nodes=[{seeds}]", $"cluster.bootstrap-expect={nodes}", .. definitions], RespPort, HttpPort))];
+            [$"akka.cluster.seed-nodes=[{seeds}]", $"cluster.bootstrap-expect={nodes}", $"cluster.region=r{place % 2}", .. definitions],
+            RespPort, HttpPort))];
     }
 
     public Network Network { get; }

@@ -53,13 +53,17 @@ internal sealed class Member : IDisposable
     /// <summary>Feature levels that it takes for those of its build next time, like 1-1; null = what the build says.</summary>
     public string? Levels { get; set; }
 
+    /// <summary>Added to the environment of its next process.</summary>
+    public Dictionary<string, string?> Variables { get; } = [];
+
     public bool Runs => Process is { Runs: true };
 
     /// <summary>Starts the process; it is not ready yet.</summary>
     public NodeProcess Start()
     {
         Process?.Dispose();
-        Process = NodeProcess.StartNode(Log, Host.Namespace, Program, Levels, _arguments);
+        (string, string?)[] variables = [("CLUSTER_FEATURE_LEVELS", Levels), .. Variables.Select(pair => (pair.Key, pair.Value))];
+        Process = NodeProcess.StartNode(Log, Host.Namespace, Program, variables, _arguments);
         return Process;
     }
 

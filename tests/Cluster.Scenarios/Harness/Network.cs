@@ -18,22 +18,19 @@ internal enum CutKind
 internal sealed class Network : IDisposable
 {
     private const string Prefix = "scen";
+    private const int Subnets = 1 << 14, ClaimAttempts = 8;
     private static int _count;
 
     private readonly string _name;
-    private readonly string _cable;
-    private readonly string _subnet;
     private readonly int _hosts;
+    private string? _cable;
+    private string _subnet = "";
 
     public Network(int hosts)
     {
         RemoveLeftovers();
         int number = Interlocked.Increment(ref _count), process = Environment.ProcessId;
         _name = $"{Prefix}{process}-{number}";
-        _cable = $"{Prefix[0]}{process}x{number}";
-        // One of 2^14 networks below 10.64.0.0/10: runs side by side hardly meet, and if they do the second one fails when it adds its address.
-        int place = (process * 7 + number) & 0x3FFF;
-        _subnet = $"10.{64 + (place >> 8)}.{place & 0xFF}";
         _hosts = hosts;
         try
         {
@@ -96,9 +93,10 @@ internal sealed class Network : IDisposable
 
     public void Dispose()
     {
+        // First, while the name is certainly ours: the cable would go with the hub too.
+        if (_cable is not null) Shell.Try("ip", "link", "del", _cable);
         for (int place = 0; place < _hosts; place++) Shell.Try("ip", "netns", "del", NamespaceOf(place));
         Shell.Try("ip", "netns", "del", Hub);
-        Shell.Try("ip", "link", "del", _cable);
     }
 
     private string Hub => _name + "-hub";
@@ -112,6 +110,7 @@ internal sealed class Network : IDisposable
         Ip($"netns add {Hub}");
         Ip($"-n {Hub} link add switch type bridge");
         Ip($"-n {Hub} link set switch up");
+        ClaimSubnet();
         for (int place = 0; place < _hosts; place++)
         {
             string host = NamespaceOf(place);
@@ -123,10 +122,25 @@ internal sealed class Network : IDisposable
             Ip($"-n {Hub} link set plug{place} master switch up");
         }
 
-        Ip($"link add {_cable} type veth peer name cable netns {Hub}");
         Ip($"-n {Hub} link set cable master switch up");
         Ip($"addr add {_subnet}.254/24 dev {_cable}");
         Ip($"link set {_cable} up");
+    }
+
+    /// <summary>Takes a network below 10.64.0.0/10. The cable is named after it, so no two runs can have the same.</summary>
+    private void ClaimSubnet()
+    {
+        string? failure = null;
+        for (int attempt = 0; attempt < ClaimAttempts; attempt++)
+        {
+            int place = Random.Shared.Next(Subnets);
+            failure = Shell.Try("ip", "link", "add", $"{Prefix}{place}", "type", "veth", "peer", "name", "cable", "netns", Hub);
+            if (failure is not null) continue;
+            (_cable, _subnet) = ($"{Prefix}{place}", $"10.{64 + (place >> 8)}.{place & 0xFF}");
+            return;
+        }
+
+        throw new InvalidOperationException(failure);
     }
 
     private void Filter(int place, IEnumerable<string> rules) =>

@@ -40,7 +40,7 @@ internal abstract class NodeGroup : IDisposable
             var topology = await All[0].TopologyAsync();
             begin ??= topology;
             return topology.NotLedBy(names) ?? topology.NotCaughtUp(begin);
-        });
+        }, Poll.Seldom);
     }
 
     /// <summary>Each node is up in the eyes of each: they have found into one Akka cluster again.</summary>
@@ -50,7 +50,7 @@ internal abstract class NodeGroup : IDisposable
             foreach (var node in (await witness.TopologyAsync()).Nodes)
                 if (node.Status != "up") return $"{node.Name} is {node.Status} for {witness.Name}";
         return null;
-    });
+    }, Poll.Seldom);
 
     /// <summary>Every shard has a leader among the living.</summary>
     public Task<TimeSpan> IsLedByTheLivingAsync()

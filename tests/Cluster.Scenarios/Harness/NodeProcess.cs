@@ -35,6 +35,9 @@ internal sealed partial class NodeProcess : IDisposable
         log.Note($"process {_process.Id}: {string.Join(' ', start.ArgumentList)}");
     }
 
+    public static string DefaultProgram =>
+        Environment.GetEnvironmentVariable("CLUSTER_PROGRAM") ?? Path.Combine(AppContext.BaseDirectory, "Cluster.Node");
+
     public int Id => _process.Id;
 
     public bool Runs => !_process.HasExited;
@@ -62,18 +65,20 @@ internal sealed partial class NodeProcess : IDisposable
         }
     }
 
-    /// <param name="levels">It takes itself for a build of these feature levels (CLUSTER_FEATURE_LEVELS); null: for what it is.</param>
-    public static NodeProcess StartNode(NodeLog log, string? networkNamespace, string? program, string? levels, params IEnumerable<string> arguments) =>
-        Start(log, networkNamespace, program, ["node", .. arguments, "--with-parent"], ("CLUSTER_FEATURE_LEVELS", levels));
+    /// <param name="variables">Added to its environment, but for those without a value.</param>
+    public static NodeProcess StartNode(
+        NodeLog log, string? networkNamespace, string? program, (string, string?)[] variables, params IEnumerable<string> arguments) =>
+        Start(log, networkNamespace, program, ["node", .. arguments, "--with-parent"], variables);
 
     public static NodeProcess Start(NodeLog log, params IEnumerable<string> arguments) => Start(log, null, null, arguments);
 
     /// <summary>The process kills itself when it comes to that point (CLUSTER_CRASH_POINT).</summary>
     public static NodeProcess StartUntil(string crashPoint, NodeLog log, params IEnumerable<string> arguments) => Start(log, null, null, arguments, ("CLUSTER_CRASH_POINT", crashPoint));
 
-    private static NodeProcess Start(NodeLog log, string? networkNamespace, string? program, IEnumerable<string> arguments, (string Name, string? Value)? variable = null)
+    private static NodeProcess Start(
+        NodeLog log, string? networkNamespace, string? program, IEnumerable<string> arguments, params (string, string?)[] variables)
     {
-        program ??= Environment.GetEnvironmentVariable("CLUSTER_PROGRAM") ?? Path.Combine(AppContext.BaseDirectory, "Cluster.Node");
+        program ??= DefaultProgram;
         if (networkNamespace is not null)
         {
             arguments = ["netns", "exec", networkNamespace, program, .. arguments]; // which becomes the program: the process id stays
@@ -87,7 +92,8 @@ internal sealed partial class NodeProcess : IDisposable
             RedirectStandardError = true,
             UseShellExecute = false,
         };
-        if (variable is (var name, { } value)) start.Environment[name] = value;
+        foreach (var (name, value) in variables)
+            if (value is not null) start.Environment[name] = value;
         foreach (string argument in arguments) start.ArgumentList.Add(argument);
         return new NodeProcess(start, log);
     }
@@ -144,6 +150,13 @@ internal sealed partial class NodeProcess : IDisposable
     {
         if (Runs) _process.Kill(entireProcessTree: true);
         _process.WaitForExit();
+        if (_process.StartInfo.Environment.ContainsKey("FAKETIME_TIMESTAMP_FILE"))
+        {
+            // libfaketime leaves these behind when it is killed.
+            File.Delete($"/dev/shm/faketime_shm_{Id}");
+            File.Delete($"/dev/shm/sem.faketime_sem_{Id}");
+        }
+
         _process.Dispose();
     }
 

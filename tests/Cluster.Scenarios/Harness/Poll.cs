@@ -10,6 +10,9 @@ internal static class Poll
     public static readonly TimeSpan Patience = TimeSpan.FromSeconds(
         int.TryParse(Environment.GetEnvironmentVariable("CLUSTER_SCENARIOS_PATIENCE"), out int seconds) ? seconds : 90);
 
+    /// <summary>The interval for questions that cost the nodes much.</summary>
+    public static readonly TimeSpan Seldom = TimeSpan.FromMilliseconds(200);
+
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(20);
 
     public static Task<TimeSpan> UntilAsync(string what, Func<bool> condition) =>
@@ -18,10 +21,10 @@ internal static class Poll
     /// <param name="what">The condition, for the message.</param>
     /// <param name="missing">Null once the condition holds, else what is missing. A node that does not answer is one more thing missing.</param>
     /// <returns>How long it took.</returns>
-    public static async Task<TimeSpan> UntilAsync(string what, Func<Task<string?>> missing)
+    public static async Task<TimeSpan> UntilAsync(string what, Func<Task<string?>> missing, TimeSpan? interval = null)
     {
         var clock = Stopwatch.StartNew();
-        using var timer = new PeriodicTimer(Interval);
+        using var timer = new PeriodicTimer(interval ?? Interval);
         while (true)
         {
             string? last;

@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 
@@ -5,12 +6,13 @@ namespace Cluster.Scenarios.Harness;
 
 /// <summary>
 /// Free ports below the range that the system hands out by itself: a node that is restarted finds its port free again. Each is
-/// given out once per run.
+/// given out once per run. CLUSTER_SCENARIOS_PORTS=FIRST-LAST keeps runs on one machine apart.
 /// </summary>
 internal static class Ports
 {
-    private const int First = 20_000;
-    private const int End = 32_000;
+    private static readonly string[] Range = (Environment.GetEnvironmentVariable("CLUSTER_SCENARIOS_PORTS") ?? "20000-31999").Split('-');
+    private static readonly int First = int.Parse(Range[0], CultureInfo.InvariantCulture);
+    private static readonly int End = int.Parse(Range[1], CultureInfo.InvariantCulture) + 1;
 
     private static readonly Lock Guard = new();
     private static int _next = First + Random.Shared.Next(End - First);

@@ -71,9 +71,14 @@ internal sealed class RespClient : IDisposable
     public async Task<Reply> AnswerAsync(params string[] command)
     {
         Reply reply = default;
+        bool isSent = false;
         await Poll.UntilAsync($"an answer to {string.Join(' ', command)}", async () =>
         {
-            reply = await CallAsync(command);
+            // After a time-out the reply is still to come. Another command would take it for its own.
+            if (!isSent) await SendAsync(command);
+            isSent = true;
+            reply = await ReceiveAsync();
+            isSent = false;
             return reply.IsDefiniteRefusal || reply.IsUnknownOutcome ? reply.ToString() : null;
         });
         return reply;

@@ -13,5 +13,10 @@ internal sealed class LoadCounts
 
     public void AddUnknown() => Interlocked.Increment(ref _unknown);
 
-    public override string ToString() => $"{_known} commands answered, {_refused} refused, {_unknown} of unknown outcome";
+    public void AddTo(Tally tally)
+    {
+        tally.Add("commands.answered", _known);
+        tally.Add("commands.refused", _refused);
+        tally.Add("commands.unknown", _unknown);
+    }
 }

@@ -7,16 +7,20 @@ namespace Cluster.Scenarios.Workloads;
 /// <summary>
 /// Clients of all workloads at once: registers, names (SET NX), a set of unique keys, counters, lists and banks. Each client has one command under way, at any node, and
 /// goes elsewhere now and then and whenever its connection breaks; no command is ever sent twice. The histories are judged at the end.
+/// Beside them runs one <see cref="Workload"/> for expiry, one for SCAN and one for each commit policy.
 /// </summary>
 internal sealed class MixedLoad : IAsyncDisposable
 {
-    private const int CommandsPerConnection = 100;
+    private const int CommandsPerConnection = 100, Clients = 10;
 
     /// <summary>Longer than the nodes' write-timeout, so that the node speaks first if it can.</summary>
-    private static readonly TimeSpan ReplyLimit = TimeSpan.FromSeconds(7);
+    public static readonly TimeSpan ReplyLimit = TimeSpan.FromSeconds(7);
 
-    private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(10);
+    /// <summary>With three voters none of these may lose a write, so every history must have an order under any mix of them.</summary>
+    private static readonly string[] SafePolicies = [.. Enumerable.Repeat("quorum", 6), "ack-n 1", "ack-n 1", "all", "regions 2"];
 
+    private readonly TimeSpan _pace;
+    private readonly Workload[] _workloads;
     private readonly Member[] _nodes;
     private readonly string _prefix;
     private readonly KeyPool _registers, _names, _counters, _lists;
@@ -27,8 +31,9 @@ internal sealed class MixedLoad : IAsyncDisposable
     private readonly Task[] _clients;
     private int _lastClient;
 
-    private MixedLoad(Member[] nodes, string prefix, Bank[] banks, int seed, int clients)
+    private MixedLoad(Member[] nodes, string prefix, Bank[] banks, int seed, TimeSpan pace, ClusterHistory history)
     {
+        _pace = pace;
         _nodes = nodes;
         _prefix = prefix;
         _banks = banks;
@@ -36,18 +41,30 @@ internal sealed class MixedLoad : IAsyncDisposable
         _names = new KeyPool($"{prefix}:name", 4, 100);
         _counters = new KeyPool($"{prefix}:counter", 3, 5_000);
         _lists = new KeyPool($"{prefix}:list", 3, 1_000);
-        _clients = [.. Enumerable.Range(0, clients).Select(client => Task.Run(() => WorkAsync(new Random(HashCode.Combine(seed, client)))))];
+        var seeds = new Random(seed);
+        _workloads =
+        [
+            new ExpiryWorkload(prefix, seeds.Next()), new ScanWorkload(prefix, seeds.Next()),
+            .. PolicyWorkload.Policies.Select(policy => new PolicyWorkload(prefix, seeds.Next(), policy, history)),
+        ];
+        _clients =
+        [
+            .. Enumerable.Range(0, Clients).Select(_ => new Random(seeds.Next())).Select(random => Task.Run(() => WorkAsync(random))),
+
+            // A step of the others is several commands.
+            .. _workloads.Select(load => Task.Run(() => load.RunAsync(nodes, load is ExpiryWorkload ? pace : 4 * pace, _stop.Token))),
+        ];
     }
 
     public LoadCounts Counts { get; } = new();
 
     /// <summary>The cluster is whole.</summary>
-    public static async Task<MixedLoad> StartAsync(NodeGroup cluster, string prefix, int seed, int clients = 10)
+    public static async Task<MixedLoad> StartAsync(NodeGroup cluster, string prefix, int seed, TimeSpan pace, ClusterHistory history)
     {
         Bank[] banks = [new($"{{{prefix}:bank0}}"), new($"{{{prefix}:bank1}}")];
         using var client = cluster.All[0].Connect();
         foreach (var bank in banks) await OpenAsync(bank, client);
-        return new MixedLoad(cluster.All, prefix, banks, seed, clients);
+        return new MixedLoad(cluster.All, prefix, banks, seed, pace, history);
     }
 
     /// <summary>Until this many more commands than now have an answer.</summary>
@@ -61,13 +78,17 @@ internal sealed class MixedLoad : IAsyncDisposable
         });
     }
 
-    /// <summary>Ends the clients, reads everything once more, at this node, and judges.</summary>
-    /// <returns>What was checked; violations are an exception.</returns>
-    public async Task<string> StopAndJudgeAsync(Member reader)
+    public async Task StopAsync()
     {
         await _stop.CancelAsync();
         await Task.WhenAll(_clients);
+    }
+
+    /// <summary>After the stop: reads everything once more, at this node, and judges. Violations are an exception.</summary>
+    public async Task JudgeAsync(Member reader, Tally tally)
+    {
         using var client = reader.Connect();
+        foreach (var workload in _workloads) _violations.AddRange((await workload.JudgeAsync(client, tally)).Take(3));
         int undecided = 0;
         foreach (var history in _registers.All().Concat(_names.All()))
         {
@@ -97,9 +118,12 @@ internal sealed class MixedLoad : IAsyncDisposable
                 if (violation is not null) _violations.Add(violation);
                 return reply.Kind == ReplyKind.Array ? null : reply.ToString();
             });
-        if (_violations.Count > 0) throw new InvalidOperationException($"{_violations.Count} violations:\n{string.Join('\n', _violations.Take(5))}");
+        if (_violations.Count > 0) throw new InvalidOperationException($"{_violations.Count} violations:\n{string.Join('\n', _violations.Take(20))}");
         await WriteLoad.VerifyAsync(client, _set);
-        return $"{Counts}; {_registers.All().Count} registers, {_names.All().Count} names, {_counters.All().Count} counters, {_lists.All().Count} lists, {_set.Count} elements checked, {undecided} keys undecided";
+        Counts.AddTo(tally);
+        tally.Add("histories.checked", _registers.All().Count + _names.All().Count + _counters.All().Count + _lists.All().Count);
+        tally.Add("histories.undecided", undecided);
+        tally.Add("set.elements", _set.Count);
     }
 
     public async ValueTask DisposeAsync()
@@ -114,7 +138,7 @@ internal sealed class MixedLoad : IAsyncDisposable
 
     private async Task WorkAsync(Random random)
     {
-        using var timer = new PeriodicTimer(Pace);
+        using var timer = new PeriodicTimer(_pace);
         while (!_stop.IsCancellationRequested)
         {
             var node = _nodes[random.Next(_nodes.Length)];
@@ -123,6 +147,8 @@ internal sealed class MixedLoad : IAsyncDisposable
                 using var connection = RespClient.Connect(node.Host.Address, node.RespPort, ReplyLimit);
                 // A client of its own: writes of one connection are never reordered, also those of unknown outcome; what an earlier connection left behind may come later.
                 int client = Interlocked.Increment(ref _lastClient);
+                var set = await connection.CallAsync(["CLUSTER", "POLICY", .. SafePolicies[random.Next(SafePolicies.Length)].Split(' ')]);
+                if (!set.IsOk) Count(set, "CLUSTER POLICY");
                 for (int i = 0; i < CommandsPerConnection && !_stop.IsCancellationRequested; i++)
                 {
                     await OneAsync(client, connection, random);

@@ -1,0 +1,129 @@
+using Cluster.Scenarios.Harness;
+using Cluster.Scenarios.Workloads;
+using Xunit;
+using Xunit.Abstractions;
+
+namespace Cluster.Scenarios;
+
+/// <summary>
+/// A wall clock is wrong for a while and is set right; <see cref="ClockPromises"/> must hold. Each story runs with one offset, in seconds.
+/// CLUSTER_CLOCK_OFFSETS=all, or CLUSTER_SCENARIOS=long, runs each with all six; a list like 60,-3600 with those.
+/// </summary>
+public sealed class ClockScenarios(ITestOutputHelper output) : IDisposable
+{
+    private readonly Folder _folder = new();
+
+    private string Archive => Path.Combine(_folder.Path, "archive");
+
+    private string[] Settings => [$"cluster.archive.url={Archive}", "cluster.archive.rpo-target=200ms"];
+
+    public static TheoryData<int> Offsets(int usual) =>
+        [.. (Environment.GetEnvironmentVariable("CLUSTER_CLOCK_OFFSETS") ?? (Scale.Long ? "all" : "")) switch
+        {
+            "" => [usual],
+            "all" => WallClock.OffsetsInSeconds,
+            var list => list.Split(',').Select(int.Parse).ToArray(),
+        }];
+
+    public void Dispose() => _folder.Dispose();
+
+    [ClockTheory]
+    [MemberData(nameof(Offsets), 3_600)]
+    public Task A_node_that_started_with_a_wrong_clock_leads_without_harm_once_it_is_set_right(int offset) =>
+        RunAsync(new ThreeNodes(Settings), async (cluster, clocks, promises) =>
+        {
+            await RestartAsync(cluster.All[0], clocks[0], offset);
+            await promises.CheckAsync("while the clock is wrong");
+            await SetRightAndLeadAsync(cluster.All[0], clocks[0]);
+        });
+
+    [ClockTheory]
+    [MemberData(nameof(Offsets), 60)]
+    public Task A_wrong_clock_at_one_node_after_a_power_cut_does_no_harm(int offset) =>
+        RunAsync(new ThreeNodes(Settings), async (cluster, clocks, promises) =>
+        {
+            await Task.WhenAll(cluster.All.Select(node => node.KillAsync()));
+            clocks[0].Set(offset);
+            await cluster.StartAsync();
+            await promises.CheckAsync("while the clock is wrong");
+            await SetRightAndLeadAsync(cluster.All[0], clocks[0]);
+        });
+
+    [ClockTheory]
+    [MemberData(nameof(Offsets), 31_536_000)]
+    public Task A_leap_of_all_clocks_and_back_does_no_harm(int offset) =>
+        RunAsync(new ThreeNodes(Settings), (_, clocks, promises) => LeapAndReturnAsync(clocks, promises, offset));
+
+    [ClockTheory]
+    [MemberData(nameof(Offsets), 3_600)]
+    public Task A_leap_of_a_single_node_and_back_does_no_harm(int offset) =>
+        RunAsync(new SingleNode(_folder.Path, Settings), (_, clocks, promises) => LeapAndReturnAsync(clocks, promises, offset));
+
+    [ClockTheory]
+    [MemberData(nameof(Offsets), -3_600)]
+    public Task A_restart_of_a_single_node_with_a_wrong_clock_does_no_harm(int offset) =>
+        RunAsync(new SingleNode(_folder.Path, Settings), async (cluster, clocks, promises) =>
+        {
+            await RestartAsync(cluster.All[0], clocks[0], offset);
+            await promises.CheckAsync("while the clock is wrong");
+            await RestartAsync(cluster.All[0], clocks[0], 0);
+        });
+
+    private static async Task RestartAsync(Member node, WallClock clock, int offset)
+    {
+        node.Process!.Send(Signal.Terminate);
+        Assert.Equal(0, await node.Process.ExitCodeAsync());
+        clock.Set(offset);
+        await node.StartAsync();
+    }
+
+    private static async Task LeapAndReturnAsync(WallClock[] clocks, ClockPromises promises, int offset)
+    {
+        foreach (var clock in clocks) clock.Set(offset);
+        await Hold.ForAsync(WallClock.Settling);
+        await promises.CheckAsync("after the leap");
+        foreach (var clock in clocks) clock.Set(0);
+        await Hold.ForAsync(WallClock.Settling);
+    }
+
+    private static async Task SetRightAndLeadAsync(Member node, WallClock clock)
+    {
+        await Poll.UntilAsync("the node reports its clock", () => node.Log.Find(0, "clock of this node").Length > 0);
+        int from = node.Log.Count;
+        clock.Set(0);
+        await Poll.UntilAsync("its clock agrees", () => node.Log.Find(from, "within the permitted skew of its peers").Length > 0);
+        await Poll.UntilAsync("it leads shard 0", async () =>
+        {
+            using var client = node.Connect();
+            return await client.CallAsync("CLUSTER", "TRANSFER", "0", node.Name) is { IsOk: false } refusal ? refusal.ToString() : null;
+        }, Poll.Seldom);
+    }
+
+    private async Task RunAsync(NodeGroup nodes, Func<NodeGroup, WallClock[], ClockPromises, Task> story)
+    {
+        using var cluster = nodes;
+        WallClock[] clocks = [.. cluster.All.Select(node => new WallClock(node, _folder.Path))];
+        var promises = new ClockPromises(cluster.All);
+        try
+        {
+            await cluster.StartAsync();
+            await cluster.IsWholeAsync();
+            await promises.WriteKeysAsync();
+            await story(cluster, clocks, promises);
+            await promises.CheckAsync("after the clock was set right");
+            await promises.CheckRestoreAsync(Archive, Path.Combine(_folder.Path, "restored"));
+            Assert.True(promises.Broken.Count == 0, string.Join('\n', promises.Broken));
+        }
+        catch
+        {
+            output.WriteLine(string.Join('\n', promises.Broken));
+            output.WriteLine(cluster.Logs());
+            throw;
+        }
+    }
+
+    private sealed class SingleNode : NodeGroup
+    {
+        public SingleNode(string folder, string[] settings) => All = [new Member("node-1", Path.Combine(folder, "node-1"), 0, settings)];
+    }
+}

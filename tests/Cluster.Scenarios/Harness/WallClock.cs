@@ -1,0 +1,51 @@
+using System.Globalization;
+
+namespace Cluster.Scenarios.Harness;
+
+/// <summary>The wall clock of one member, from its next start on, set through libfaketime. Its steady clocks stay true.</summary>
+internal sealed class WallClock
+{
+    /// <summary>A minute, an hour and a year, ahead and behind.</summary>
+    public static readonly int[] OffsetsInSeconds = [60, -60, 3_600, -3_600, 31_536_000, -31_536_000];
+
+    /// <summary>For a process to see a leap, which takes a second, and for the nodes to follow it.</summary>
+    public static readonly TimeSpan Settling = TimeSpan.FromSeconds(6);
+
+    private static readonly string? Library = ((string[])["/usr/lib64", "/usr/local/lib", "/usr/lib"])
+        .Concat(Directory.Exists("/usr/lib") ? Directory.GetDirectories("/usr/lib", "*-linux-gnu") : [])
+        .Select(folder => Path.Combine(folder, "faketime", "libfaketimeMT.so.1"))
+        .FirstOrDefault(File.Exists);
+
+    private readonly string _file;
+
+    /// <param name="folder">For the file that holds the offset.</param>
+    public WallClock(Member node, string folder)
+    {
+        Node = node;
+        _file = Path.Combine(folder, node.Name + ".clock");
+        node.Variables["LD_PRELOAD"] = Library ?? throw new InvalidOperationException(WhyNot());
+        node.Variables["FAKETIME_TIMESTAMP_FILE"] = _file;
+        node.Variables["FAKETIME_CACHE_DURATION"] = "1";
+        node.Variables["FAKETIME_DONT_FAKE_MONOTONIC"] = "1";
+        node.Variables["FAKETIME_FORCE_MONOTONIC_FIX"] = "0"; // timed waits stay as the runtime asks for them
+        node.Variables["NO_FAKE_STAT"] = "1";
+        Set(0);
+    }
+
+    public Member Node { get; }
+
+    public bool IsWrong { get; private set; }
+
+    /// <summary>Null: clocks can be set here.</summary>
+    public static string? WhyNot() => Library is null ? "libfaketime is not installed (package faketime)" : null;
+
+    /// <param name="seconds">Ahead of the true time; 0 sets it right.</param>
+    public void Set(int seconds)
+    {
+        string offset = seconds.ToString("+0;-0", CultureInfo.InvariantCulture);
+        File.WriteAllText(_file + ".new", offset + "\n");
+        File.Move(_file + ".new", _file, overwrite: true);
+        IsWrong = seconds != 0;
+        Node.Log.Note($"wall clock {offset} s");
+    }
+}

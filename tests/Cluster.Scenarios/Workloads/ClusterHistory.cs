@@ -1,0 +1,21 @@
+namespace Cluster.Scenarios.Workloads;
+
+internal readonly record struct Voter(string Node, string Region);
+
+/// <summary>A shard of a whole cluster, with the lowest and the highest term that any node named.</summary>
+internal sealed record ShardSample(long LowestTerm, long HighestTerm, Voter[] Voters);
+
+/// <summary>All shards, as the nodes described them between two timestamps.</summary>
+internal sealed record ClusterSample(long Begin, long End, ShardSample[] Shards);
+
+/// <summary>A time in which a node certainly made nothing durable: it was dead or stopped, or its disk hung.</summary>
+internal sealed record Outage(string Node, long Begin, long End);
+
+/// <summary>What happened to the cluster, as far as the promises of commit policies depend on it.</summary>
+internal sealed class ClusterHistory
+{
+    /// <summary>In order. The first precedes every write, the last follows every write.</summary>
+    public List<ClusterSample> Samples { get; } = [];
+
+    public List<Outage> Outages { get; } = [];
+}

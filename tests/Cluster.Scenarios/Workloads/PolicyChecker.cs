@@ -1,0 +1,56 @@
+using System.Globalization;
+using Cluster.Scenarios.Harness;
+
+namespace Cluster.Scenarios.Workloads;
+
+/// <summary>
+/// Judges a write by the promises of its commit policy (docs/guarantees.md). It is not acknowledged while the voters that the policy needs
+/// are out. It is lost only under a weak policy, only at a change of term, and never after a read has returned it.
+/// </summary>
+/// <param name="policy">As CLUSTER POLICY takes it.</param>
+internal sealed class PolicyChecker(string policy, ClusterHistory history)
+{
+    private readonly string _kind = policy.Split(' ')[0];
+    private readonly int _number = policy.Split(' ') is [_, var number] ? int.Parse(number, CultureInfo.InvariantCulture) : 0;
+
+    /// <summary>Null: all is well.</summary>
+    public string? Check(WrittenKey key)
+    {
+        if (key.Contradiction() is { } contradiction) return contradiction;
+        int shard = Keys.ShardOf(key.Name, history.Samples[0].Shards.Length);
+        var write = key.Write;
+        var before = history.Samples.Last(sample => sample.End <= write.Begin).Shards[shard];
+        if (write.IsAcknowledged)
+        {
+            string[] absent = [.. history.Outages.Where(o => o.Begin <= write.Begin && write.End <= o.End).Select(o => o.Node)];
+
+            // Which voters counted is not known if they have changed meanwhile.
+            if (before.Voters.SequenceEqual(After(write.End, shard).Voters) && !CanBeMet(before.Voters, absent))
+                return $"{key.Name} was acknowledged under '{policy}' without {string.Join(", ", absent)}";
+        }
+
+        if (key.FirstMiss is not { } miss) return null;
+        if (key.Reads.Any(read => read.Found)) return $"{key.Name} was read and is lost";
+        if (SurvivesFailover(before.Voters.Length)) return $"{key.Name} was acknowledged under '{policy}' and is lost";
+        return After(miss.End, shard).HighestTerm > before.LowestTerm ? null : $"{key.Name} is lost without a failover";
+    }
+
+    private ShardSample After(long moment, int shard) =>
+        (history.Samples.Find(sample => sample.Begin >= moment) ?? history.Samples[^1]).Shards[shard];
+
+    private bool SurvivesFailover(int voters) => _kind is not ("local" or "ack-n") || _number + 1 >= voters - (voters / 2);
+
+    private bool CanBeMet(Voter[] voters, string[] absent)
+    {
+        var copies = Array.FindAll(voters, voter => !absent.Contains(voter.Node));
+        bool isMajority = copies.Length > voters.Length / 2;
+        return _kind switch
+        {
+            "local" or "ack-n" => copies.Length > _number,
+            "quorum" => isMajority,
+            "all" => copies.Length == voters.Length,
+            "regions" => isMajority && copies.DistinctBy(voter => voter.Region).Count() >= _number,
+            _ => throw new InvalidOperationException($"unknown policy '{policy}'"),
+        };
+    }
+}

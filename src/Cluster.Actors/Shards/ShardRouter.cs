@@ -20,6 +20,9 @@ public sealed class ShardRouter
 
     public int Shards => _queues.Length;
 
+    /// <summary>Of all shards, and that of the orders.</summary>
+    public IEnumerable<ShardQueue> Queues => _queues.Append(_orders);
+
     /// <summary><see cref="ShardId.Meta"/>: orders to the cluster, which the node's topology actor takes.</summary>
     public ShardQueue QueueOf(int shard) => shard == ShardId.Meta ? _orders : _queues[shard];
 

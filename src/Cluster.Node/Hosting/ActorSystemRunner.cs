@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using System.Security.Cryptography.X509Certificates;
 using Akka.Actor;
 using Akka.Actor.Setup;
 using Akka.Configuration;
@@ -28,9 +29,17 @@ internal sealed class ActorSystemRunner(ClusterSettings settings, Config config,
     private readonly ILogger _log = logs.CreateLogger("node");
     private Config _config = config;
     private readonly CancellationTokenSource _stop = new();
-    private TaskCompletionSource<string> _rebuild = NewRebuild();
+    private volatile TaskCompletionSource<(string Reason, bool IsPlanned)> _rebuild = NewRebuild();
     private ActorSystem? _system;
     private Task _running = Task.CompletedTask;
+    private volatile X509Certificate2? _shown;
+    private int _rebuilds;
+
+    /// <summary>The certificate that the newest ActorSystem was given.</summary>
+    public X509Certificate2? ShownCertificate => _shown;
+
+    /// <summary>How often a new ActorSystem has replaced the former.</summary>
+    public int Rebuilds => Volatile.Read(ref _rebuilds);
 
     /// <exception cref="SettingsException">The remoting port is occupied.</exception>
     public void Start()
@@ -41,7 +50,8 @@ internal sealed class ActorSystemRunner(ClusterSettings settings, Config config,
     }
 
     /// <summary>Any thread: this ActorSystem is of no use any more.</summary>
-    public void Rebuild(string reason) => _rebuild.TrySetResult(reason);
+    /// <param name="isPlanned">Nothing has failed, so there is no back-off.</param>
+    public void Rebuild(string reason, bool isPlanned = false) => _rebuild.TrySetResult((reason, isPlanned));
 
     /// <summary>Leaves the cluster and ends the ActorSystem, within the time given.</summary>
     public async Task StopAsync(TimeSpan timeout)
@@ -63,10 +73,12 @@ internal sealed class ActorSystemRunner(ClusterSettings settings, Config config,
             var stopped = Task.Delay(Timeout.Infinite, _stop.Token);
             var first = await Task.WhenAny(system.WhenTerminated, _rebuild.Task, stopped).ConfigureAwait(false);
             if (_stop.IsCancellationRequested) return;
-            string reason = first == _rebuild.Task ? await _rebuild.Task.ConfigureAwait(false) : "it was taken out of the cluster";
+            var (reason, isPlanned) = first == _rebuild.Task
+                ? await _rebuild.Task.ConfigureAwait(false)
+                : ("it was taken out of the cluster", false);
             _log.LogWarning("building a new ActorSystem: {Reason}", reason);
             await Task.WhenAny(TerminateWithoutLeave(system), Task.Delay(TerminateTimeout)).ConfigureAwait(false);
-            if (TimeProvider.System.GetElapsedTime(since) > Settled) pause = ShortestPause;
+            if (isPlanned || TimeProvider.System.GetElapsedTime(since) > Settled) pause = ShortestPause;
             if (!await PauseAsync(pause).ConfigureAwait(false)) return;
             pause = pause * 2 < LongestPause ? pause * 2 : LongestPause;
             while (!TryCreate(out system!))
@@ -90,6 +102,7 @@ internal sealed class ActorSystemRunner(ClusterSettings settings, Config config,
             system = Create();
             _system = system;
             populate(system);
+            Interlocked.Increment(ref _rebuilds);
             return true;
         }
         catch (Exception e)
@@ -108,7 +121,8 @@ internal sealed class ActorSystemRunner(ClusterSettings settings, Config config,
     private ActorSystem Create()
     {
         var setup = ActorSystemSetup.Create(BootstrapSetup.Create().WithConfig(_config), new NodeLogSetup(logs), new SharedSecretsSetup(settings.Secret));
-        if (certificate is not null) setup = setup.WithSetup(new DotNettySslSetup(certificate.Current, suppressValidation: !certificate.Verify));
+        _shown = certificate?.Current;
+        if (certificate is not null) setup = setup.WithSetup(new DotNettySslSetup(_shown!, suppressValidation: !certificate.Verify));
         try
         {
             TryPort();
@@ -148,5 +162,6 @@ internal sealed class ActorSystemRunner(ClusterSettings settings, Config config,
         return null;
     }
 
-    private static TaskCompletionSource<string> NewRebuild() => new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private static TaskCompletionSource<(string Reason, bool IsPlanned)> NewRebuild() =>
+        new(TaskCreationOptions.RunContinuationsAsynchronously);
 }

@@ -99,6 +99,7 @@ public sealed partial class CommandBatch
     {
         var owner = Owner ?? throw new InvalidOperationException("a batch without owner cannot complete");
         if (HasStamp) Session?.NoteAnswered(Shard, Stamp.Sequence);
+        Progress.TakenFrom?.NoteAnswered();
         owner.Completed(this);
     }
 

@@ -12,17 +12,25 @@ namespace Cluster.Node.Hosting;
 internal sealed class NodeCertificate : IDisposable
 {
     private static readonly TimeSpan WarnBefore = TimeSpan.FromDays(14);
-    private static readonly TimeSpan CheckEvery = TimeSpan.FromHours(12);
+    private static readonly TimeSpan RepeatEvery = TimeSpan.FromHours(12);
+
+    /// <summary>A timer set for the moment of expiry would miss a suspend or a step of the wall clock.</summary>
+    private static readonly TimeSpan CheckEvery = TimeSpan.FromSeconds(1);
 
     private readonly TlsFiles _files;
     private readonly ILogger _log;
     private readonly WatchedFile _watch;
     private readonly Timer _expiry;
+    private readonly TimeProvider _time;
+    private readonly Lock _telling = new();
     private volatile X509Certificate2 _current;
+    private (DateTime NotAfter, bool HasExpired) _told;
+    private long _toldAt;
 
     /// <exception cref="SettingsException">It cannot be used.</exception>
-    public NodeCertificate(TlsFiles files, ILogger log)
+    public NodeCertificate(TlsFiles files, ILogger log, TimeProvider? time = null)
     {
+        _time = time ?? TimeProvider.System;
         _files = files;
         _log = log;
         _current = Load(files);
@@ -64,9 +72,17 @@ internal sealed class NodeCertificate : IDisposable
 
     private void TellExpiry()
     {
-        var left = NotAfter - DateTime.UtcNow;
+        var left = NotAfter - _time.GetUtcNow().UtcDateTime;
+        if (left >= WarnBefore) return;
+        lock (_telling)
+        {
+            var state = (NotAfter, left <= TimeSpan.Zero);
+            if (state == _told && _time.GetElapsedTime(_toldAt) < RepeatEvery) return;
+            (_told, _toldAt) = (state, _time.GetTimestamp());
+        }
+
         if (left <= TimeSpan.Zero) _log.LogError("the certificate {File} of this node has expired at {NotAfter:u}: other nodes refuse new connections to it; put a valid one in its place, no restart is needed", _files.Certificate, NotAfter);
-        else if (left < WarnBefore) _log.LogWarning("the certificate {File} of this node expires at {NotAfter:u}: put the next one in its place, no restart is needed", _files.Certificate, NotAfter);
+        else _log.LogWarning("the certificate {File} of this node expires at {NotAfter:u}: put the next one in its place, no restart is needed", _files.Certificate, NotAfter);
     }
 
     private static X509Certificate2 Load(TlsFiles files)

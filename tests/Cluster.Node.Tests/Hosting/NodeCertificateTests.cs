@@ -2,6 +2,7 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Cluster.Node.Configuration;
 using Cluster.Node.Hosting;
+using Cluster.TestSupport.Storage;
 using Microsoft.Extensions.Logging;
 using Xunit;
 
@@ -33,6 +34,22 @@ public class NodeCertificateTests
         void Replace(string name, string content) => File.Move(folder.File(name + ".new", content), Path.Combine(folder.Path, name), overwrite: true);
     }
 
+    [Fact]
+    public async Task Expiry_is_logged_when_it_happens()
+    {
+        using var folder = new TemporaryFolder();
+        var (certificate, key, _) = Issue();
+        var files = new TlsFiles(folder.File("node.pem", certificate), folder.File("node.key", key), "", Verify: true);
+        var time = new ManualTimeProvider(DateTimeOffset.UtcNow.AddDays(30).AddHours(-1));
+        var log = new ErrorSignal();
+        using var shown = new NodeCertificate(files, log, time);
+        await log.Warned.WaitAsync(Patience);
+        Assert.False(log.Told.IsCompleted);
+
+        time.Advance(TimeSpan.FromHours(1));
+        await log.Told.WaitAsync(Patience);
+    }
+
     private static (string Certificate, string Key, string Thumbprint) Issue()
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
@@ -43,6 +60,9 @@ public class NodeCertificateTests
     private sealed class ErrorSignal : ILogger
     {
         private readonly TaskCompletionSource _told = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        private readonly TaskCompletionSource _warned = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        public Task Warned => _warned.Task;
 
         public Task Told => _told.Task;
 
@@ -54,6 +74,7 @@ public class NodeCertificateTests
         public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
         {
             if (logLevel == LogLevel.Error) _told.TrySetResult();
+            if (logLevel == LogLevel.Warning) _warned.TrySetResult();
         }
     }
 }

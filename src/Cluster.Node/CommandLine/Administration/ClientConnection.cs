@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Text;
@@ -32,7 +31,7 @@ internal static class ClientConnection
         {
             await client.ConnectAsync(host, port, cancellation).ConfigureAwait(false);
             stream = client.GetStream();
-            if (place != address) stream = await SecureAsync(stream, host, cancellation).ConfigureAwait(false);
+            if (place != address) stream = await ClientTls.SecureAsync(stream, host, cancellation).ConfigureAwait(false);
             await IntroduceAsync(stream, Environment.GetEnvironmentVariable(PasswordVariable)?.Trim(), cancellation).ConfigureAwait(false);
             return stream;
         }
@@ -44,14 +43,6 @@ internal static class ClientConnection
             if (e is SocketException or IOException) throw new NodeRefusedException($"no node answers at {address} ({e.Message}): name one that runs with {option} HOST:PORT");
             throw;
         }
-    }
-
-    /// <summary>As other clients of this protocol do, it asks for a certificate of an authority that the system trusts (SSL_CERT_FILE adds one), of whatever name: nodes are named by address.</summary>
-    private static async Task<Stream> SecureAsync(Stream stream, string host, CancellationToken cancellation)
-    {
-        var secured = new SslStream(stream, leaveInnerStreamOpen: false, static (_, _, _, errors) => errors is SslPolicyErrors.None or SslPolicyErrors.RemoteCertificateNameMismatch);
-        await secured.AuthenticateAsClientAsync(new SslClientAuthenticationOptions { TargetHost = host }, cancellation).ConfigureAwait(false);
-        return secured;
     }
 
     /// <summary>A node that wants a password says so now, not after hours of work for it.</summary>

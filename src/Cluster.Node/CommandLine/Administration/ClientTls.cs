@@ -1,0 +1,44 @@
+using System.Net.Security;
+using System.Security.Authentication;
+using System.Security.Cryptography.X509Certificates;
+
+namespace Cluster.Node.CommandLine;
+
+/// <summary>The command line's side of TLS. The node's certificate needs a trusted authority and the expected name.</summary>
+internal static class ClientTls
+{
+    public const string NameVariable = "CLUSTER_TLS_NAME";
+
+    /// <summary>The name that nodes share in the shipped example. No public authority may issue a name below .internal.</summary>
+    private const string SharedName = "cluster.internal";
+
+    /// <exception cref="NodeRefusedException">The certificate has another name.</exception>
+    /// <exception cref="AuthenticationException">The certificate is not trusted.</exception>
+    public static async Task<Stream> SecureAsync(Stream stream, string host, CancellationToken cancellation)
+    {
+        string? given = Environment.GetEnvironmentVariable(NameVariable) is { Length: > 0 } name ? name : null;
+        string? otherName = null;
+        var secured = new SslStream(stream, leaveInnerStreamOpen: false, (_, certificate, _, errors) =>
+        {
+            if (errors != SslPolicyErrors.RemoteCertificateNameMismatch || certificate is not X509Certificate2 shown)
+                return errors == SslPolicyErrors.None;
+            if (given is null && shown.MatchesHostname(SharedName, allowWildcards: false)) return true;
+            otherName = shown.GetNameInfo(X509NameType.DnsName, forIssuer: false);
+            return false;
+        });
+        try
+        {
+            var options = new SslClientAuthenticationOptions { TargetHost = given ?? host };
+            await secured.AuthenticateAsClientAsync(options, cancellation).ConfigureAwait(false);
+            return secured;
+        }
+        catch (Exception e)
+        {
+            await secured.DisposeAsync().ConfigureAwait(false);
+            if (e is not AuthenticationException || otherName is null) throw;
+            throw new NodeRefusedException(
+                $"the certificate of {host} is for '{otherName}', not for '{given ?? host}'; nothing was sent. "
+                + $"Set the environment variable {NameVariable} to the name in your nodes' certificates");
+        }
+    }
+}

@@ -294,8 +294,7 @@ public sealed class ArchiverActor : ReceiveActor, IWithTimers
 
         // Whoever orders one has mended what was wrong, and writes may be refused until that is seen.
         if (wanted != _snapshotsWanted) TryAgainNow();
-        long now = (_node.Time.GetUtcNow().UtcTicks - DateTime.UnixEpoch.Ticks) / TimeSpan.TicksPerMicrosecond;
-        _snapshots.Plan(shards, all: wanted != _snapshotsWanted, now);
+        _snapshots.Plan(shards, all: wanted != _snapshotsWanted, _archiver.Now);
         _snapshotsWanted = wanted;
     }
 

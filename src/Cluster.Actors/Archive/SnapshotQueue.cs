@@ -24,7 +24,10 @@ internal sealed class SnapshotQueue(TimeSpan interval)
         foreach (var shard in shards)
         {
             bool isArchiving = shard.State == ShardArchiveState.Archiving;
-            bool isOld = isArchiving && interval > TimeSpan.Zero && time - shard.NewestSnapshot > (long)interval.TotalMicroseconds;
+
+            // A snapshot that is dated in the future must not put off the next one until then.
+            bool isAged = interval > TimeSpan.Zero && Math.Abs(time - shard.NewestSnapshot) > (long)interval.TotalMicroseconds;
+            bool isOld = isArchiving && (isAged || shard.HasOtherRecipients);
 
             // The status may have been taken before the last snapshot was stored.
             bool isKnown = shard.Shard != _running && shard.Shard != _justEnded;

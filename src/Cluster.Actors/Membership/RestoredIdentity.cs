@@ -56,6 +56,13 @@ public sealed class RestoredIdentity(FeatureRange levels) : IRestoredIdentity
         if (meta.LastTopology is { } record)
         {
             var known = TopologyContent.Decode(record.Payload);
+            if (known.Placements.Length != cluster.ShardCount)
+            {
+                throw new RestoreFolderException(
+                    $"the cluster had {known.Placements.Length} shards, and the archive shows only {cluster.ShardCount}: "
+                    + $"bring back cluster-*.info and the objects from shard-{cluster.ShardCount} on, then restore to a new folder");
+            }
+
             _replicas = known.Replicas;
             if (levels.RefusalOfOlder("this program", known.RequiredLevel) is { } otherLevel) throw new RestoreFolderException(otherLevel);
             if (known.ClusterId == cluster.Cluster)

@@ -56,6 +56,7 @@ internal sealed class RestoreEndpoint(ArchiveTarget target, ArchiveRoot root, Te
                 }
 
                 var wanted = RestoreRequestText.Parse(latest: false, Text(request, "time"), Text(request, "lsn"), Text(request, "only-shard") is "on" or "true");
+                wanted = wanted with { IfUncertain = RestoreRequestText.ParseChoice(Text(request, "if-uncertain")) };
                 var catalog = await ArchiveCatalog.ReadAsync(store, root, Retries, cancellation).ConfigureAwait(false);
 
                 // Which record a moment is lies in the records: without an identity the plan does without.

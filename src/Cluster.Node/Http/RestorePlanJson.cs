@@ -30,7 +30,7 @@ internal static class RestorePlanJson
         writer.WriteStartArray("problems");
         foreach (var problem in plan.Problems) writer.WriteStringValue(problem.Text);
         writer.WriteEndArray();
-        WriteFindings(writer, "lacking", plan.Lacking);
+        WriteFindings(writer, "lacking", [.. plan.Lacking, .. plan.Approximations]);
         WriteFindings(writer, "damage", damage);
     }
 

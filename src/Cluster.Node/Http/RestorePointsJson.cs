@@ -13,6 +13,15 @@ internal static class RestorePointsJson
         if (points.ShardCount is { } count) writer.WriteNumber("shards", count);
         writer.WriteNumber("bytes", points.StoredBytes);
         WriteRange(writer, points.Possible);
+        writer.WriteStartArray("windows");
+        foreach (var window in points.Windows)
+        {
+            writer.WriteStartObject();
+            WriteRange(writer, window);
+            writer.WriteEndObject();
+        }
+
+        writer.WriteEndArray();
         writer.WriteStartArray("chains");
         foreach (var shard in points.Shards)
         {
@@ -23,8 +32,8 @@ internal static class RestorePointsJson
                 if (chain.Start is { } snapshot) writer.WriteString("snapshot", snapshot.Name);
                 writer.WriteNumber("after", chain.StartMark.Lsn.Value);
                 writer.WriteNumber("through", chain.End.Value);
-                writer.WriteNumber("fromTime", chain.StartTime);
-                writer.WriteNumber("throughTime", chain.EndTime);
+                writer.WriteNumber("fromTime", shard.Times.From(chain));
+                writer.WriteNumber("throughTime", shard.Times.CompleteThrough(chain.End));
                 writer.WriteEndObject();
             }
         }

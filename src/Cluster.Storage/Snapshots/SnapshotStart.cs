@@ -2,6 +2,7 @@ using Cluster.Storage.Keys;
 using Cluster.Storage.Keys.DataFiles;
 using Cluster.Storage.Log;
 using Cluster.Storage.State;
+using Cluster.Storage.Time;
 
 namespace Cluster.Storage.Snapshots;
 
@@ -17,6 +18,7 @@ public sealed class SnapshotStart : IDisposable
     private readonly TermTable _terms;
     private readonly ControlTail _configurations;
     private readonly ControlTail _topologies;
+    private readonly ControlTail _clocks;
     private readonly ShardManifest? _merged;
     private readonly List<DataFile> _dataFiles = [];
     private readonly List<Segment> _segments;
@@ -31,11 +33,15 @@ public sealed class SnapshotStart : IDisposable
         _terms = source.Terms.Clone();
         _configurations = state.Configurations.Tail();
         _topologies = state.Topologies.Tail();
+        _clocks = state.Clocks.Tail();
         _pin = source.PinAll(options.PinBytesMax); // N3: before the files
         _merged = AcquireMerged(state);
         _horizon = Lsn.Min(state.CommitLsn, source.FlushedLsn); // N1; after the manifest, which a merge may have renewed since
         _segments = source.AcquireThrough(_horizon);
     }
+
+    /// <summary>The expiry offset in force at the snapshot's last record, µs.</summary>
+    internal long ExpiryOffsetAt(Lsn last) => _clocks.TryAt(last, out var clock) ? ClockRecord.Of(clock).ExpiryOffset : 0;
 
     /// <summary>
     /// Finds the snapshot's end. Null if no whole batch is committed and durable yet, or none that says which configuration held at its end: a replica can then

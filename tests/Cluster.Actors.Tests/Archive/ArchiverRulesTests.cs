@@ -187,6 +187,17 @@ public sealed class ArchiverRulesTests
         Assert.Equal(0, queue.Begin(6, static _ => true));
     }
 
+    [Fact]
+    public void A_snapshot_is_due_after_a_change_of_recipients_and_after_one_from_the_future()
+    {
+        var never = new SnapshotQueue(TimeSpan.Zero);
+        never.Plan([Status(0) with { HasOtherRecipients = true }], all: false, time: 0);
+        Assert.Equal(0, never.Begin(0, static _ => true));
+        var hourly = new SnapshotQueue(TimeSpan.FromHours(1));
+        hourly.Plan([Status(0) with { NewestSnapshot = 10_000_000_000 }], all: false, time: 0);
+        Assert.Equal(0, hourly.Begin(0, static _ => true));
+    }
+
     private static ShardArchiveStatus Status(long held) => new()
     {
         Shard = 0, State = ShardArchiveState.Archiving, Archived = new Lsn(5), ArchivedTime = 0, Committed = new Lsn(9), Segments = Lsn.None, GapRecords = 4, GapBytes = held, GapAge = TimeSpan.Zero, HeldBytes = held, NewestSnapshot = 0,

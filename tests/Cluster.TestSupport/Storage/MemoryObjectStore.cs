@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
 using Cluster.Storage.Archive.Stores;
@@ -34,10 +35,14 @@ public sealed class MemoryObjectStore : IObjectStore
 {
     private readonly Lock _lock = new();
     private readonly SortedDictionary<string, byte[]> _objects = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, DateTimeOffset?> _modified = new(StringComparer.Ordinal);
     private string? _newest;
 
     /// <summary>Operation (put, open, find, list, delete) and name.</summary>
     public Func<string, string, StoreFault>? Fault { get; set; }
+
+    /// <summary>Dates what is put. Null: listings have no modification times.</summary>
+    public TimeProvider? Clock { get; set; }
 
     public int Calls { get; private set; }
 
@@ -72,6 +77,8 @@ public sealed class MemoryObjectStore : IObjectStore
         var copy = new MemoryObjectStore { Protections = Protections };
         foreach (var (name, content) in Objects)
             copy.Place(name, content);
+        foreach (var (name, modified) in _modified)
+            copy._modified[name] = modified;
         return copy;
     }
 
@@ -91,6 +98,7 @@ public sealed class MemoryObjectStore : IObjectStore
             if ((condition.IsCreate && exists) || (condition.Tag is { } tag && (!exists || TagOf(old!) != tag)))
                 return Answer(fault, "put", name, default(PutResult));
             _objects[name] = bytes;
+            _modified[name] = Clock?.GetUtcNow();
             _newest = name;
         }
 
@@ -128,7 +136,7 @@ public sealed class MemoryObjectStore : IObjectStore
                 continue;
             if (fault == StoreFault.Truncated && seen++ > 0)
                 throw new ObjectStoreException(ObjectStoreProblem.Unavailable, "list", prefix, "the listing broke off");
-            yield return new StoredObject(name, content.Length, null);
+            yield return new StoredObject(name, content.Length, null) { Modified = _modified.GetValueOrDefault(name) };
         }
 
         Answer(fault, "list", prefix, 0);

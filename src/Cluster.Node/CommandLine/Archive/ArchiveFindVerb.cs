@@ -35,23 +35,41 @@ internal static class ArchiveFindVerb
             return source.RunAsync(parsed, "nothing was changed", cancellation, async (archive, token) =>
             {
                 var catalog = await ArchiveCatalog.ReadAsync(archive.Store, archive.Root, archive.Retries, token).ConfigureAwait(false);
-                var search = new ArchiveSearch(archive.Store, catalog, archive.Identities, archive.Retries) { From = from, Through = through };
+
+                // Lists again if the leases of a running cluster are ahead of the listing.
+                var planning = new RestorePlanning(archive.Store, catalog, archive.Identities, archive.Retries);
+                var latest = await planning.PlanAsync(RestoreRequest.Latest, exact: false, token).ConfigureAwait(false);
+                var missing = latest.Lacking.Where(
+                    static item => item.Kind is ArchiveFindingKind.Unreadable or ArchiveFindingKind.Unconfirmed)
+                    .Select(static item => $"{item.Name}: {item.Text}").ToList();
+                var search = new ArchiveSearch(archive.Store, planning.Catalog, archive.Identities, archive.Retries)
+                    { From = from, Through = through };
                 byte[]? bytes = name is null ? null : Encoding.UTF8.GetBytes(name);
                 var changes = new List<ArchivedChange>();
-                foreach (int shard in ShardsOf(catalog, bytes)) await search.RunAsync(shard, bytes is null ? null : (ReadOnlyMemory<byte>?)bytes, changes.Add, token).ConfigureAwait(false);
-                changes.Sort(static (one, other) => one.Time != other.Time ? one.Time.CompareTo(other.Time) : one.Lsn.CompareTo(other.Lsn));
+                foreach (int shard in ShardsOf(catalog, bytes))
+                {
+                    var wanted = bytes is null ? null : (ReadOnlyMemory<byte>?)bytes;
+                    missing.AddRange((await search.RunAsync(shard, wanted, changes.Add, token).ConfigureAwait(false)).Select(Describe));
+                }
+
+                // The changes of one key are in the order of its log already.
+                if (bytes is null || catalog.Info is null) changes = [.. changes.OrderBy(static change => (change.Time, change.Lsn.Value))];
                 var output = parsed.InvocationConfiguration.Output;
-                if (parsed.GetValue(json)) output.WriteLine(Json(changes));
-                else Write(changes, output);
-                return changes.Count > 0 ? ExitCode.Ok : ExitCode.Failed;
+                if (parsed.GetValue(json)) output.WriteLine(Json(changes, missing));
+                else Write(changes, missing, await TargetBeforeAsync(changes, planning, token).ConfigureAwait(false), output);
+                return changes.Count > 0 && missing.Count == 0 ? ExitCode.Ok : ExitCode.Failed;
             });
         });
         return command;
     }
 
+    private static string Describe(UnsearchedRecords records) => records.Last.IsNone
+        ? $"all records of {ArchiveNames.Shard(records.Shard)} are missing"
+        : $"records {records.First} to {records.Last} of {ArchiveNames.Shard(records.Shard)} are missing or lie behind a hole";
+
     private static IEnumerable<int> ShardsOf(ArchiveCatalog catalog, byte[]? key)
     {
-        var data = catalog.Shards.Where(static shard => shard >= 0);
+        var data = catalog.RequiredShards.Where(static shard => shard >= 0);
         return key is null || catalog.Info is not { } info ? data : [HashSlot.ToShard(HashSlot.Of(key), info.ShardCount)];
     }
 
@@ -69,7 +87,18 @@ internal static class ArchiveFindVerb
         return changes[first].Time - 1;
     }
 
-    private static void Write(List<ArchivedChange> changes, TextWriter output)
+    /// <summary>What follows --time in a restore that ends before the last change. Null if there is no change.</summary>
+    private static async Task<string?> TargetBeforeAsync(List<ArchivedChange> changes, RestorePlanning planning, CancellationToken token)
+    {
+        if (changes.Count == 0) return null;
+        long time = MomentBefore(changes);
+        string choice = changes[^1].Earliest is not null ? " --if-uncertain earlier"
+            : await planning.HasFrozenStampsAsync(time, token).ConfigureAwait(false) ? " --if-uncertain stamped"
+            : "";
+        return RestorePlanner.Moment(time) + choice;
+    }
+
+    private static void Write(List<ArchivedChange> changes, List<string> missing, string? target, TextWriter output)
     {
         foreach (var change in changes)
         {
@@ -79,19 +108,33 @@ internal static class ArchiveFindVerb
                 ArchivedChangeKind.Delete => "deleted (by a command, or because its time was over)",
                 _ => "FLUSHALL",
             };
+            if (change.Earliest is not null) what += " (then or earlier: a wrong clock stamped it)";
             output.WriteLine($"{RestorePlanner.Moment(change.Time)}  {ArchiveNames.Shard(change.Shard)}  record {change.Lsn}  {what}");
         }
 
-        output.WriteLine(changes.Count == 0 ? "nothing found: it was not changed in that time, or before the oldest archived record" : $"to have what was before the last of them: cluster archive restore --time {RestorePlanner.Moment(MomentBefore(changes))} …");
+        foreach (string text in missing) output.WriteLine($"NOT SEARCHED: {text}");
+        if (target is null)
+        {
+            output.WriteLine(missing.Count > 0
+                ? "nothing found in the rest"
+                : "nothing found: it was not changed in that time, or before the oldest archived record");
+            return;
+        }
+
+        output.WriteLine($"to have what was before the last of them: cluster archive restore --time {target} …");
     }
 
-    private static string Json(List<ArchivedChange> changes) => JsonOutput.Write(writer =>
+    private static string Json(List<ArchivedChange> changes, List<string> missing) => JsonOutput.Write(writer =>
     {
+        writer.WriteStartArray("notSearched");
+        foreach (string text in missing) writer.WriteStringValue(text);
+        writer.WriteEndArray();
         writer.WriteStartArray("changes");
         foreach (var change in changes)
         {
             writer.WriteStartObject();
             writer.WriteNumber("time", change.Time);
+            if (change.Earliest is { } earliest) writer.WriteNumber("earliest", earliest);
             writer.WriteNumber("shard", change.Shard);
             writer.WriteNumber("lsn", change.Lsn.Value);
             writer.WriteString("change", change.Kind switch { ArchivedChangeKind.Set => "set", ArchivedChangeKind.Delete => "delete", _ => "flushall" });

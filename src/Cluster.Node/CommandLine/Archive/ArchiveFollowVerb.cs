@@ -20,7 +20,7 @@ internal static class ArchiveFollowVerb
         var source = new ArchiveSource();
         var to = new Option<string>("--to") { Description = "The standby's data folder: missing, empty, or that of an earlier run.", HelpName = "DIR", Required = true };
         var interval = new Option<double>("--interval") { Description = "Seconds between two looks at the archive.", HelpName = "S", DefaultValueFactory = _ => IntervalDefault.TotalSeconds };
-        var once = new Option<bool>("--once") { Description = "Takes what is there now and ends." };
+        var once = new Option<bool>("--once") { Description = "Takes what is there now and ends; exit code 1 if something is missing." };
         var command = new Command("follow", "Keeps a data folder up to date with an archive, until it is interrupted; `archive open` makes it a cluster of its own.") { to, interval, once };
         source.AddTo(command);
         command.SetAction((parsed, cancellation) =>
@@ -32,17 +32,19 @@ internal static class ArchiveFollowVerb
                 using var writers = new WriterPool();
                 using var progress = new ProgressLine(parsed.InvocationConfiguration.Error);
                 using var standby = ArchiveStandby.Open(ArchiveRestoreVerb.OptionsOf(archive, parsed.GetValue(to)!, writers, keepExpired: false, acceptGap: false, progress));
+                bool isComplete = true;
                 try
                 {
-                    await FollowAsync(standby, TimeSpan.FromSeconds(seconds), parsed.GetValue(once), parsed.InvocationConfiguration.Output, parsed.InvocationConfiguration.Error, token).ConfigureAwait(false);
+                    isComplete = await FollowAsync(standby, TimeSpan.FromSeconds(seconds), parsed.GetValue(once),
+                        parsed.InvocationConfiguration.Output, parsed.InvocationConfiguration.Error, token).ConfigureAwait(false);
                 }
-                catch (OperationCanceledException) when (token.IsCancellationRequested)
+                catch (OperationCanceledException) when (token.IsCancellationRequested && !parsed.GetValue(once))
                 {
                     // The way that it ends.
                 }
 
                 standby.Close();
-                return ExitCode.Ok;
+                return isComplete ? ExitCode.Ok : ExitCode.Failed;
             });
         });
         return command;
@@ -73,8 +75,9 @@ internal static class ArchiveFollowVerb
         return command;
     }
 
-    /// <summary>One line whenever something is new or else than before.</summary>
-    private static async Task FollowAsync(ArchiveStandby standby, TimeSpan interval, bool once, TextWriter output, TextWriter errors, CancellationToken cancellation)
+    /// <summary>One line whenever something is new or else than before. Returns whether a single round was complete.</summary>
+    private static async Task<bool> FollowAsync(
+        ArchiveStandby standby, TimeSpan interval, bool once, TextWriter output, TextWriter errors, CancellationToken cancellation)
     {
         string told = "";
         while (true)
@@ -82,15 +85,20 @@ internal static class ArchiveFollowVerb
             try
             {
                 var round = await standby.RunAsync(cancellation).ConfigureAwait(false);
-                if (round.Records > 0) await output.WriteLineAsync(string.Create(CultureInfo.InvariantCulture, $"complete through {RestorePlanner.Moment(round.Through)}, {round.Records} new records")).ConfigureAwait(false);
+                if (round is { Records: > 0, Through: > 0 })
+                {
+                    string through = RestorePlanner.Moment(round.Through);
+                    await output.WriteLineAsync($"complete through {through}, {round.Records} new records").ConfigureAwait(false);
+                }
+
                 await TellAsync(string.Join("; ", round.Problems)).ConfigureAwait(false);
+                if (once) return round.IsComplete;
             }
             catch (ObjectStoreException e) when (e.MayPass && !once)
             {
                 await TellAsync(e.Message).ConfigureAwait(false);
             }
 
-            if (once) return;
             await Task.Delay(interval, cancellation).ConfigureAwait(false);
         }
 

@@ -30,20 +30,28 @@ internal static class ArchiveListVerb
     private static void Write(RestorePoints points, TextWriter output)
     {
         output.WriteLine(string.Create(CultureInfo.InvariantCulture, $"cluster {points.Root.Cluster} generation {points.Root.Generation}, {points.ShardCount?.ToString(CultureInfo.InvariantCulture) ?? "unknown number of"} shards, {points.StoredBytes >> 20} MiB"));
-        output.WriteLine(points.Possible is { IsEmpty: false } range
-            ? $"all shards can be restored to any moment from {RestorePlanner.Moment(range.From)} through {RestorePlanner.Moment(range.Through)}"
-            : "there is no moment that all shards can be restored to");
+        RestorePlanText.WriteWindows(points.Windows, output);
         output.WriteLine();
         output.WriteLine($"{"shard",-10} {"records",-25} {"through",-28} snapshots");
         foreach (var shard in points.Shards)
         {
             string records = shard.Newest is { } newest ? string.Create(CultureInfo.InvariantCulture, $"{Lsn.Max(newest.StartMark.Lsn, Lsn.First)} to {newest.End}") : "none";
-            string through = shard.Newest is { } last ? RestorePlanner.Moment(last.EndTime) : "-";
+            string through = shard.Newest is { } last ? RestorePlanner.Moment(shard.Times.CompleteThrough(last.End)) : "-";
             output.WriteLine($"{ArchiveNames.Shard(shard.Shard),-10} {records,-25} {through,-28} {shard.Chains.Count(static chain => chain.Start is not null)}");
         }
 
         foreach (var snapshot in points.Snapshots)
             output.WriteLine($"snapshot of {ArchiveNames.Shard(snapshot.Ranges[0].Shard)} at {RestorePlanner.Moment(snapshot.Ranges[0].LastTime)}, record {snapshot.Ranges[0].Last}, {snapshot.StoredBytes >> 10} KiB");
+        foreach (var shard in points.Shards)
+        {
+            foreach (var span in shard.Times.Uncertain())
+            {
+                output.WriteLine($"UNCERTAIN: a wrong clock may have stamped records {span.First} to {span.Last} of "
+                    + $"{ArchiveNames.Shard(shard.Shard)}: moments {(span.From > 0 ? $"from {RestorePlanner.Moment(span.From)} " : "")}"
+                    + $"through {RestorePlanner.Moment(span.Through)} may need --if-uncertain");
+            }
+        }
+
         foreach (var hole in points.Shards.SelectMany(static shard => shard.Holes))
             output.WriteLine($"MISSING: records {hole.First} to {hole.Last} of {ArchiveNames.Shard(hole.Shard)}{(hole.Gap is { } gap ? $" ({gap.Reason})" : "")}");
     }

@@ -23,21 +23,28 @@ internal static class ArchiveRestoreVerb
         var onlyShard = new Option<bool>("--only-shard") { Description = "With --lsn: the other shards stay empty." };
         var keepExpired = new Option<bool>("--keep-expired") { Description = "Keys that were alive at that moment stay, without an expiry; otherwise those whose time is over by now go." };
         var acceptGap = new Option<bool>("--accept-gap") { Description = "With --latest: goes on although the newest records that were archived cannot be had any more; it is said which." };
+        var ifUncertain = new Option<string?>("--if-uncertain")
+        {
+            Description = "If a wrong clock stamped writes around the moment: exclude them, include them, or go by their stamps.",
+            HelpName = "earlier|later|stamped",
+        };
         var dryRun = new Option<bool>("--dry-run") { Description = "Says what would be restored and changes nothing; --to may be left out." };
         var keys = new Option<string?>("--keys") { Description = "With --into: only keys that match, as SCAN's MATCH does.", HelpName = "PATTERN" };
         var into = new Option<string?>("--into") { Description = $"Writes the keys to a running cluster, as a client with the password in {ClientConnection.PasswordVariable}; --to is then a folder for the time of the work.", HelpName = "HOST:PORT" };
         var missing = new Option<bool>("--only-missing") { Description = "With --into: keys that exist stay as they are." };
         var json = SharedOptions.Json();
-        var command = new Command("restore", "Makes a data folder of an archive: a node that starts on it is the first of a new cluster.") { to, latest, time, lsn, onlyShard, keepExpired, acceptGap, dryRun, keys, into, missing, json };
+        var command = new Command("restore", "Makes a data folder of an archive: a node that starts on it is the first of a new cluster.")
+            { to, latest, time, lsn, onlyShard, keepExpired, acceptGap, ifUncertain, dryRun, keys, into, missing, json };
         source.AddTo(command);
         command.SetAction((parsed, cancellation) =>
         {
             var request = RestoreRequestText.Parse(parsed.GetValue(latest), parsed.GetValue(time), parsed.GetValue(lsn), parsed.GetValue(onlyShard));
+            request = request with { IfUncertain = RestoreRequestText.ParseChoice(parsed.GetValue(ifUncertain)) };
             string? folder = parsed.GetValue(to);
             var output = parsed.InvocationConfiguration.Output;
             if (parsed.GetValue(dryRun))
             {
-                return source.RunAsync(parsed, "nothing was changed", cancellation, async (archive, token) =>
+                return source.RestoreAsync(parsed, request, "nothing was changed", cancellation, async (archive, token) =>
                 {
                     var catalog = await ArchiveCatalog.ReadAsync(archive.Store, archive.Root, archive.Retries, token).ConfigureAwait(false);
                     var planning = new RestorePlanning(archive.Store, catalog, archive.Identities, archive.Retries);
@@ -50,13 +57,14 @@ internal static class ArchiveRestoreVerb
             if (parsed.GetValue(into) is { } address)
             {
                 string pattern = parsed.GetValue(keys) ?? throw new NodeRefusedException("--into goes with --keys PATTERN; '*' is all of them");
-                return source.RunAsync(parsed, "keys that were written stay", cancellation, (archive, token) => KeyReturn.RunAsync(
+                return source.RestoreAsync(
+                    parsed, request, "keys that were written stay", cancellation, (archive, token) => KeyReturn.RunAsync(
                     archive, request, pattern, address, parsed.GetValue(missing), folder, parsed.GetValue(keepExpired), parsed.GetValue(acceptGap), output, parsed.InvocationConfiguration.Error, token));
             }
 
             if (parsed.GetValue(keys) is not null) throw new NodeRefusedException("--keys goes with --into HOST:PORT");
             if (folder is null) throw new NodeRefusedException("--to is missing: name a new folder, or add --dry-run");
-            return source.RunAsync(parsed, "run the same command again to go on", cancellation, async (archive, token) =>
+            return source.RestoreAsync(parsed, request, "run the same command again to go on", cancellation, async (archive, token) =>
             {
                 using var writers = new WriterPool();
                 using var progress = new ProgressLine(parsed.InvocationConfiguration.Error);
@@ -91,7 +99,7 @@ internal static class ArchiveRestoreVerb
     private static string Describe(RestoreRequest request, RestoreReport report, string folder, TimeSpan took)
     {
         var text = new StringWriter { NewLine = "\n" };
-        foreach (var lacking in report.Lacking) text.WriteLine($"LACKING: {lacking.Name}: {lacking.Text}");
+        foreach (var lacking in report.Lacking) text.WriteLine(RestorePlanText.Of(lacking));
         foreach (var damage in report.Damage) text.WriteLine($"done without {damage.Name}: {damage.Text}");
         text.WriteLine(string.Create(
             CultureInfo.InvariantCulture,

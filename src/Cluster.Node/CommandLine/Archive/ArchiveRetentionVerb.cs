@@ -43,6 +43,7 @@ internal static class ArchiveRetentionVerb
     private static void Write(RetentionPlan plan, bool dryRun, TextWriter output)
     {
         foreach (var value in plan.Deletions) output.WriteLine($"{(dryRun ? "would delete" : "deleted")} {value.Name}");
+        foreach (var root in plan.Generations) output.WriteLine($"{(dryRun ? "would delete" : "deleted")} generation {root.Generation}");
         foreach (var shard in plan.Shards)
             output.WriteLine(shard.Oldest is { } oldest
                 ? $"{ArchiveNames.Shard(shard.Shard)}: {shard.Snapshots} snapshots stay, the oldest at record {oldest.Ranges[0].Last}"
@@ -54,6 +55,9 @@ internal static class ArchiveRetentionVerb
     {
         writer.WriteBoolean("dryRun", dryRun);
         writer.WriteNumber("bytes", plan.Bytes);
+        writer.WriteStartArray("deletedGenerations");
+        foreach (var root in plan.Generations) writer.WriteNumberValue(root.Generation);
+        writer.WriteEndArray();
         writer.WriteStartArray("deleted");
         foreach (var value in plan.Deletions) writer.WriteStringValue(value.Name);
         writer.WriteEndArray();

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using Cluster.Storage;
 using Cluster.Storage.Archive.Age;
+using Cluster.Storage.Archive.Restore;
 using Cluster.Storage.Archive.Stores;
 using Cluster.Storage.Archive.Verify;
 
@@ -35,6 +36,24 @@ internal sealed class ArchiveSource
     public Task<int> RunAsync(ParseResult parsed, string interrupted, CancellationToken cancellation, Func<OpenArchive, CancellationToken, Task<int>> action) =>
         RunAsync(parsed, interrupted, mayBeSeveral: false, cancellation, action);
 
+    /// <summary>The same for a restore. Unless a generation is named, a moment is taken from the one that was current then.</summary>
+    public Task<int> RestoreAsync(
+        ParseResult parsed, RestoreRequest request, string interrupted, CancellationToken cancellation,
+        Func<OpenArchive, CancellationToken, Task<int>> action) => RunAsync(parsed, interrupted, cancellation, async (archive, token) =>
+    {
+        var root = request.Time is { } time
+            ? await RestoreGeneration.AtAsync(archive.Store, [.. archive.OlderGenerations, archive.Root], time, Retries, token)
+                .ConfigureAwait(false)
+            : archive.Root;
+        if (root != archive.Root)
+        {
+            string note = $"cluster: {request} is before that recovery: using generation {root.Generation}";
+            await parsed.InvocationConfiguration.Error.WriteLineAsync(note).ConfigureAwait(false);
+        }
+
+        return await action(archive with { Root = root }, token).ConfigureAwait(false);
+    });
+
     /// <param name="parsed">The command line.</param>
     /// <param name="interrupted">What an interruption leaves.</param>
     /// <param name="mayBeSeveral">Without a name the action is run for every archive that lies there.</param>
@@ -55,7 +74,21 @@ internal sealed class ArchiveSource
                 var (cluster, generation) = (parsed.GetValue(_cluster), parsed.GetValue(_generation));
                 var chosen = mayBeSeveral && roots.Count > 1 && cluster is null && generation is null ? roots : [ArchiveRoots.Choose(roots, address.Text, cluster, generation)];
                 int code = ExitCode.Ok;
-                foreach (var root in chosen) code = Math.Max(code, await action(new OpenArchive(store, address, root, identities, Retries), signals.Token).ConfigureAwait(false));
+                foreach (var root in chosen)
+                {
+                    bool isImplied = generation is null && chosen.Count == 1;
+                    List<ArchiveRoot> older = isImplied ? [.. roots.Where(other => other.Cluster == root.Cluster && other != root)] : [];
+                    if (older.Count > 0)
+                    {
+                        await errors.WriteLineAsync($"cluster: generation {root.Generation} began with an unsafe recovery; what was before "
+                            + $"is read with --generation {string.Join(" or ", older.Select(static other => other.Generation))}")
+                                .ConfigureAwait(false);
+                    }
+
+                    var archive = new OpenArchive(store, address, root, identities, Retries) { OlderGenerations = older };
+                    code = Math.Max(code, await action(archive, signals.Token).ConfigureAwait(false));
+                }
+
                 return code;
             }
         }
@@ -96,4 +129,9 @@ internal sealed class ArchiveSource
 }
 
 /// <summary>An archive that a verb reads.</summary>
-internal sealed record OpenArchive(IObjectStore Store, StoreAddress Address, ArchiveRoot Root, IReadOnlyList<AgeIdentity> Identities, RetryPolicy Retries);
+internal sealed record OpenArchive(
+    IObjectStore Store, StoreAddress Address, ArchiveRoot Root, IReadOnlyList<AgeIdentity> Identities, RetryPolicy Retries)
+{
+    /// <summary>Of the same cluster, ascending. Empty if a generation was named.</summary>
+    public IReadOnlyList<ArchiveRoot> OlderGenerations { get; init; } = [];
+}

@@ -1,93 +1,128 @@
 using System.Globalization;
 using System.Text;
+using Cluster.Node.Resp;
 
 namespace Cluster.Node.CommandLine.Archive;
 
 /// <summary>
-/// Writes keys to a running cluster as any client does, many on the way at once. The first refusal ends it: what was written before stays, and writing all of it again does no harm.
+/// Writes keys to a running cluster as a cluster client does: pipelined, and to the node that MOVED names. The first refusal ends it.
+/// What was written stays, and writing it again does no harm. Blocks.
 /// </summary>
-internal sealed class KeyWriter : IDisposable
+internal sealed class KeyWriter(string address, bool onlyMissing, CancellationToken cancellation) : IDisposable
 {
-    private const int OnTheWayMax = 128;
+    private const int BatchKeysMax = 128;
+    private const int BatchBytesMax = 4 << 20;
+    private const int RedirectsMax = 16;
+    private const int BufferBytes = 64 << 10;
     private const int LineBytesMax = 4096;
+    private const string Tls = "tls://";
+
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
 
-    private readonly BufferedStream _out;
-    private readonly BufferedStream _in;
-    private readonly bool _onlyMissing;
-    private int _onTheWay;
-
-    private KeyWriter(Stream stream, bool onlyMissing)
-    {
-        _out = new BufferedStream(stream, 64 << 10);
-        _in = new BufferedStream(stream, 64 << 10);
-        _onlyMissing = onlyMissing;
-    }
+    private readonly Dictionary<string, (BufferedStream In, BufferedStream Out)> _connections = [];
+    private readonly Dictionary<int, string> _nodeOfSlot = [];
+    private readonly List<(int Slot, byte[] Command)> _batch = [];
+    private long _batchBytes;
 
     public long Written { get; private set; }
 
     /// <summary>Keys that were there already, and stayed as they are.</summary>
     public long Kept { get; private set; }
 
-    /// <param name="address">HOST:PORT of any node.</param>
-    /// <param name="onlyMissing">A key that exists is left alone.</param>
-    /// <param name="cancellation">Of connecting.</param>
+    /// <summary>Checks that the node listens to us. The connection is not kept: a restore may take hours before the first key.</summary>
     /// <exception cref="NodeRefusedException">Nobody listens there, or not to us.</exception>
-    public static async Task<KeyWriter> ConnectAsync(string address, bool onlyMissing, CancellationToken cancellation) =>
-        new(await ClientConnection.OpenAsync(address, "--into", Patience, cancellation).ConfigureAwait(false), onlyMissing);
+    public static async Task<KeyWriter> ConnectAsync(string address, bool onlyMissing, CancellationToken cancellation)
+    {
+        var probe = await ClientConnection.OpenAsync(address, "--into", Patience, cancellation).ConfigureAwait(false);
+        await probe.DisposeAsync().ConfigureAwait(false);
+        return new KeyWriter(address, onlyMissing, cancellation);
+    }
 
     /// <param name="key">Its name.</param>
     /// <param name="value">Its value.</param>
-    /// <param name="expiresAt">µs since 1970, 0 for never.</param>
-    public void Set(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long expiresAt)
+    /// <param name="timeToLive">µs, rounded up to milliseconds; 0 for none.</param>
+    public void Set(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long timeToLive)
     {
-        Begin(3 + (expiresAt != 0 ? 2 : 0) + (_onlyMissing ? 1 : 0));
-        Bulk("SET"u8);
-        Bulk(key);
-        Bulk(value);
-        if (expiresAt != 0)
-        {
-            // Redis has milliseconds: never earlier than it was.
-            Bulk("PXAT"u8);
-            Bulk(Encoding.ASCII.GetBytes(((expiresAt + 999) / 1000).ToString(CultureInfo.InvariantCulture)));
-        }
-
-        if (_onlyMissing) Bulk("NX"u8);
-        if (++_onTheWay >= OnTheWayMax) Finish();
+        string millis = ((timeToLive + 999) / 1000).ToString(CultureInfo.InvariantCulture);
+        string options = (timeToLive != 0 ? $"$2\r\nPX\r\n${millis.Length}\r\n{millis}\r\n" : "") + (onlyMissing ? "$2\r\nNX\r\n" : "");
+        int parts = 3 + (timeToLive != 0 ? 2 : 0) + (onlyMissing ? 1 : 0);
+        byte[] command =
+        [
+            .. Encoding.ASCII.GetBytes($"*{parts}\r\n$3\r\nSET\r\n${key.Length}\r\n"), .. key,
+            .. Encoding.ASCII.GetBytes($"\r\n${value.Length}\r\n"), .. value,
+            .. Encoding.ASCII.GetBytes($"\r\n{options}"),
+        ];
+        _batch.Add((HashSlot.Of(key), command));
+        _batchBytes += command.Length;
+        if (_batch.Count >= BatchKeysMax || _batchBytes >= BatchBytesMax) Finish();
     }
 
-    /// <summary>Waits for all answers.</summary>
+    /// <summary>Sends what is left and waits for all answers.</summary>
     /// <exception cref="NodeRefusedException">The cluster does not take a key.</exception>
     public void Finish()
     {
-        _out.Flush();
-        for (; _onTheWay > 0; _onTheWay--)
+        for (int redirects = 0; _batch.Count > 0; redirects++)
         {
-            string line = Line();
+            if (redirects > RedirectsMax) throw Refusal("the nodes keep redirecting to each other; check the addresses that they announce");
+            var nodes = _batch.ToLookup(item => _nodeOfSlot.GetValueOrDefault(item.Slot, address));
+            _batch.Clear();
+            foreach (var node in nodes)
+            {
+                try
+                {
+                    Exchange(node.Key, [.. node]);
+                }
+                catch (IOException e)
+                {
+                    throw Refusal($"the connection to {node.Key} failed: {e.Message}");
+                }
+            }
+        }
+
+        _batchBytes = 0;
+    }
+
+    public void Dispose()
+    {
+        foreach (var (input, _) in _connections.Values) input.Dispose();
+    }
+
+    private void Exchange(string node, List<(int Slot, byte[] Command)> commands)
+    {
+        if (!_connections.TryGetValue(node, out var connection))
+        {
+            var stream = ClientConnection.OpenAsync(node, "--into", Patience, cancellation).GetAwaiter().GetResult();
+            _connections[node] = connection = (new BufferedStream(stream, BufferBytes), new BufferedStream(stream, BufferBytes));
+        }
+
+        foreach (var (_, command) in commands) connection.Out.Write(command);
+        connection.Out.Flush();
+        foreach (var item in commands)
+        {
+            string line = Line(connection.In);
             if (line == "+OK") Written++;
             else if (line is "$-1" or "_") Kept++;
-            else throw new NodeRefusedException($"the cluster does not take a key: {line.TrimStart('-')}; {Written} were written, run the same command again for all of them");
+            else if (line.Split(' ') is ["-MOVED", _, var leader]) Redirect(item, leader);
+            else throw Refusal($"the cluster does not take a key: {line.TrimStart('-')}");
         }
     }
 
-    public void Dispose() => _in.Dispose();
-
-    private void Begin(int parts) => _out.Write(Encoding.ASCII.GetBytes(string.Create(CultureInfo.InvariantCulture, $"*{parts}\r\n")));
-
-    private void Bulk(ReadOnlySpan<byte> part)
+    private void Redirect((int Slot, byte[] Command) item, string leader)
     {
-        _out.Write(Encoding.ASCII.GetBytes(string.Create(CultureInfo.InvariantCulture, $"${part.Length}\r\n")));
-        _out.Write(part);
-        _out.Write("\r\n"u8);
+        _nodeOfSlot[item.Slot] = address.StartsWith(Tls, StringComparison.Ordinal) ? Tls + leader : leader;
+        _batch.Add(item);
     }
 
-    private string Line()
+    private NodeRefusedException Refusal(string cause) =>
+        new($"{cause}; {Written} keys were written, run the same command again for all of them");
+
+    private static string Line(Stream input)
     {
         var line = new StringBuilder();
         while (line.Length < LineBytesMax)
         {
-            int next = _in.ReadByte();
-            if (next < 0) throw new NodeRefusedException($"the node closed the connection; {Written} keys were written, run the same command again for all of them");
+            int next = input.ReadByte();
+            if (next < 0) throw new EndOfStreamException("the node closed it");
             if (next == '\n') break;
             if (next != '\r') line.Append((char)next);
         }

@@ -13,9 +13,9 @@ internal static class RestorePlanText
         var text = new StringWriter { NewLine = "\n" };
         foreach (var finding in damage) text.WriteLine($"DAMAGE: {finding.Name}: {finding.Text}; the plan does without it");
         foreach (var hole in plan.Holes) text.WriteLine($"MISSING: records {hole.First} to {hole.Last} of {ArchiveNames.Shard(hole.Shard)}{(hole.Gap is { } gap ? $" ({gap.Reason})" : "")}");
-        foreach (var lacking in plan.Lacking) text.WriteLine($"LACKING: {lacking.Name}: {lacking.Text}");
+        foreach (var lacking in plan.Lacking.Concat(plan.Approximations)) text.WriteLine(Of(lacking));
         foreach (var problem in plan.Problems) text.WriteLine(problem.Text);
-        if (plan.Possible is { IsEmpty: false } range) text.WriteLine($"all shards can be restored to any moment from {RestorePlanner.Moment(range.From)} through {RestorePlanner.Moment(range.Through)}");
+        WriteWindows(plan.Windows, text);
         if (!plan.IsPossible)
         {
             text.Write($"{request}: NOT POSSIBLE");
@@ -31,5 +31,18 @@ internal static class RestorePlanText
 
         text.Write(string.Create(CultureInfo.InvariantCulture, $"{request}: possible{(plan.Lacking.Count > 0 ? " without what is lacking (--accept-gap)" : "")}; reads {plan.StoredBytes >> 20} MiB, makes about {plan.PlainBytes >> 20} MiB"));
         return text.ToString();
+    }
+
+    public static string Of(ArchiveFinding lacking) =>
+        $"{(lacking.Kind == ArchiveFindingKind.UncertainTime ? "UNCERTAIN" : "LACKING")}: {lacking.Name}: {lacking.Text}";
+
+    public static void WriteWindows(IReadOnlyList<RestoreRange> windows, TextWriter to)
+    {
+        if (windows.Count == 0) to.WriteLine("there is no moment that all shards can be restored to");
+        foreach (var window in windows)
+        {
+            string span = $"from {RestorePlanner.Moment(window.From)} through {RestorePlanner.Moment(window.Through)}";
+            to.WriteLine($"all shards can be restored to any moment {span}");
+        }
     }
 }

@@ -23,4 +23,13 @@ internal static class RestoreRequestText
             return RestoreRequest.AtRecord(number, new Lsn(record), onlyShard);
         throw new NodeRefusedException($"--lsn: expected SHARD:LSN, as 3:10452 or meta:17, got '{lsn}'");
     }
+
+    public static IfUncertain ParseChoice(string? text) => text switch
+    {
+        null => IfUncertain.Refuse,
+        "earlier" => IfUncertain.Earlier,
+        "later" => IfUncertain.Later,
+        "stamped" => IfUncertain.Stamped,
+        _ => throw new NodeRefusedException($"--if-uncertain: expected earlier, later or stamped, got '{text}'"),
+    };
 }

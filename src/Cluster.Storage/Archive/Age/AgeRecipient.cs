@@ -1,3 +1,6 @@
+using System.Security.Cryptography;
+using System.Text;
+
 namespace Cluster.Storage.Archive.Age;
 
 /// <summary>Whom files are encrypted to: a public X25519 key, <c>age1…</c> as text. Nothing can be read with it.</summary>
@@ -18,6 +21,13 @@ public sealed class AgeRecipient : IEquatable<AgeRecipient>
         return Bech32.TryDecode(text.AsSpan().Trim(), Prefix, key)
             ? new AgeRecipient(key)
             : throw new AgeException(AgeProblem.Key, $"'{text}' is no recipient (age1…, 62 characters)");
+    }
+
+    /// <summary>Tells sets of recipients apart without revealing them. Null for an empty set.</summary>
+    public static string? Fingerprint(IReadOnlyList<AgeRecipient> recipients)
+    {
+        var text = string.Concat(recipients.Select(static recipient => recipient.ToString()).Distinct().Order(StringComparer.Ordinal));
+        return text.Length == 0 ? null : Convert.ToHexStringLower(SHA256.HashData(Encoding.ASCII.GetBytes(text)), 0, 8);
     }
 
     public bool Equals(AgeRecipient? other) => other is not null && _key.AsSpan().SequenceEqual(other._key);

@@ -24,6 +24,9 @@ public sealed record ArchiveChain(int Shard, ArchiveObject? Start, ArchiveMark S
 
     public ulong EndDigest => Steps.Count == 0 ? StartMark.Digest : Steps[^1].DigestAfter;
 
+    /// <summary>All that a restore along it reads.</summary>
+    public IEnumerable<ArchiveObject> Objects => Steps.Select(static step => step.Object).Concat(Start is null ? [] : [Start]);
+
     /// <summary>The state at the start is that of this moment, µs; without a snapshot the first record's.</summary>
     public long StartTime => Start is not null ? Start.Ranges[0].LastTime : Steps.Count > 0 ? Steps[0].Range.FirstTime : 0;
 

@@ -42,7 +42,10 @@ public static class ChainBuilder
 
         var reached = graph.Reached(starts.Select(static start => start.Mark));
         var holes = new HoleFinder(shard, ranges, chains, gaps).Find(heads ?? []);
-        return new ShardChains(shard, chains, holes, Forks(shard, ranges, snapshots), Unreached(ranges, reached));
+        return new ShardChains(shard, chains, holes, Forks(shard, ranges, snapshots), Unreached(ranges, reached))
+        {
+            LazyTimes = new(() => new ShardTimes([.. ranges, .. snapshots])),
+        };
     }
 
     /// <summary>

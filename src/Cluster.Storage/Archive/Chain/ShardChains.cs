@@ -15,6 +15,11 @@ public sealed record ShardChains(
     IReadOnlyList<ArchiveFork> Forks,
     IReadOnlyList<ArchiveObject> Unreached)
 {
+    /// <summary>When its records were written. Worked out at the first use.</summary>
+    public ShardTimes Times => LazyTimes.Value;
+
+    public required Lazy<ShardTimes> LazyTimes { private get; init; }
+
     /// <summary>The chain that goes furthest; of several the one that begins last, for it reads least. Null if there is none.</summary>
     public ArchiveChain? Newest
     {

@@ -48,10 +48,13 @@ public sealed record ArchiveObject
     /// <summary>Who uploaded it, for people.</summary>
     public required Guid Node { get; init; }
 
-    /// <summary>µs since 1970, for people.</summary>
+    /// <summary>µs since 1970, by the uploader's clock. Its records were committed before.</summary>
     public required long CreatedAt { get; init; }
 
     public ArchiveEncoding Encoding { get; init; }
+
+    /// <summary>Fingerprint of the set of recipients that it is encrypted to. Null if it is not encrypted, or does not say.</summary>
+    public string? Recipients { get; init; }
 
     /// <summary>Decoded; of all files together.</summary>
     public long PlainBytes { get; init; }
@@ -110,6 +113,12 @@ public sealed record ArchiveRange
 
     /// <summary>Of the last record, µs.</summary>
     public long LastTime { get; init; }
+
+    /// <summary>Every discontinuity between its timestamps, ascending. Null if the side object does not list them.</summary>
+    public IReadOnlyList<TimeJump>? Jumps { get; init; }
+
+    /// <summary>Those of its clock records, ascending. A snapshot has the one in force at its end, unless that is 0.</summary>
+    public IReadOnlyList<ExpiryOffsetChange> ExpiryOffsets { get; init; } = [];
 
     /// <summary>Where they begin in the decoded content.</summary>
     public long Offset { get; init; }

@@ -23,6 +23,8 @@ public static class ArchiveObjectCodec
             writer.WriteBoolean("lz4", value.Encoding.HasFlag(ArchiveEncoding.Lz4));
             writer.WriteBoolean("age", value.Encoding.HasFlag(ArchiveEncoding.Age));
             writer.WriteNumber("plainBytes", value.PlainBytes);
+            if (value.Recipients is not null)
+                writer.WriteString("recipients", value.Recipients);
             if (value.Reason is not null)
                 writer.WriteString("reason", value.Reason);
             writer.WriteStartArray("files");
@@ -58,6 +60,7 @@ public static class ArchiveObjectCodec
             CreatedAt = root.GetProperty("createdAt").GetInt64(),
             Encoding = (root.GetProperty("lz4").GetBoolean() ? ArchiveEncoding.Lz4 : 0) | (root.GetProperty("age").GetBoolean() ? ArchiveEncoding.Age : 0),
             PlainBytes = root.GetProperty("plainBytes").GetInt64(),
+            Recipients = root.TryGetProperty("recipients", out var recipients) ? recipients.GetString() : null,
             Reason = root.TryGetProperty("reason", out var reason) ? reason.GetString() : null,
             Files = ReadAll(root.GetProperty("files"), static file => new ArchiveFile(
                 file.GetProperty("name").GetString()!, file.GetProperty("bytes").GetInt64(), file.GetProperty("sha256").GetString() ?? throw new FormatException("a file has a hash"))),
@@ -76,6 +79,7 @@ public static class ArchiveObjectCodec
         writer.WriteNumber("last", range.Last.Value);
         writer.WriteNumber("firstTime", range.FirstTime);
         writer.WriteNumber("lastTime", range.LastTime);
+        WriteTimes(writer, range);
         writer.WriteNumber("offset", range.Offset);
         writer.WriteNumber("bytes", range.Bytes);
         writer.WriteNumber("termBefore", range.TermBefore.Value);
@@ -102,6 +106,40 @@ public static class ArchiveObjectCodec
         writer.WriteEndObject();
     }
 
+    private static void WriteTimes(Utf8JsonWriter writer, ArchiveRange range)
+    {
+        if (range.Jumps is not null)
+        {
+            writer.WriteStartArray("jumps");
+            foreach (var jump in range.Jumps)
+            {
+                writer.WriteStartObject();
+                writer.WriteNumber("lsn", jump.Lsn.Value);
+                writer.WriteNumber("before", jump.Before);
+                writer.WriteNumber("after", jump.After);
+                writer.WriteEndObject();
+            }
+
+            writer.WriteEndArray();
+        }
+
+        if (range.ExpiryOffsets.Count == 0)
+            return;
+        writer.WriteStartArray("expiryOffsets");
+        foreach (var change in range.ExpiryOffsets)
+        {
+            writer.WriteStartArray();
+            writer.WriteNumberValue(change.Lsn.Value);
+            writer.WriteNumberValue(change.Offset);
+            writer.WriteEndArray();
+        }
+
+        writer.WriteEndArray();
+    }
+
+    private static TimeJump ReadJump(JsonElement jump) =>
+        new(new Lsn(jump.GetProperty("lsn").GetInt64()), jump.GetProperty("before").GetInt64(), jump.GetProperty("after").GetInt64());
+
     private static ArchiveRange ReadRange(JsonElement element) => new()
     {
         Shard = element.GetProperty("shard").GetInt32(),
@@ -109,6 +147,10 @@ public static class ArchiveObjectCodec
         Last = new Lsn(element.GetProperty("last").GetInt64()),
         FirstTime = element.GetProperty("firstTime").GetInt64(),
         LastTime = element.GetProperty("lastTime").GetInt64(),
+        Jumps = element.TryGetProperty("jumps", out var jumps) ? ReadAll(jumps, ReadJump) : null,
+        ExpiryOffsets = element.TryGetProperty("expiryOffsets", out var offsets)
+            ? ReadAll(offsets, static pair => new ExpiryOffsetChange(new Lsn(pair[0].GetInt64()), pair[1].GetInt64()))
+            : [],
         Offset = element.GetProperty("offset").GetInt64(),
         Bytes = element.GetProperty("bytes").GetInt64(),
         TermBefore = new Term(element.GetProperty("termBefore").GetInt64()),
@@ -165,8 +207,11 @@ public static class ArchiveObjectCodec
 
     private static string? RangeFlaw(ArchiveObjectKind kind, ArchiveRange range)
     {
-        if (range.First < Lsn.First || range.Last < range.First || range.FirstTime > range.LastTime || range.TermBefore < Term.None)
+        if (range.First < Lsn.First || range.Last < range.First || range.TermBefore < Term.None)
             return "its ends are out of order";
+        var jumps = range.Jumps ?? [];
+        if ((range.FirstTime > range.LastTime && jumps.Count == 0) || jumps.Any(jump => jump.Lsn <= range.First || jump.Lsn > range.Last))
+            return "its times are out of order";
         var before = range.TermBefore;
         var at = kind == ArchiveObjectKind.Snapshot ? Lsn.None : range.First - 1;
         foreach (var start in range.Terms)

@@ -54,6 +54,7 @@ public static class RangeScan
     public static bool IsSame(ArchiveRange found, ArchiveRange said) =>
         found.Shard == said.Shard && found.First == said.First && found.Last == said.Last && found.TermBefore == said.TermBefore
         && found.FirstTime == said.FirstTime && found.LastTime == said.LastTime
+        && (said.Jumps is null || (said.Jumps.SequenceEqual(found.Jumps ?? []) && said.ExpiryOffsets.SequenceEqual(found.ExpiryOffsets)))
         && found.Marks.SequenceEqual(said.Marks) && found.Terms.SequenceEqual(said.Terms);
 
     private sealed class Progress(SegmentHeader header, Lsn last, IEnumerable<Lsn> also, ArchivedRecordVisitor? visitor)
@@ -61,8 +62,7 @@ public static class RangeScan
         private readonly List<Lsn> _positions = ArchiveMarks.Positions(header.First - 1, last, also);
         private readonly List<ArchiveMark> _marks = [new(header.First - 1, header.DigestBefore)];
         private readonly List<TermStart> _terms = [];
-        private long _firstTime;
-        private long _lastTime;
+        private readonly RangeTimes _times = new();
 
         public void Batch(ReadOnlySpan<byte> batch, ulong digest, Term term)
         {
@@ -72,10 +72,8 @@ public static class RangeScan
                 digest = XxHash64.Compute(record.Bytes, digest);
                 if (_terms.Count == 0 || record.Term != term)
                     _terms.Add(new TermStart(record.Term, record.Lsn));
-                if (record.Lsn == header.First)
-                    _firstTime = record.Timestamp;
                 term = record.Term;
-                _lastTime = record.Timestamp;
+                _times.Add(record);
                 if (_marks.Count < _positions.Count && record.Lsn == _positions[_marks.Count])
                     _marks.Add(new ArchiveMark(record.Lsn, digest));
                 visitor?.Invoke(record);
@@ -91,8 +89,10 @@ public static class RangeScan
             Marks = _marks,
             TermBefore = header.TermBefore,
             Terms = _terms,
-            FirstTime = _firstTime,
-            LastTime = _lastTime,
+            FirstTime = _times.First,
+            LastTime = _times.Last,
+            Jumps = _times.Jumps,
+            ExpiryOffsets = _times.ExpiryOffsets,
             Offset = offset,
             Bytes = bytes,
         };

@@ -18,13 +18,8 @@ public static class ArchiveRestore
         folder.CheckSame(options.Root, request.ToString(), options.KeepExpired);
         var catalog = await ArchiveCatalog.ReadAsync(options.Store, options.Root, options.Retries, cancellation).ConfigureAwait(false);
         var planning = new RestorePlanning(options.Store, catalog, options.Identities, options.Retries);
-        IReadOnlyList<ArchiveFinding> lacking = [];
         if (folder.Mark is null)
-        {
-            (var begun, lacking) = await BeginAsync(options, planning, request, cancellation).ConfigureAwait(false);
-            folder.Write(begun);
-        }
-
+            folder.Write(await BeginAsync(options, planning, request, cancellation).ConfigureAwait(false));
         var mark = folder.Mark!;
         var progress = new RestoreProgress(options.Progress);
         foreach (var (shard, through) in mark.Shards)
@@ -46,7 +41,8 @@ public static class ArchiveRestore
         }
 
         folder.Finish();
-        return new RestoreReport(mark.Cluster, [.. mark.Shards.Select(static item => new RestoredShard(item.Key, item.Value))], planning.Damage, progress.Done) { Lacking = lacking };
+        var shards = mark.Shards.Select(item => new RestoredShard(item.Key, item.Value) { Moment = mark.MomentOf(item.Key) });
+        return new RestoreReport(mark.Cluster, [.. shards], planning.Damage, progress.Done) { Lacking = mark.Lacking };
     }
 
     /// <summary>Along one way, or along others as long as there are some.</summary>
@@ -72,13 +68,14 @@ public static class ArchiveRestore
     /// <summary>The cluster that a restore or a standby of this archive will be.</summary>
     internal static RestoredCluster NewCluster(ArchiveCatalog catalog, RestoreOptions options)
     {
-        var count = catalog.Info?.ShardCount ?? catalog.Shards.Count(static shard => shard >= 0);
+        var count = catalog.ShardCount;
         if (catalog.Info is { HashSlots.Count: > 0 } info && options.HashSlots?.Invoke(count) is { } own && !own.SequenceEqual(info.HashSlots))
             throw new RestoreFolderException($"{info.Name} maps hash slots to its {count} shards otherwise than this program does: restore with the version that has archived it");
         return new RestoredCluster(Guid.NewGuid(), Guid.NewGuid(), count, catalog.Info?.Settings ?? new Dictionary<string, string>());
     }
 
-    private static async Task<(RestoreMark Mark, IReadOnlyList<ArchiveFinding> Lacking)> BeginAsync(RestoreOptions options, RestorePlanning planning, RestoreRequest request, CancellationToken cancellation)
+    private static async Task<RestoreMark> BeginAsync(
+        RestoreOptions options, RestorePlanning planning, RestoreRequest request, CancellationToken cancellation)
     {
         var plan = await planning.PlanSoonAsync(request, options.Patience, options.Waiting, cancellation).ConfigureAwait(false);
         if (!plan.IsPossible || plan.Shards.Count == 0)
@@ -88,7 +85,7 @@ public static class ArchiveRestore
         var free = options.Environment.Files.FreeBytes(options.Folder);
         if (plan.PlainBytes > free)
             throw new RestoreFolderException($"{options.Folder} has {free >> 20} MiB free, and the restore needs about {plan.PlainBytes >> 20} MiB");
-        var mark = new RestoreMark
+        return new RestoreMark
         {
             Root = options.Root,
             Request = request.ToString(),
@@ -97,7 +94,8 @@ public static class ArchiveRestore
             Phase = RestorePhase.Filling,
             Cluster = NewCluster(planning.Catalog, options),
             Shards = plan.Shards.ToDictionary(static shard => shard.Shard, static shard => shard.Through!.Value),
+            Moments = plan.Shards.ToDictionary(static shard => shard.Shard, plan.MomentOf),
+            Lacking = [.. plan.Lacking, .. plan.Approximations],
         };
-        return (mark, plan.Lacking);
     }
 }

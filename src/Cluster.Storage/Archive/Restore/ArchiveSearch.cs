@@ -19,14 +19,25 @@ public enum ArchivedChangeKind
 /// <summary>What one archived record did to a key.</summary>
 /// <param name="Shard">Where.</param>
 /// <param name="Lsn">Restore to the record before it, and it has not happened.</param>
-/// <param name="Time">µs since 1970.</param>
+/// <param name="Time">µs since 1970. If a wrong clock stamped it, the latest moment at which it can have been written.</param>
 /// <param name="Kind">What.</param>
 /// <param name="ValueBytes">Length of a value that was set.</param>
 /// <param name="ExpiresAt">µs since 1970, 0 for never.</param>
-public readonly record struct ArchivedChange(int Shard, Lsn Lsn, long Time, ArchivedChangeKind Kind, int ValueBytes, long ExpiresAt);
+public readonly record struct ArchivedChange(int Shard, Lsn Lsn, long Time, ArchivedChangeKind Kind, int ValueBytes, long ExpiresAt)
+{
+    /// <summary>If a wrong clock stamped it, the earliest moment at which it can have been written; 0 if that is unknown.</summary>
+    public long? Earliest { get; init; }
+}
+
+/// <summary>Records in the time of a search that could not be searched: they are missing, or lie behind a hole.</summary>
+/// <param name="Shard">Whose.</param>
+/// <param name="First">The first of them.</param>
+/// <param name="Last">None if nothing is known of the shard.</param>
+public readonly record struct UnsearchedRecords(int Shard, Lsn First, Lsn Last);
 
 /// <summary>
-/// Looks through the archived records of shards, oldest first: when was this written, who emptied that. What a snapshot has taken the place of is known by its values alone, and holes hold nothing.
+/// Looks through the archived records of shards, oldest first: when was this written, who emptied that. What a snapshot has taken the place
+/// of is known by its values alone.
 /// </summary>
 public sealed class ArchiveSearch(IObjectStore store, ArchiveCatalog catalog, IReadOnlyList<AgeIdentity> identities, RetryPolicy retries)
 {
@@ -39,38 +50,66 @@ public sealed class ArchiveSearch(IObjectStore store, ArchiveCatalog catalog, IR
     /// <param name="key">Null: for records that empty the shard, and nothing else. Such records are told of a key too.</param>
     /// <param name="found">Gets each change, in the order of the log.</param>
     /// <param name="cancellation">Ends it between two records.</param>
-    public async Task RunAsync(int shard, ReadOnlyMemory<byte>? key, Action<ArchivedChange> found, CancellationToken cancellation = default)
+    /// <returns>What was left out. Records before the oldest snapshot do not count: retention deletes them on purpose.</returns>
+    public async Task<List<UnsearchedRecords>> RunAsync(
+        int shard, ReadOnlyMemory<byte>? key, Action<ArchivedChange> found, CancellationToken cancellation = default)
     {
-        var last = Lsn.None;
-        foreach (var chain in catalog.Chains(shard).Chains)
+        var chains = catalog.Chains(shard);
+        var end = catalog.KnownEnds().GetValueOrDefault(shard);
+        if (chains.Chains.Count == 0)
+            return [new(shard, Lsn.First, end)];
+        var times = chains.Times;
+        var after = From <= 0 ? Lsn.None : times.CertainlyBy(From - 1).After;
+        var through = Through > times.CompleteThrough(end) ? end : times.PossiblyBy(Through).Through;
+        var offsets = catalog.Objects.SelectMany(static value => value.Ranges).Where(range => range.Shard == shard)
+            .SelectMany(static range => range.ExpiryOffsets).OrderBy(static change => change.Lsn).ToList();
+        var unsearched = new List<UnsearchedRecords>();
+        var last = chains.Chains[0].StartMark.Lsn;
+        foreach (var chain in chains.Chains)
         {
-            last = Lsn.Max(last, chain.StartMark.Lsn);
-            foreach (var step in chain.Steps)
+            SkipTo(chain.StartMark.Lsn);
+            foreach (var step in chain.Steps.Where(step => step.Through > last))
             {
-                if (step.Through <= last || step.Range.LastTime < From || step.Range.FirstTime > Through)
-                    continue;
-                var seen = last;
-                var changes = new List<ArchivedChange>();
-                await RangeReader.ReadAsync(
-                    store,
-                    catalog.Root,
-                    step.Object,
-                    step.Range,
-                    identities,
-                    retries,
-                    () =>
-                    {
-                        changes.Clear();
-                        return (in RecordView record) =>
-                        {
-                            if (record.Lsn > seen && record.Lsn <= step.Through && record.Timestamp >= From && record.Timestamp <= Through)
-                                Look(shard, record, key, changes);
-                        };
-                    },
-                    cancellation).ConfigureAwait(false);
-                changes.ForEach(found);
+                if (step.Through > after && last < through)
+                    (await ReadAsync(step, last, key, cancellation).ConfigureAwait(false)).ForEach(Report);
                 last = step.Through;
             }
+        }
+
+        SkipTo(end);
+        return unsearched;
+
+        void SkipTo(Lsn lsn)
+        {
+            if (lsn > last && lsn > after && last < through)
+                unsearched.Add(new(shard, last.Next, lsn));
+            last = Lsn.Max(last, lsn);
+        }
+
+        void Report(ArchivedChange change)
+        {
+            var (earliest, latest) = times.Of(change.Lsn, change.Time);
+            var timeToLive = change.ExpiresAt - change.Time - offsets.FindLast(offset => offset.Lsn <= change.Lsn).Offset;
+            var expiresAt = change.ExpiresAt == 0 ? 0 : latest + timeToLive;
+            if (latest >= From && earliest <= Through)
+                found(change with { Time = latest, Earliest = earliest < latest ? earliest : null, ExpiresAt = expiresAt });
+        }
+    }
+
+    private async Task<List<ArchivedChange>> ReadAsync(ChainStep step, Lsn after, ReadOnlyMemory<byte>? key, CancellationToken token)
+    {
+        var changes = new List<ArchivedChange>();
+        await RangeReader.ReadAsync(store, catalog.Root, step.Object, step.Range, identities, retries, Begin, token).ConfigureAwait(false);
+        return changes;
+
+        ArchivedRecordVisitor Begin()
+        {
+            changes.Clear();
+            return (in RecordView record) =>
+            {
+                if (record.Lsn > after && record.Lsn <= step.Through)
+                    Look(step.Range.Shard, record, key, changes);
+            };
         }
     }
 

@@ -7,7 +7,11 @@ namespace Cluster.Storage.Archive.Restore;
 /// <param name="Records">New ones, of all shards.</param>
 /// <param name="Through">Every shard is complete up to this moment, µs; 0 if a shard has nothing.</param>
 /// <param name="Problems">What keeps a shard from going on; whole sentences.</param>
-public sealed record StandbyRound(long Records, long Through, IReadOnlyList<string> Problems);
+public sealed record StandbyRound(long Records, long Through, IReadOnlyList<string> Problems)
+{
+    /// <summary>Every shard has all that was archived. Problems then name only damage that was bypassed.</summary>
+    public bool IsComplete { get; init; }
+}
 
 /// <summary>
 /// A warm standby: a data folder that takes what arrives in an archive, round by round, with its shards open as a node has them, garbage collected. It is behind by as much as the archive
@@ -48,6 +52,9 @@ public sealed class ArchiveStandby : IDisposable
         _catalog = await ArchiveCatalog.ReadAsync(_options.Store, _options.Root, _options.Retries, _catalog, cancellation).ConfigureAwait(false);
         if (_folder.Mark is null)
         {
+            // The mark fixes the number of shards, and a young archive may not have all of them yet.
+            if (_catalog.Info is null)
+                return new StandbyRound(0, 0, [RestoreShortfall.UnknownShards]);
             _folder.Write(new RestoreMark
             {
                 Root = _options.Root, Request = Request, KeepExpired = false, Moment = 0, Phase = RestorePhase.Following, Cluster = ArchiveRestore.NewCluster(_catalog, _options), Shards = new Dictionary<int, Lsn>(),
@@ -56,13 +63,19 @@ public sealed class ArchiveStandby : IDisposable
 
         var planning = new RestorePlanning(_options.Store, _catalog, _options.Identities, _options.Retries);
         var problems = new List<string>();
+        var ends = _catalog.KnownEnds();
+
+        // Lists again if the leases are ahead of the listing.
+        var latest = await planning.PlanAsync(RestoreRequest.Latest, exact: false, cancellation).ConfigureAwait(false);
+        problems.AddRange(latest.Lacking.Where(static finding => finding.Kind == ArchiveFindingKind.Unreadable).Select(Sentence));
+        problems.AddRange(latest.Problems.Where(static item => item.Kind == RestoreObstacle.Forked).Select(static item => item.Text));
         var (records, through) = (0L, long.MaxValue);
         _options.Environment.Files.DeleteFolder(_folder.Scratch);
         _options.Environment.Files.CreateFolder(_folder.Scratch);
         var copies = new LocalCopies(_options.Store, _options.Root, _folder.Scratch, _options.Retries, _options.CopiesBytesMax);
         await using (copies.ConfigureAwait(false))
         {
-            foreach (var shard in _catalog.Shards)
+            foreach (var shard in Enumerable.Range(-1, _folder.Mark!.Cluster.ShardCount + 1))
             {
                 if (!_feeds.TryGetValue(shard, out var feed))
                     _feeds[shard] = feed = _folder.Feed(shard, _options.Identities, isLasting: true);
@@ -73,13 +86,15 @@ public sealed class ArchiveStandby : IDisposable
                 through = Math.Min(through, end);
                 if (feed.Last.IsNone)
                     problems.Add($"nothing of {ArchiveNames.Shard(shard)} can be restored yet");
+                else if (ends.GetValueOrDefault(shard) > feed.Last)
+                    problems.Add($"records {feed.Last.Next} to {ends[shard]} of {ArchiveNames.Shard(shard)} were archived and are missing");
             }
         }
 
-        problems.AddRange(planning.Damage.Select(static finding => $"{finding.Name}: {finding.Text}"));
-        if (problems.Count == 0 && _folder.Mark!.Shards.Count == 0)
-            _folder.Write(_folder.Mark with { Shards = _feeds.ToDictionary(static item => item.Key, static item => item.Value.Last) });
-        return new StandbyRound(records, through == long.MaxValue ? 0 : through, problems);
+        RecordProgress();
+        return new StandbyRound(records, through, [.. problems, .. planning.Damage.Select(Sentence)]) { IsComplete = problems.Count == 0 };
+
+        static string Sentence(ArchiveFinding finding) => $"{finding.Name}: {finding.Text}";
     }
 
     /// <summary>Makes the shards durable and closes them. Blocks.</summary>
@@ -112,8 +127,17 @@ public sealed class ArchiveStandby : IDisposable
             if (mark.Phase == RestorePhase.Following)
             {
                 // What each shard has now is what the cluster begins with.
-                foreach (var feed in feeds.Values)
-                    feed.Opened(cancellation);
+                foreach (var (shard, feed) in feeds)
+                {
+                    feed.OpenExisting(cancellation);
+                    if (feed.Last < mark.Shards[shard])
+                    {
+                        throw new RestoreFolderException(
+                            $"{options.Folder} has lost records {feed.Last.Next} to {mark.Shards[shard]} of {ArchiveNames.Shard(shard)}: "
+                            + $"run `cluster archive follow --from URL --to {options.Folder} --once` first");
+                    }
+                }
+
                 folder.Write(mark with { Phase = RestorePhase.Settling, Shards = feeds.ToDictionary(static item => item.Key, static item => item.Value.Last) });
             }
 
@@ -129,6 +153,18 @@ public sealed class ArchiveStandby : IDisposable
         }
     }
 
+    /// <summary>What a round reports is durable, and the mark holds the standby to it when it is opened.</summary>
+    private void RecordProgress()
+    {
+        foreach (var feed in _feeds.Values)
+            feed.Flush();
+        var mark = _folder.Mark!;
+        if (_feeds.Values.Any(static feed => feed.Last.IsNone))
+            return;
+        if (_feeds.Any(item => item.Value.Last != mark.Shards.GetValueOrDefault(item.Key)))
+            _folder.Write(mark with { Shards = _feeds.ToDictionary(static item => item.Key, static item => item.Value.Last) });
+    }
+
     /// <summary>Returns the moment up to which the shard is complete, µs.</summary>
     private static async Task<long> FollowAsync(ShardFeed feed, LocalCopies copies, RestorePlanning planning, CancellationToken cancellation)
     {
@@ -141,7 +177,7 @@ public sealed class ArchiveStandby : IDisposable
                 // An archive that has lost its end does not take records back.
                 if (plan.Start.End > feed.Last)
                     await feed.RunAsync(copies, plan, plan.Start.End, static _ => { }, cancellation).ConfigureAwait(false);
-                return plan.Start.EndTime;
+                return plan.ThroughTime ?? 0;
             }
             catch (ArchiveException error)
             {

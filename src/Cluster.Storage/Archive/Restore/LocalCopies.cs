@@ -128,7 +128,7 @@ internal sealed class LocalCopies(IObjectStore store, ArchiveRoot root, string f
     {
         var path = Path.Combine(folder, FormattableString.Invariant($"copy-{Interlocked.Increment(ref _files)}"));
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
-        var target = new FileStream(path, FileMode.Create, FileAccess.Write, FileShare.None, bufferSize: 1);
+        var target = ArchiveFileModes.OpenPrivate(path, FileMode.Create);
         await using (target.ConfigureAwait(false))
             await ObjectTransfer.CopyAsync(store, root.Path + file.Name, target, hash, file.Bytes, retries, _ending.Token).ConfigureAwait(false);
         return (path, Convert.ToHexStringLower(hash.GetHashAndReset()));

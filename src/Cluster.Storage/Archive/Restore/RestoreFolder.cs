@@ -75,9 +75,11 @@ internal sealed class RestoreFolder : IDisposable
         var environment = _options.Environment;
         var open = feed.Opened(cancellation);
         var term = new Term(open.Store.LastTerm.Value + 1);
-        var now = environment.Time.GetUtcNow().ToUnixTimeMilliseconds() * 1000;
+
+        // This machine's clock may be wrong, so it stays out of the log.
+        var now = open.Store.Log.LastTimestamp;
         if (Mark!.KeepExpired)
-            new ExpiryLifting(open, term, now).Run(Mark.Moment, cancellation);
+            new ExpiryLifting(open, term, now).Run(Mark.MomentOf(feed.Shard) + open.Store.ExpiryOffset, cancellation);
         var incarnation = _options.Identity.Settle(Mark.Cluster, open.Store, term, now);
         open.Commit();
         _settled[feed.Shard] = new ShardReplicaState(open.Store.LastTerm, null, incarnation);

@@ -44,8 +44,19 @@ public sealed record RestoreMark
 
     public required RestoredCluster Cluster { get; init; }
 
-    /// <summary>The last record of each shard, unless it is <see cref="RestorePhase.Following"/>. What lies behind it was appended for the new cluster, when all before was there.</summary>
+    /// <summary>
+    /// The last record of each shard; of a standby, after its last whole round. What lies behind it was appended for the new cluster, when
+    /// all before was there.
+    /// </summary>
     public required IReadOnlyDictionary<int, Lsn> Shards { get; init; }
+
+    /// <summary><see cref="Moment"/> on the clock that stamped each shard's last record, µs. Empty for a standby.</summary>
+    public IReadOnlyDictionary<int, long> Moments { get; init; } = new Dictionary<int, long>();
+
+    /// <summary>What was accepted as lacking. The run that finishes the restore names it.</summary>
+    public IReadOnlyList<ArchiveFinding> Lacking { get; init; } = [];
+
+    public long MomentOf(int shard) => Moments.GetValueOrDefault(shard, Moment);
 
     /// <summary>Null if the folder is not being restored. Throws <see cref="StateFileException"/>.</summary>
     public static RestoreMark? Read(IFileLayer files, string folder)
@@ -104,12 +115,24 @@ public sealed record RestoreMark
             foreach (var (key, value) in Cluster.Settings)
                 writer.WriteString(key, value);
             writer.WriteEndObject();
+            writer.WriteStartArray("lacking");
+            foreach (var finding in Lacking)
+            {
+                writer.WriteStartObject();
+                writer.WriteString("kind", finding.Kind.ToString());
+                writer.WriteString("name", finding.Name);
+                writer.WriteString("text", finding.Text);
+                writer.WriteEndObject();
+            }
+
+            writer.WriteEndArray();
             writer.WriteStartArray("shards");
             foreach (var (shard, last) in Shards)
             {
                 writer.WriteStartArray();
                 writer.WriteNumberValue(shard);
                 writer.WriteNumberValue(last.Value);
+                writer.WriteNumberValue(MomentOf(shard));
                 writer.WriteEndArray();
             }
 
@@ -133,7 +156,13 @@ public sealed record RestoreMark
             root.GetProperty("shardCount").GetInt32(),
             root.GetProperty("settings").EnumerateObject().ToDictionary(static item => item.Name, static item => item.Value.GetString() ?? "", StringComparer.Ordinal)),
         Shards = root.GetProperty("shards").EnumerateArray().ToDictionary(static item => item[0].GetInt32(), static item => new Lsn(item[1].GetInt64())),
+        Moments = root.GetProperty("shards").EnumerateArray().Where(static item => item.GetArrayLength() > 2)
+            .ToDictionary(static item => item[0].GetInt32(), static item => item[2].GetInt64()),
+        Lacking = root.TryGetProperty("lacking", out var lacking) ? [.. lacking.EnumerateArray().Select(ParseFinding)] : [],
     };
+
+    private static ArchiveFinding ParseFinding(JsonElement item) =>
+        new(Enum.Parse<ArchiveFindingKind>(Text(item, "kind")), Text(item, "name"), Text(item, "text"));
 
     private static string Text(JsonElement root, string name) => root.GetProperty(name).GetString() ?? throw new FormatException($"{name} is no text");
 }

@@ -64,8 +64,12 @@ public sealed record RestoreOptions : RestoredFolderOptions
 /// <param name="StoredBytes">Of the archive, used.</param>
 public sealed record RestoreReport(RestoredCluster Cluster, IReadOnlyList<RestoredShard> Shards, IReadOnlyList<ArchiveFinding> Damage, long StoredBytes)
 {
-    /// <summary>What was accepted to be lacking, by the run that has begun the restore.</summary>
+    /// <summary>What was accepted to be lacking or uncertain.</summary>
     public IReadOnlyList<ArchiveFinding> Lacking { get; init; } = [];
 }
 
-public readonly record struct RestoredShard(int Shard, Lsn Last);
+public readonly record struct RestoredShard(int Shard, Lsn Last)
+{
+    /// <summary>The restored moment on the clock that stamped the last record, µs.</summary>
+    public long Moment { get; init; }
+}

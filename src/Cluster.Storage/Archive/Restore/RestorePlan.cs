@@ -20,6 +20,9 @@ public enum RestoreObstacle
 
     /// <summary>Two objects contradict each other before the target: which one is right cannot be told.</summary>
     Forked,
+
+    /// <summary>A wrong clock stamped writes that may lie before or after the moment.</summary>
+    UncertainTime,
 }
 
 /// <summary>Why a shard cannot be restored to the target.</summary>
@@ -34,11 +37,16 @@ public sealed record RestoreProblem(RestoreObstacle Kind, int Shard, string Text
 /// <param name="Start">The snapshot's chain or that from the first record.</param>
 /// <param name="Steps">Of it, in their order; the last one may hold more than is wanted.</param>
 /// <param name="Through">The last record that is wanted; null: it lies in the last step and is found by reading it for <paramref name="Time"/>.</param>
-/// <param name="Time">Records behind this moment are not wanted, µs; null: by <paramref name="Through"/> alone.</param>
+/// <param name="Time">The moment on the clock that stamped the last record, µs; null if it is not known or not asked for.</param>
 public sealed record ShardRestorePlan(int Shard, ArchiveChain Start, IReadOnlyList<ChainStep> Steps, Lsn? Through, long? Time)
 {
     /// <summary>Of the record <see cref="Through"/>, µs; null until it was looked up.</summary>
     public long? ThroughTime { get; init; }
+
+    /// <summary>Of a restore to a moment: what was certainly written by then, and what may have been.</summary>
+    public (TimeCut Certain, TimeCut Possible)? Cuts { get; init; }
+
+    public IfUncertain IfUncertain { get; init; }
 
     /// <summary>As stored, to be read.</summary>
     public long StoredBytes
@@ -71,6 +79,20 @@ public sealed record RestorePlan(IReadOnlyList<ShardRestorePlan> Shards, IReadOn
 
     /// <summary>What everything that was archived has and this plan has not (<see cref="RestoreShortfall"/>): to be accepted before it is carried out.</summary>
     public IReadOnlyList<ArchiveFinding> Lacking { get; init; } = [];
+
+    /// <summary>Writes that were taken or left out by <see cref="IfUncertain"/>.</summary>
+    public IReadOnlyList<ArchiveFinding> Approximations { get; init; } = [];
+
+    /// <summary>The parts of <see cref="Possible"/> that lie in no hole, ascending.</summary>
+    public IReadOnlyList<RestoreRange> Windows { get; init; } = [];
+
+    /// <summary>The restored moment on the clock that stamped the shard's last record, µs. Busy shards date an idle one.</summary>
+    public long MomentOf(ShardRestorePlan shard)
+    {
+        var own = shard.ThroughTime ?? 0;
+        var near = Shards.Select(static other => other.ThroughTime ?? 0).Where(time => time - own <= TimeJump.StepMicrosMax);
+        return Math.Max(own, shard.Time ?? near.Max());
+    }
 
     /// <summary>To be read.</summary>
     public long StoredBytes => Objects.Sum(static value => value.StoredBytes);

@@ -12,6 +12,7 @@ namespace Cluster.Storage.Archive.Restore;
 /// P2. Of the starts that lead to the target the last one is taken: it reads least.
 /// P3. A time is reached by a shard only if the shard's chain has a record of that moment or a later one, or ends with it: a moment up to which it is not known to be complete is
 ///     out of range. (Idle shards commit records of the time.)
+/// P4. A moment is true time (<see cref="ShardTimes"/>). Where that leaves a choice of records, the plan reads all of them.
 /// </summary>
 public static class RestorePlanner
 {
@@ -27,7 +28,7 @@ public static class RestorePlanner
             if (target.Records.TryGetValue(shard.Shard, out var lsn))
                 Take(PlanRecord(shard, lsn));
             else if (!target.OnlyRecords)
-                Take(target.Time is { } time ? PlanTime(shard, time, possible) : PlanLatest(shard));
+                Take(target.Time is { } time ? PlanTime(shard, target, time, possible) : PlanLatest(shard));
         }
 
         foreach (var (shard, _) in target.Records)
@@ -36,7 +37,7 @@ public static class RestorePlanner
                 problems.Add(new(RestoreObstacle.NoStart, shard, $"{ArchiveNames.Shard(shard)} is not in the archive."));
         }
 
-        return new RestorePlan(plans, problems, holes, possible);
+        return new RestorePlan(plans, problems, holes, possible) { Windows = RestoreWindows.Of(shards) };
 
         void Take((ShardRestorePlan? Plan, RestoreProblem? Problem) result)
         {
@@ -61,12 +62,12 @@ public static class RestorePlanner
                 return null;
 
             // Before its first record a shard is empty: that is known as well, so such shards do not narrow the range.
-            var first = shard.Chains.Min(static chain => chain.StartTime);
+            var first = shard.Chains.Min(shard.Times.From);
             if (shard.Chains.Any(static chain => chain.Start is null))
                 born = Math.Min(born, first);
             else
                 from = Math.Max(from, first);
-            through = Math.Min(through, shard.Chains.Max(static chain => chain.EndTime));
+            through = Math.Min(through, shard.Times.CompleteThrough(shard.Newest!.End));
         }
 
         return new RestoreRange(from == long.MinValue ? born : from, through);
@@ -98,36 +99,67 @@ public static class RestorePlanner
         return (null, new(RestoreObstacle.InHole, shard.Shard, $"Record {lsn} of {name} is in or behind {Named(hole)}: it is possible up to {hole?.First - 1}, or from the next snapshot on.", hole));
     }
 
-    private static (ShardRestorePlan? Plan, RestoreProblem? Problem) PlanTime(ShardChains shard, long time, RestoreRange? possible)
+    private static (ShardRestorePlan? Plan, RestoreProblem? Problem) PlanTime(
+        ShardChains shard, RestoreTarget target, long time, RestoreRange? possible)
     {
-        if (shard.Chains.Count == 0)
+        if (shard.Newest is not { } newest)
             return (null, NoStart(shard));
-        var range = possible is { IsEmpty: false } all ? $"all shards can be restored to {Moment(all.From)} through {Moment(all.Through)}" : "there is no moment that all shards can be restored to";
-        var chain = Last(shard, chain => (chain.StartTime <= time || chain.Start is null) && time <= chain.EndTime && (possible is null || time >= possible.Value.From));
+        var (times, name) = (shard.Times, ArchiveNames.Shard(shard.Shard));
+        var (lower, upper) = (times.CertainlyBy(time), times.PossiblyBy(target.TimeMax ?? time));
+
+        if (target.Stamps is var (low, high) && lower == upper && lower == times.StampedBy(time))
+            (lower, upper) = (times.StampedBy(low) ?? lower, times.StampedBy(high) ?? TimeCut.At(newest.End));
+
+        // What looks like downtime around the moment may be a leap of a clock that has not been set right since.
+        if (times.JumpsAfter(upper.After) && StillAhead(shard, target, upper.Through) is { } ahead)
+            upper = TimeCut.At(ahead);
+
+        if (target.IfUncertain == IfUncertain.Stamped && times.StampedBy(time) is { } stamped)
+            lower = upper = stamped;
+        else if ((target.TimeMax ?? time) < possible?.From)
+            return OutOfRange(RestoreObstacle.TooEarly, "before");
+        else if (time > times.CompleteThrough(newest.End))
+            return OutOfRange(RestoreObstacle.TooLate, "behind");
+
+        var first = target.IfUncertain == IfUncertain.Later ? upper : lower;
+        var last = target.IfUncertain == IfUncertain.Earlier ? lower : upper;
+        var chain = Last(shard, item => item.StartMark.Lsn <= first.After
+            && (item.End >= last.Through || (item.End == last.After && item.EndTime == time)));
         if (chain is not null)
         {
-            var steps = Cut(chain, step => step.Range.FirstTime <= time);
-            return (new ShardRestorePlan(shard.Shard, chain, steps, Exact(chain, steps, time), time), null);
+            var steps = Cut(chain, step => step.After < last.Through);
+            Lsn? through = first == last && last.After == last.Through ? last.After : null;
+            return (new(shard.Shard, chain, steps, through, first.Stamp) { Cuts = (lower, upper), IfUncertain = target.IfUncertain }, null);
         }
 
-        var name = ArchiveNames.Shard(shard.Shard);
-        if (time < shard.Chains.Min(static item => item.StartTime) || (possible is { } bounds && time < bounds.From))
-            return (null, new(RestoreObstacle.TooEarly, shard.Shard, $"{Moment(time)} is before what is archived of {name}: {range}."));
-        if (time > shard.Chains.Max(static item => item.EndTime))
-            return (null, new(RestoreObstacle.TooLate, shard.Shard, $"{Moment(time)} is behind what is archived of {name}: {range}. While the cluster runs, every moment is archived after some ten seconds, and a restore waits for that."));
-        var before = Last(shard, chain => chain.EndTime < time);
-        var hole = before is null ? null : HoleAt(shard, before.End.Next);
-        return (null, new(RestoreObstacle.InHole, shard.Shard, $"{Moment(time)} is in or behind {Named(hole)} of {name}: it is possible up to {Moment(before?.EndTime ?? 0)}, or from the next snapshot on.", hole));
+        if (Last(shard, item => item.StartMark.Lsn <= first.After) is not { } before)
+            return OutOfRange(RestoreObstacle.TooEarly, "before");
+        var hole = HoleAt(shard, before.End.Next);
+        var text = $"{Moment(time)} is in or behind {Named(hole)} of {name}: "
+            + $"it is possible up to {Moment(times.CompleteThrough(before.End))}, or from the next snapshot on.";
+        return (null, new(RestoreObstacle.InHole, shard.Shard, text, hole));
+
+        (ShardRestorePlan?, RestoreProblem?) OutOfRange(RestoreObstacle obstacle, string side)
+        {
+            var range = possible is { IsEmpty: false } all
+                ? $"all shards can be restored to {Moment(all.From)} through {Moment(all.Through)}"
+                : "there is no moment that all shards can be restored to";
+            var advice = obstacle == RestoreObstacle.TooLate
+                ? " A running cluster archives every moment within some ten seconds. --latest restores all that is archived."
+                : "";
+            if (times.Uncertain().Any())
+                advice += " The cluster's clock was set back; if it was right before that, add --if-uncertain stamped.";
+            return (null, new(obstacle, shard.Shard, $"{Moment(time)} is {side} what is archived of {name}: {range}.{advice}"));
+        }
     }
 
-    /// <summary>The last record of that moment, if the side objects alone tell it.</summary>
-    private static Lsn? Exact(ArchiveChain chain, List<ChainStep> steps, long time)
+    /// <summary>The end of the archive, if all its records after that one are stamped in the future.</summary>
+    private static Lsn? StillAhead(ShardChains shard, RestoreTarget target, Lsn after)
     {
-        if (steps.Count == 0)
-            return chain.StartMark.Lsn;
-        var last = steps[^1];
-        var isWhole = last.Through == last.Range.Last;
-        return isWhole && last.Range.LastTime <= time ? last.Through : null;
+        var later = shard.Chains.SelectMany(static chain => chain.Steps).Where(step => step.Through > after).ToList();
+        return later.Count > 0 && later.TrueForAll(step => target.IsAhead(step) && !shard.Times.IsDatedByUpload(step.Range.Last))
+            ? shard.Newest!.End
+            : null;
     }
 
     private static List<ChainStep> Cut(ArchiveChain chain, Func<ChainStep, bool> isNeeded)

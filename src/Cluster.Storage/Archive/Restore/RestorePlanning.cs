@@ -83,10 +83,14 @@ public sealed class RestorePlanning(IObjectStore store, ArchiveCatalog catalog, 
             lock (_gate)
                 lacking = RestoreShortfall.Find(plan, ends, _catalog.Findings);
             if (lacking.Count == 0 || listing == ListingsMax)
-                return plan with { Lacking = lacking };
+                return plan with { Lacking = [.. plan.Lacking, .. lacking] };
             await RefreshAsync(cancellation).ConfigureAwait(false);
         }
     }
+
+    /// <summary>Whether stamps around that moment are wrong although no side object shows it (<see cref="FrozenStamps"/>).</summary>
+    public async Task<bool> HasFrozenStampsAsync(long time, CancellationToken cancellation) =>
+        await _resolver.FrozenAsync(Shards()[0], time, cancellation).ConfigureAwait(false) is not null;
 
     private async Task RefreshAsync(CancellationToken cancellation)
     {
@@ -109,8 +113,19 @@ public sealed class RestorePlanning(IObjectStore store, ArchiveCatalog catalog, 
             try
             {
                 var target = await TargetAsync(request, shards, cancellation).ConfigureAwait(false);
+                target = target with { IfUncertain = request.IfUncertain, IsAhead = IsAhead };
                 var plan = RestorePlanner.Plan(shards, target);
-                return plan.IsPossible && exact ? await _resolver.ResolveAsync(plan, cancellation).ConfigureAwait(false) : plan;
+                if (exact && plan.IsPossible && request.Time is { } time
+                    && await _resolver.FrozenAsync(shards[0], time, cancellation).ConfigureAwait(false) is { } stamps)
+                    plan = RestorePlanner.Plan(shards, target with { Stamps = stamps });
+
+                // Otherwise the leases name the shards, and the restored meta shard confirms their number.
+                var unknown = new ArchiveFinding(ArchiveFindingKind.Unconfirmed, _catalog.Root.Path, RestoreShortfall.UnknownShards);
+                if (_catalog.Info is null && (_catalog.Heads.Count == 0 || request.OnlyShard))
+                    plan = plan with { Lacking = [unknown] };
+                if (!plan.IsPossible)
+                    return plan;
+                return exact ? await _resolver.ResolveAsync(plan, cancellation).ConfigureAwait(false) : RestoreResolver.Unread(plan);
             }
             catch (ArchiveException error)
             {
@@ -139,8 +154,8 @@ public sealed class RestorePlanning(IObjectStore store, ArchiveCatalog catalog, 
             chains = _catalog.Chains(shard);
         if (chains.Newest is not { } newest)
             return null;
-        var chain = chains.Chains.FirstOrDefault(chain => chain.StartMark.Lsn <= last && chain.End >= newest.End) ?? newest;
-        return new ShardRestorePlan(shard, chain, chain.Steps, chain.End, null);
+        var chain = chains.Chains.LastOrDefault(chain => !last.IsNone && chain.StartMark.Lsn <= last && chain.End >= newest.End) ?? newest;
+        return new ShardRestorePlan(shard, chain, chain.Steps, chain.End, null) { ThroughTime = chains.Times.CompleteThrough(chain.End) };
     }
 
     /// <summary>
@@ -203,7 +218,7 @@ public sealed class RestorePlanning(IObjectStore store, ArchiveCatalog catalog, 
     private List<ShardChains> Shards()
     {
         lock (_gate)
-            return [.. _catalog.Shards.Select(_catalog.Chains)];
+            return [.. _catalog.RequiredShards.Select(_catalog.Chains)];
     }
 
     private async Task<RestoreTarget> TargetAsync(RestoreRequest request, List<ShardChains> shards, CancellationToken cancellation)
@@ -214,8 +229,16 @@ public sealed class RestorePlanning(IObjectStore store, ArchiveCatalog catalog, 
             return RestoreTarget.OnlyRecord(request.Shard, record);
 
         // Out of range: the planner says it best.
-        return await _resolver.TimeOfAsync(shard, record, cancellation).ConfigureAwait(false) is { } moment
-            ? RestoreTarget.AtRecord(request.Shard, record, moment)
-            : RestoreTarget.OnlyRecord(request.Shard, record);
+        if (await _resolver.TimeOfAsync(shard, record, cancellation).ConfigureAwait(false) is not { } stamp)
+            return RestoreTarget.OnlyRecord(request.Shard, record);
+        var (earliest, latest) = request.IfUncertain == IfUncertain.Stamped ? (stamp, stamp) : shard.Times.Of(record, stamp);
+        return RestoreTarget.AtRecord(request.Shard, record, earliest) with { TimeMax = latest };
+    }
+
+    /// <summary>By the store's clock or by this machine's. Either can only make a restore refuse, never change what it restores.</summary>
+    private bool IsAhead(ChainStep step)
+    {
+        var now = (retries.Time.GetUtcNow() - DateTimeOffset.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond;
+        return step.Range.LastTime > Math.Min(now, _catalog.StoredAt(step.Object) ?? now) + TimeJump.StepMicrosMax;
     }
 }

@@ -21,6 +21,8 @@ public sealed record RestoreRequest
     /// <summary>Other shards stay empty, instead of being restored to the record's moment.</summary>
     public bool OnlyShard { get; private init; }
 
+    public IfUncertain IfUncertain { get; init; }
+
     /// <summary>Everything that is archived is asked for.</summary>
     public bool IsLatest => Record is null && Time is null;
 
@@ -31,7 +33,10 @@ public sealed record RestoreRequest
 
     public static RestoreRequest AtRecord(int shard, Lsn record, bool onlyShard) => new() { Shard = shard, Record = record, OnlyShard = onlyShard };
 
-    public override string ToString() => (Record, Time) switch
+    public override string ToString() =>
+        IfUncertain == IfUncertain.Refuse ? Target : $"{Target} (if uncertain: {IfUncertain.ToString().ToLowerInvariant()})";
+
+    private string Target => (Record, Time) switch
     {
         ({ } record, _) => string.Create(CultureInfo.InvariantCulture, $"record {record} of {ArchiveNames.Shard(Shard)}{(OnlyShard ? " alone" : "")}"),
         (_, { } time) => RestorePlanner.Moment(time),

@@ -1,83 +1,152 @@
 using Cluster.Storage.Archive.Age;
 using Cluster.Storage.Archive.Chain;
+using Cluster.Storage.Archive.Layout;
 using Cluster.Storage.Archive.Stores;
 using Cluster.Storage.Archive.Verify;
 
 namespace Cluster.Storage.Archive.Restore;
 
-/// <summary>What side objects alone cannot tell: which record a moment is, and which moment a record. Reads the object per shard in which the answer lies, seldom one more.</summary>
+/// <summary>
+/// Reads records for what side objects cannot tell: which record a moment is, which moment a record is, and whether records of
+/// uncertain time change any key.
+/// </summary>
 public sealed class RestoreResolver(IObjectStore store, ArchiveRoot root, IReadOnlyList<AgeIdentity> identities, RetryPolicy retries)
 {
-    /// <summary>The plan with the last record of every shard, and its moment.</summary>
+    /// <summary>The plan with the last record of every shard and its stamp, or with the problems of an uncertain moment.</summary>
     public async Task<RestorePlan> ResolveAsync(RestorePlan plan, CancellationToken cancellation = default)
     {
         var shards = new List<ShardRestorePlan>(plan.Shards.Count);
+        var problems = plan.Problems.ToList();
+        var approximations = new List<ArchiveFinding>();
         foreach (var shard in plan.Shards)
         {
-            var (last, moment) = shard is { Through: null, Time: { } time }
-                ? await LastAsync(shard, time, cancellation).ConfigureAwait(false)
-                : (shard.Through ?? shard.Start.End, await MomentAsync(shard, cancellation).ConfigureAwait(false));
-            shards.Add(shard with { Through = last, ThroughTime = moment });
+            var (lower, upper) = await BoundsAsync(shard, cancellation).ConfigureAwait(false);
+            var isLater = shard.IfUncertain == IfUncertain.Later;
+            if (lower < upper && shard.IfUncertain != IfUncertain.Refuse)
+            {
+                var text = $"records {lower.Next} to {upper} may lie before or after the moment, and are {(isLater ? "in" : "ex")}cluded";
+                approximations.Add(new(ArchiveFindingKind.UncertainTime, ArchiveNames.Shard(shard.Shard), text));
+            }
+            else if (await ChangesKeysAsync(shard, lower, upper, cancellation).ConfigureAwait(false))
+            {
+                problems.Add(Uncertain(shard.Shard, lower, upper));
+            }
+
+            var last = isLater ? upper : lower;
+            shards.Add(shard with { Through = last, ThroughTime = await StampAsync(shard, last, cancellation).ConfigureAwait(false) });
         }
 
-        return plan with { Shards = shards };
+        return plan with { Shards = shards, Problems = problems, Approximations = approximations };
     }
 
     /// <summary>The timestamp of a record, µs; null if no chain has it.</summary>
     public async Task<long?> TimeOfAsync(ShardChains shard, Lsn lsn, CancellationToken cancellation = default)
     {
         var plan = RestorePlanner.Plan([shard], RestoreTarget.OnlyRecord(shard.Shard, lsn));
-        if (!plan.IsPossible)
-            return null;
-        return await MomentAsync(plan.Shards[0], cancellation).ConfigureAwait(false);
+        return plan.IsPossible ? await StampAsync(plan.Shards[0], lsn, cancellation).ConfigureAwait(false) : null;
     }
 
-    /// <summary>Of the last record, which is known.</summary>
-    private async Task<long> MomentAsync(ShardRestorePlan shard, CancellationToken cancellation)
+    /// <summary>Reads the meta shard's objects that list no jumps, for <see cref="FrozenStamps"/>.</summary>
+    internal async Task<(long Lower, long Upper)?> FrozenAsync(ShardChains meta, long time, CancellationToken cancellation)
     {
-        if (shard.Steps.Count == 0)
-            return shard.Start.Start is null ? 0 : shard.Start.StartTime;
-        var step = shard.Steps[^1];
-        if (shard.Through is not { } last || last == step.Range.Last)
-            return step.Range.LastTime;
-        long moment = 0;
-        await ReadAsync(
-            step,
-            () => (in RecordView record) =>
-            {
-                if (record.Lsn == last)
-                    moment = record.Timestamp;
-            },
-            cancellation).ConfigureAwait(false);
-        return moment;
-    }
-
-    /// <summary>A step whose object begins before the moment may be used only from behind it on: then the answer lies in a step before.</summary>
-    private async Task<(Lsn Last, long Moment)> LastAsync(ShardRestorePlan shard, long time, CancellationToken cancellation)
-    {
-        for (var i = shard.Steps.Count - 1; i >= 0; i--)
+        var records = new List<(long Stamp, bool IsTime)>();
+        var last = Lsn.None;
+        foreach (var step in meta.Chains.SelectMany(static chain => chain.Steps).Where(static step => step.Range.Jumps is null))
         {
-            var step = shard.Steps[i];
-            var (last, moment) = (step.After, 0L);
-            await ReadAsync(
-                step,
-                () =>
-                {
-                    last = step.After;
-                    return (in RecordView record) =>
-                    {
-                        if (record.Lsn > last && record.Lsn <= step.Through && record.Timestamp <= time)
-                            (last, moment) = (record.Lsn, record.Timestamp);
-                    };
-                },
-                cancellation).ConfigureAwait(false);
-            if (last > step.After)
-                return (last, moment);
+            try
+            {
+                await ReadAsync(step, last, step.Through, Visit, cancellation).ConfigureAwait(false);
+            }
+            catch (AgeException error) when (error.Problem == AgeProblem.NoMatch)
+            {
+                // Encrypted to other recipients. If the restore needs it too, it fails there.
+                last = Lsn.Max(last, step.Through);
+            }
         }
 
-        return (shard.Start.StartMark.Lsn, shard.Start.Start is null ? 0 : shard.Start.StartTime);
+        return FrozenStamps.At(records, time);
+
+        void Visit(in RecordView record)
+        {
+            if (record.Lsn > last)
+                records.Add((record.Timestamp, record.Kind == RecordKind.Time));
+            last = Lsn.Max(last, record.Lsn);
+        }
     }
 
-    private Task ReadAsync(ChainStep step, Func<Layout.ArchivedRecordVisitor> begin, CancellationToken cancellation) =>
-        RangeReader.ReadAsync(store, root, step.Object, step.Range, identities, retries, begin, cancellation);
+    /// <summary>Without reading records, every one of uncertain time counts as a write.</summary>
+    internal static RestorePlan Unread(RestorePlan plan)
+    {
+        var problems = plan.Problems.ToList();
+        foreach (var shard in plan.Shards)
+        {
+            if (shard is { IfUncertain: IfUncertain.Refuse, Cuts: var (lower, upper) } && lower != upper && lower.After < upper.Through)
+                problems.Add(Uncertain(shard.Shard, lower.After, upper.Through));
+        }
+
+        return plan with { Problems = problems };
+    }
+
+    private static RestoreProblem Uncertain(int shard, Lsn lower, Lsn upper) => new(
+        RestoreObstacle.UncertainTime,
+        shard,
+        $"A clock was wrong: records {lower.Next} to {upper} of {ArchiveNames.Shard(shard)} may lie before or after the moment. "
+        + "Add --if-uncertain earlier to exclude them, --if-uncertain later to include them, or --if-uncertain stamped to go by stamps.");
+
+    private async Task<(Lsn Lower, Lsn Upper)> BoundsAsync(ShardRestorePlan shard, CancellationToken cancellation)
+    {
+        if (shard.Cuts is not var (certain, possible))
+            return (shard.Through ?? shard.Start.End, shard.Through ?? shard.Start.End);
+        var lower = await LastAsync(shard, certain, cancellation).ConfigureAwait(false);
+        return (lower, certain == possible ? lower : Lsn.Max(lower, await LastAsync(shard, possible, cancellation).ConfigureAwait(false)));
+    }
+
+    private async Task<Lsn> LastAsync(ShardRestorePlan shard, TimeCut cut, CancellationToken cancellation)
+    {
+        var last = cut.After;
+        await ReadAsync(shard, cut.After, cut.Through, Visit, cancellation).ConfigureAwait(false);
+        return last;
+
+        void Visit(in RecordView record) => last = record.Timestamp <= cut.Stamp ? Lsn.Max(last, record.Lsn) : last;
+    }
+
+    private async Task<bool> ChangesKeysAsync(ShardRestorePlan shard, Lsn after, Lsn through, CancellationToken cancellation)
+    {
+        var changes = false;
+        foreach (var step in shard.Steps.TakeWhile(_ => !changes))
+            await ReadAsync(step, after, through, Visit, cancellation).ConfigureAwait(false);
+        return changes;
+
+        void Visit(in RecordView record) => changes |= record.Kind is RecordKind.Keys or RecordKind.FlushKeys;
+    }
+
+    private async Task<long> StampAsync(ShardRestorePlan shard, Lsn lsn, CancellationToken cancellation)
+    {
+        if (shard.Steps.FirstOrDefault(step => step.Range.Last == lsn) is { } ending)
+            return ending.Range.LastTime;
+        var stamp = shard.Start.Start is null ? 0 : shard.Start.StartTime;
+        await ReadAsync(shard, lsn - 1, lsn, (in RecordView record) => stamp = record.Timestamp, cancellation).ConfigureAwait(false);
+        return stamp;
+    }
+
+    private async Task ReadAsync(ShardRestorePlan shard, Lsn after, Lsn through, ArchivedRecordVisitor visit, CancellationToken token)
+    {
+        foreach (var step in shard.Steps)
+            await ReadAsync(step, after, through, visit, token).ConfigureAwait(false);
+    }
+
+    /// <summary>A transfer that is repeated shows records again.</summary>
+    private Task ReadAsync(ChainStep step, Lsn after, Lsn through, ArchivedRecordVisitor visit, CancellationToken cancellation)
+    {
+        (after, through) = (Lsn.Max(after, step.After), Lsn.Min(through, step.Through));
+        return after < through
+            ? RangeReader.ReadAsync(store, root, step.Object, step.Range, identities, retries, () => Visit, cancellation)
+            : Task.CompletedTask;
+
+        void Visit(in RecordView record)
+        {
+            if (record.Lsn > after && record.Lsn <= through)
+                visit(record);
+        }
+    }
 }

@@ -9,6 +9,8 @@ namespace Cluster.Storage.Archive.Restore;
 /// </summary>
 internal static class RestoreShortfall
 {
+    public const string UnknownShards = "no cluster-*.info object says how many shards the cluster has, so a whole shard may be missing";
+
     /// <param name="plan">For everything.</param>
     /// <param name="ends">Last records that were archived before the catalog of the plan was read.</param>
     /// <param name="findings">Of that catalog.</param>

@@ -1,3 +1,5 @@
+using Cluster.Storage.Archive.Chain;
+
 namespace Cluster.Storage.Archive.Restore;
 
 /// <summary>What to restore to.</summary>
@@ -9,6 +11,17 @@ public sealed record RestoreTarget
 
     /// <summary>µs since 1970: every record up to this moment, in all shards; null if a time is not what is asked for.</summary>
     public long? Time { get; private init; }
+
+    /// <summary>If the moment itself is uncertain, its upper bound; <see cref="Time"/> is then the lower one.</summary>
+    public long? TimeMax { get; init; }
+
+    /// <summary>See <see cref="FrozenStamps"/>.</summary>
+    public (long Lower, long Upper)? Stamps { get; init; }
+
+    public IfUncertain IfUncertain { get; init; }
+
+    /// <summary>Whether a clock outside the cluster shows that the range's stamps lay in the future.</summary>
+    public Func<ChainStep, bool> IsAhead { get; init; } = static _ => false;
 
     /// <summary>Shards whose last record is given; goes before <see cref="Time"/>.</summary>
     public IReadOnlyDictionary<int, Lsn> Records { get; private init; } = new Dictionary<int, Lsn>();

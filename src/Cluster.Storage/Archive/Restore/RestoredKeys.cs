@@ -6,8 +6,8 @@ namespace Cluster.Storage.Archive.Restore;
 /// <summary>Sees a key of a restored shard. The bytes are valid during the call.</summary>
 /// <param name="key">Its name.</param>
 /// <param name="value">Its value.</param>
-/// <param name="expiresAt">µs since 1970, 0 for never.</param>
-public delegate void RestoredKeyVisitor(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long expiresAt);
+/// <param name="timeToLive">What it had left at the restored moment, µs; 0 if it never expires.</param>
+public delegate void RestoredKeyVisitor(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long timeToLive);
 
 /// <summary>Reads keys out of a folder that was restored and on which no node runs, to bring some of them back elsewhere.</summary>
 public static class RestoredKeys
@@ -16,18 +16,20 @@ public static class RestoredKeys
 
     /// <param name="environment">Of the process.</param>
     /// <param name="folder">Of the shard.</param>
-    /// <param name="shard">Its number.</param>
+    /// <param name="shard">As it was restored. Keys that had expired at its moment are left out.</param>
     /// <param name="cluster">Whose it is since the restore.</param>
     /// <param name="wants">Decides by the name, before the value is read.</param>
     /// <param name="visitor">Gets each that is wanted.</param>
     /// <param name="cancellation">Ends it between two keys.</param>
-    public static void Read(StorageEnvironment environment, string folder, int shard, Guid cluster, Func<ReadOnlyMemory<byte>, bool> wants, RestoredKeyVisitor visitor, CancellationToken cancellation)
+    public static void Read(StorageEnvironment environment, string folder, RestoredShard shard, Guid cluster,
+        Func<ReadOnlyMemory<byte>, bool> wants, RestoredKeyVisitor visitor, CancellationToken cancellation)
     {
-        var open = RestoringShard.Open(folder, shard, cluster, environment, isLasting: false, cancellation);
+        var open = RestoringShard.Open(folder, shard.Shard, cluster, environment, isLasting: false, cancellation);
         try
         {
             var found = new List<ValueLocation>();
             var (key, value) = (new byte[256], new byte[4096]);
+            var moment = shard.Moment + open.Store.ExpiryOffset;
             ulong cursor = 0;
             do
             {
@@ -42,11 +44,14 @@ public static class RestoredKeys
                     Invariant.Check(outcome == ValueReadOutcome.Copied, "a committed key can be read");
                     if (!wants(key.AsMemory(0, length)))
                         continue;
+                    var expiresAt = open.Store.FindCommitted(key.AsSpan(0, length)).ExpiresAt;
+                    if (expiresAt != 0 && expiresAt <= moment)
+                        continue;
                     var bytes = location.ValueLength(length);
                     if (value.Length < bytes)
                         value = new byte[bytes];
                     Invariant.Check(open.Store.ReadFromDisk(location, key.AsSpan(0, length), value.AsSpan(0, bytes)) == ValueReadOutcome.Copied, "a committed value can be read");
-                    visitor(key.AsSpan(0, length), value.AsSpan(0, bytes), open.Store.FindCommitted(key.AsSpan(0, length)).ExpiresAt);
+                    visitor(key.AsSpan(0, length), value.AsSpan(0, bytes), expiresAt == 0 ? 0 : expiresAt - moment);
                 }
             }
             while (cursor != 0);

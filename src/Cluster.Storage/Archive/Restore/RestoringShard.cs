@@ -106,6 +106,14 @@ internal sealed class RestoringShard : ILogListener, IDisposable
         }
     }
 
+    /// <summary>Waits until all records are durable.</summary>
+    public void Flush()
+    {
+        Append();
+        while (Store.FlushedLsn < Store.LastLsn)
+            Wait(AppendRefusal.LogFull);
+    }
+
     /// <summary>Makes all of it durable and closes the store.</summary>
     public void Close()
     {

@@ -13,11 +13,12 @@ namespace Cluster.Storage.Archive.Restore;
 /// Invariants:
 /// F1. A record is appended only behind one whose digest is what the object says it was there: what is in the folder and what comes are one history.
 /// F2. What turns out not to be what the archive said leaves nothing behind: the folder is deleted, and the shard begins anew on another way.
-/// F3. What a crash leaves is a prefix of the chain.
+/// F3. What a crash leaves is a prefix of the chain. A shard that a snapshot replaces stays until the snapshot is durable.
 /// One caller at a time.
 /// </summary>
 internal sealed class ShardFeed(StorageEnvironment environment, IReadOnlyList<AgeIdentity> identities, string folder, int shard, Guid cluster, bool isLasting) : IDisposable
 {
+    private readonly ShardReplacement _replacement = new(environment, folder);
     private RestoringShard? _open;
 
     public int Shard => shard;
@@ -28,7 +29,10 @@ internal sealed class ShardFeed(StorageEnvironment environment, IReadOnlyList<Ag
     /// <summary>Opens what an earlier run has left. Blocks.</summary>
     public void OpenExisting(CancellationToken cancellation)
     {
-        if (_open is null && environment.Files.FolderExists(folder))
+        if (_open is not null)
+            return;
+        _replacement.Recover();
+        if (environment.Files.FolderExists(folder))
             _open = RestoringShard.Open(folder, shard, cluster, environment, isLasting, cancellation);
     }
 
@@ -44,10 +48,10 @@ internal sealed class ShardFeed(StorageEnvironment environment, IReadOnlyList<Ag
     public async Task RunAsync(LocalCopies copies, ShardRestorePlan plan, Lsn through, Action<ArchiveObject> done, CancellationToken cancellation)
     {
         OpenExisting(cancellation);
-        if (_open is { } found && (found.Last < plan.Start.StartMark.Lsn || (found.Last == plan.Start.StartMark.Lsn && found.Store.Digest != plan.Start.StartMark.Digest)))
-            Discard();
-        if (_open is null && plan.Start.Start is { } snapshot)
-            await Task.Run(() => new SnapshotUnpacking(environment, folder, cluster).Run(copies, snapshot, identities, cancellation), cancellation).ConfigureAwait(false);
+        var start = plan.Start.StartMark;
+        var isOnChain = _open is { } found && (found.Last > start.Lsn || (found.Last == start.Lsn && found.Store.Digest == start.Digest));
+        if (!isOnChain && plan.Start.Start is { } snapshot)
+            await Task.Run(() => Replace(copies, snapshot, cancellation), cancellation).ConfigureAwait(false);
         if (plan.Start.Start is { } used)
             done(used);
         var open = Opened(cancellation);
@@ -62,11 +66,15 @@ internal sealed class ShardFeed(StorageEnvironment environment, IReadOnlyList<Ag
             }
 
             done(step.Object);
+            environment.CrashPoints.Reached("restore.object-applied");
         }
 
         if (open.Last < through)
             throw new ArchiveException(ArchiveNames.Shard(shard), $"its records end with {open.Last}, and {through} was to be the last");
     }
+
+    /// <summary>Waits until all records are durable.</summary>
+    public void Flush() => _open?.Flush();
 
     /// <summary>Durable when it returns. Blocks.</summary>
     public void Close()
@@ -112,8 +120,15 @@ internal sealed class ShardFeed(StorageEnvironment environment, IReadOnlyList<Ag
     private void Discard()
     {
         Dispose();
-        environment.Files.DeleteFolder(folder);
-        environment.Files.SyncFolder(Path.GetDirectoryName(folder)!);
+        _replacement.Discard();
+    }
+
+    /// <summary>F3.</summary>
+    private void Replace(LocalCopies copies, ArchiveObject snapshot, CancellationToken cancellation)
+    {
+        new SnapshotUnpacking(environment, _replacement.Staging, cluster).Run(copies, snapshot, identities, cancellation);
+        Dispose();
+        _replacement.Commit();
     }
 
     /// <summary>F1: follows the object's digest up to the record that is the shard's last.</summary>

@@ -11,16 +11,16 @@ using Cluster.Storage.State;
 namespace Cluster.Storage.Archive.Restore;
 
 /// <summary>
-/// Makes a shard's folder of an archived snapshot, for another cluster: the files' headers and the manifest name the new one, every other byte is the old. The folder gets its name when
-/// all of it is durable; what a crash leaves before has another name and is deleted by the next attempt. Blocks.
+/// Makes a shard's folder of an archived snapshot, for another cluster: the files' headers and the manifest name the new one, every other
+/// byte is the old.
+/// The folder is durable when it returns; <see cref="ShardReplacement"/> puts it in place. Blocks.
 /// </summary>
-internal sealed class SnapshotUnpacking(StorageEnvironment environment, string shardFolder, Guid cluster)
+internal sealed class SnapshotUnpacking(StorageEnvironment environment, string folder, Guid cluster)
 {
-    private const string Suffix = ".unpacking";
     private const int CopyBytes = 1 << 20;
 
     private readonly IFileLayer _files = environment.Files;
-    private readonly string _folder = shardFolder + Suffix;
+    private readonly string _folder = folder;
     private readonly byte[] _buffer = new byte[CopyBytes];
 
     /// <exception cref="ArchiveException">The content is not what it was said to be.</exception>
@@ -57,9 +57,6 @@ internal sealed class SnapshotUnpacking(StorageEnvironment environment, string s
 
         _files.SyncFolder(_folder);
         environment.CrashPoints.Reached("restore.unpacked");
-        _files.Rename(_folder, shardFolder);
-        _files.SyncFolder(Path.GetDirectoryName(shardFolder)!);
-        environment.CrashPoints.Reached("restore.snapshot-in-place");
     }
 
     private static SnapshotManifest ReadManifest(Stream content, ArchiveObject value)

@@ -29,6 +29,8 @@ public sealed class ArchiveClearing(IObjectStore store, ArchiveRoot root, RetryP
                 await store.DeleteAsync(root.Path + file.Name, cancellation).ConfigureAwait(false);
         }
 
+        foreach (var generation in plan.Generations)
+            await OldGenerations.DeleteAsync(store, generation, cancellation).ConfigureAwait(false);
         await ClearOrphansAsync(catalog, cancellation).ConfigureAwait(false);
         return plan;
     }
@@ -37,7 +39,9 @@ public sealed class ArchiveClearing(IObjectStore store, ArchiveRoot root, RetryP
     {
         var catalog = await ArchiveCatalog.ReadAsync(store, root, retries, cancellation).ConfigureAwait(false);
         var now = (retries.Time.GetUtcNow().UtcTicks - DateTime.UnixEpoch.Ticks) / TimeSpan.TicksPerMicrosecond;
-        return (catalog, RetentionPlan.Make([.. catalog.Objects.Where(catalog.IsUsable)], policy, now));
+        var plan = RetentionPlan.Make(catalog, policy, now);
+        var generations = await OldGenerations.FindAsync(store, catalog, plan, policy, cancellation).ConfigureAwait(false);
+        return (catalog, plan with { Generations = generations });
     }
 
     private async Task ClearOrphansAsync(ArchiveCatalog catalog, CancellationToken cancellation)

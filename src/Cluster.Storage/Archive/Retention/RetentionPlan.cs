@@ -1,5 +1,6 @@
 using Cluster.Storage.Archive.Chain;
 using Cluster.Storage.Archive.Layout;
+using Cluster.Storage.Archive.Verify;
 
 namespace Cluster.Storage.Archive.Retention;
 
@@ -16,8 +17,11 @@ public sealed record ShardRetention(int Shard, ArchiveObject? Oldest, int Snapsh
 /// touched.
 /// T2. An object with records of several shards goes only if it may for all of them.
 /// T3. A tail that nobody merged goes, too, when whole segments lead from every start before its end beyond it.
+/// T4. A snapshot is as old as the lesser of two measures: the time that the shard's later records show to have passed, and the
+/// difference of the store's modification times. This machine's clock is neither.
+/// T5. No start outlives its chain: that would be a hole.
 /// </summary>
-/// <param name="Deletions">Oldest first: what is left by an interruption is what a later run finds, never a chain with a hole that begins before it.</param>
+/// <param name="Deletions">Starts first, so that an interruption leaves no hole (T5).</param>
 /// <param name="Shards">By number.</param>
 public sealed record RetentionPlan(IReadOnlyList<ArchiveObject> Deletions, IReadOnlyList<ShardRetention> Shards)
 {
@@ -26,22 +30,29 @@ public sealed record RetentionPlan(IReadOnlyList<ArchiveObject> Deletions, IRead
 
     public long Bytes => Deletions.Sum(static value => value.StoredBytes);
 
-    /// <param name="objects">All of the archive that are usable.</param>
+    /// <summary>Older recovery generations that go as a whole.</summary>
+    public IReadOnlyList<ArchiveRoot> Generations { get; init; } = [];
+
+    /// <param name="catalog">Of the archive.</param>
     /// <param name="policy">What is to stay.</param>
-    /// <param name="now">µs since 1970.</param>
-    public static RetentionPlan Make(IReadOnlyList<ArchiveObject> objects, RetentionPolicy policy, long now)
+    /// <param name="now">µs since 1970. It decides only when tails go whose records are in segments too.</param>
+    public static RetentionPlan Make(ArchiveCatalog catalog, RetentionPolicy policy, long now)
     {
+        var objects = catalog.Objects.Where(catalog.IsUsable).ToList();
+        var chains = new Dictionary<int, ShardChains>();
         var shards = new SortedDictionary<int, ShardRetention>();
         var spared = new Dictionary<int, IReadOnlyList<ArchiveChain>>();
         foreach (var shard in objects.SelectMany(static value => value.Ranges).Select(static range => range.Shard).Distinct())
         {
-            shards[shard] = Keep(shard, objects, policy, now);
+            chains[shard] = catalog.Chains(shard);
+            shards[shard] = Keep(catalog, chains[shard], policy);
             spared[shard] = ChainBuilder.Build(shard, objects.Where(static value => value.Kind != ArchiveObjectKind.Tail)).Chains;
         }
 
         bool IsOld(ArchiveRange range) => shards[range.Shard].Oldest is { } oldest && range.Last <= oldest.Ranges[0].Last;
-        bool IsCovered(ArchiveRange range) =>
-            spared[range.Shard].Any(chain => chain.StartMark.Lsn < range.Last) && spared[range.Shard].All(chain => chain.StartMark.Lsn >= range.Last || chain.End >= range.Last);
+        bool IsCovered(ArchiveRange range) => !chains[range.Shard].Times.IsDatedByUpload(range.Last)
+            && spared[range.Shard].Any(chain => chain.StartMark.Lsn < range.Last)
+            && spared[range.Shard].All(chain => chain.StartMark.Lsn >= range.Last || chain.End >= range.Last);
         bool MayGo(ArchiveObject value) => value.Kind switch
         {
             ArchiveObjectKind.Snapshot => shards[value.Ranges[0].Shard].Oldest is { } oldest && value.Ranges[0].Last < oldest.Ranges[0].Last,
@@ -49,22 +60,37 @@ public sealed record RetentionPlan(IReadOnlyList<ArchiveObject> Deletions, IRead
             _ => IsOld(value.Ranges[0]),
         };
 
-        return new RetentionPlan([.. objects.Where(MayGo).OrderBy(static value => value.Ranges[0].Last).ThenBy(static value => value.Name, StringComparer.Ordinal)], [.. shards.Values]);
+        // T5: a tail that stays for another shard may hold this shard's first record.
+        var births = objects.FindAll(IsBirth);
+        while (births.Where(value => !MayGo(value)).SelectMany(static value => value.Ranges)
+            .FirstOrDefault(range => range.First == Lsn.First && IsOld(range)) is { Shard: var held })
+            shards[held] = new ShardRetention(held, null, chains[held].Chains.Count(static chain => chain.Start is not null));
+
+        var deletions = objects.Where(MayGo).OrderBy(static value => value.Kind == ArchiveObjectKind.Snapshot ? 0 : IsBirth(value) ? 1 : 2)
+            .ThenBy(static value => value.Kind == ArchiveObjectKind.Segment).ThenBy(static value => value.Name, StringComparer.Ordinal);
+        return new RetentionPlan([.. deletions], [.. shards.Values]);
     }
 
-    private static ShardRetention Keep(int shard, IReadOnlyList<ArchiveObject> objects, RetentionPolicy policy, long now)
+    private static bool IsBirth(ArchiveObject value) =>
+        value.Kind != ArchiveObjectKind.Snapshot && value.Ranges.Any(static range => range.First == Lsn.First);
+
+    /// <summary>T4, µs.</summary>
+    private static long Age(ArchiveCatalog catalog, ShardTimes times, ArchiveObject snapshot) =>
+        Math.Min(times.PassedSince(snapshot.Ranges[0].Last), catalog.LastStoredAt - catalog.StoredAt(snapshot) ?? long.MaxValue);
+
+    private static ShardRetention Keep(ArchiveCatalog catalog, ShardChains all, RetentionPolicy policy)
     {
-        var chains = ChainBuilder.Build(shard, objects).Chains;
+        var (shard, chains) = (all.Shard, all.Chains);
         var furthest = chains.Count == 0 ? Lsn.None : chains.Max(static chain => chain.End);
         var snapshots = chains.Where(static chain => chain.Start is not null).OrderByDescending(static chain => chain.StartMark.Lsn).ToList();
-        var since = now - (long)policy.KeepFor.TotalMicroseconds;
+        var keepFor = (long)policy.KeepFor.TotalMicroseconds;
         var kept = 0;
         foreach (var chain in snapshots)
         {
             kept++;
 
             // T1: behind a gap an older snapshot leads nowhere; and what is damaged must not be all that stays.
-            if (chain.End == furthest && chain.StartTime <= since && kept >= Math.Max(1, policy.SnapshotsMin))
+            if (chain.End == furthest && Age(catalog, all.Times, chain.Start!) >= keepFor && kept >= Math.Max(1, policy.SnapshotsMin))
                 return new ShardRetention(shard, chain.Start, kept);
         }
 

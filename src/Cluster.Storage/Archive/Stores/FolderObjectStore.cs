@@ -51,7 +51,12 @@ public sealed class FolderObjectStore : IObjectStore
                 throw new ObjectStoreException(ObjectStoreProblem.NotFound, "open", root, "the folder that it is to lie in is not there; is it mounted?");
             files.CreateFolder(root);
             var temporary = Path.Combine(root, TemporaryFolder);
-            files.CreateFolder(temporary);
+            if (!files.FolderExists(temporary))
+            {
+                files.CreateFolder(temporary);
+                ArchiveFileModes.Share(root, temporary);
+            }
+
             files.SyncFolder(root);
             foreach (var path in Directory.EnumerateFiles(temporary))
             {
@@ -193,6 +198,7 @@ public sealed class FolderObjectStore : IObjectStore
     {
         using var source = content.Open();
         using var file = _files.Open(temporary, FileOpening.Create);
+        ArchiveFileModes.Share(_root, temporary);
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
         var buffer = ArrayPool<byte>.Shared.Rent(CopyBytes);
         try
@@ -225,6 +231,7 @@ public sealed class FolderObjectStore : IObjectStore
             if (_files.FolderExists(folder))
                 continue;
             _files.CreateFolder(folder);
+            ArchiveFileModes.Share(_root, folder);
             _files.SyncFolder(Path.GetDirectoryName(folder)!);
         }
     }
@@ -271,7 +278,14 @@ public sealed class FolderObjectStore : IObjectStore
             cancellation.ThrowIfCancellationRequested();
             try
             {
-                return new FileStream(Path.Combine(_root, LockName), FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None);
+                var path = Path.Combine(_root, LockName);
+                if (!_files.FileExists(path))
+                {
+                    ArchiveFileModes.OpenPrivate(path, FileMode.OpenOrCreate).Dispose();
+                    ArchiveFileModes.Share(_root, path);
+                }
+
+                return ArchiveFileModes.OpenPrivate(path, FileMode.OpenOrCreate);
             }
             catch (IOException error) when (error is not (FileNotFoundException or DirectoryNotFoundException) && Libc.EAGAIN == PosixFileLayer.NumberOf(error) && clock.Elapsed < LockPatience)
             {
@@ -304,7 +318,7 @@ public sealed class FolderObjectStore : IObjectStore
                 if (entry is FileInfo file)
                 {
                     if (full.StartsWith(prefix, StringComparison.Ordinal) && LengthOf(file) is { } length)
-                        found.Add(new StoredObject(full, length, null));
+                        found.Add(new StoredObject(full, length, null) { Modified = file.LastWriteTimeUtc });
                 }
                 else if (full.StartsWith(prefix, StringComparison.Ordinal) || prefix.StartsWith(full, StringComparison.Ordinal))
                 {

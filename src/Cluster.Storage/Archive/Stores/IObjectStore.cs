@@ -42,7 +42,11 @@ public interface IObjectStore : IAsyncDisposable
 /// <param name="Name">Whole, with its prefix.</param>
 /// <param name="Bytes">Of the content as it is stored.</param>
 /// <param name="Tag">Changes with the content, for <see cref="PutCondition.IfTag"/>; null in a listing.</param>
-public sealed record StoredObject(string Name, long Bytes, string? Tag);
+public sealed record StoredObject(string Name, long Bytes, string? Tag)
+{
+    /// <summary>When it was written, by the store's own clock. Only a listing has it.</summary>
+    public DateTimeOffset? Modified { get; init; }
+}
 
 /// <param name="Written">False: the condition did not hold, nothing was changed.</param>
 /// <param name="Tag">Of the object that was written; null if nothing was.</param>

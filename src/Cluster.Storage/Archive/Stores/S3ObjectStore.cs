@@ -153,7 +153,7 @@ public sealed class S3ObjectStore : IObjectStore
         {
             var page = await S3Errors.GuardAsync("list", prefix, () => _client.ListObjectsV2Async(request, cancellation), cancellation).ConfigureAwait(false);
             foreach (var item in page.S3Objects ?? [])
-                yield return new StoredObject(item.Key, item.Size ?? 0, null);
+                yield return new StoredObject(item.Key, item.Size ?? 0, null) { Modified = item.LastModified?.ToUniversalTime() };
             if (page.IsTruncated != true)
                 yield break;
 

@@ -47,6 +47,7 @@ internal sealed class ArchiveLook(SideReader sides, TailKeeper keeper, Lock gate
         lock (gate)
         {
             led.NewestSnapshot = found.NewestSnapshot;
+            led.Recipients = found.Recipients;
             led.Found = found;
             if (found.Head is { } start)
                 led.Progress = new ShardProgress(led.Source, start, found.Segments, found.Snapshots);

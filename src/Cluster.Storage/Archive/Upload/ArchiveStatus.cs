@@ -47,5 +47,8 @@ public sealed record ShardArchiveStatus
     /// <summary>When the newest snapshot in the archive was made, µs since 1970; 0: there is none, or it is not known.</summary>
     public required long NewestSnapshot { get; init; }
 
+    /// <summary>The newest state needs objects that were encrypted to other recipients. A snapshot ends that.</summary>
+    public bool HasOtherRecipients { get; init; }
+
     public string? Problem { get; init; }
 }

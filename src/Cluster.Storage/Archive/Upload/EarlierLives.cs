@@ -45,7 +45,8 @@ internal static partial class EarlierLives
     {
         try
         {
-            Directory.CreateDirectory(folder);
+            ArchiveFileModes.CreatePrivateFolder(folder);
+            ArchiveFileModes.OpenPrivate(Path.Combine(folder, FileName), FileMode.OpenOrCreate).Dispose();
             if (PlaceOf(folder) is { } place)
                 File.WriteAllLines(Path.Combine(folder, FileName), [place, .. ended.TakeLast(KeptMax).Append(process).Select(static id => id.ToString())]);
         }

@@ -16,11 +16,14 @@ internal sealed class LedShard(ArchiveSource source)
     /// <summary>µs since 1970; 0: there is none.</summary>
     public long NewestSnapshot { get; set; }
 
+    /// <summary>See <see cref="TakeoverResult.Recipients"/>. Empty once this leader has stored a snapshot.</summary>
+    public IReadOnlyList<string> Recipients { get; set; } = [];
+
     public string? Problem { get; set; }
 
     public ShardArchiveState State => Progress is not null ? ShardArchiveState.Archiving : Found is null ? ShardArchiveState.Looking : ShardArchiveState.NeedsSnapshot;
 
-    public ShardArchiveStatus Describe(long now)
+    public ShardArchiveStatus Describe(long now, string? recipients)
     {
         var (committed, head, segments) = (source.Committed, Progress?.Head ?? default, Progress?.Segments ?? Lsn.None);
         var (isBehind, oldest, unreadable) = committed > head.Lsn ? Missing(head.Lsn) : default;
@@ -38,6 +41,7 @@ internal sealed class LedShard(ArchiveSource source)
             GapAge = oldest is { } since ? TimeSpan.FromMicroseconds(Math.Max(0, now - since)) : TimeSpan.Zero,
             HeldBytes = (Progress?.Segments ?? source.HeldBehind) is { } through ? source.BytesBehind(through) : 0,
             NewestSnapshot = NewestSnapshot,
+            HasOtherRecipients = Recipients.Any(other => other != recipients),
             Problem = Progress?.Problem ?? Progress?.TailProblem ?? unreadable ?? Problem,
         };
     }

@@ -1,3 +1,4 @@
+using Cluster.Storage.Archive.Age;
 using Cluster.Storage.Archive.Layout;
 using Cluster.Storage.Archive.Retention;
 using Cluster.Storage.Archive.Stores;
@@ -45,7 +46,8 @@ public sealed class NodeArchiver : IAsyncDisposable
     /// <summary>Another process archives for this node's id: a copy of its folder, or its own life before this one, for at most half a minute.</summary>
     public bool IsExcluded => !MayUpload && _leaseOutcome is LeaseOutcome.Others or LeaseOutcome.Waiting && _lease is not null;
 
-    private long Now => (_options.Retries.Time.GetUtcNow().UtcTicks - DateTime.UnixEpoch.Ticks) / TimeSpan.TicksPerMicrosecond;
+    /// <summary>The clock that dates its objects, µs since 1970.</summary>
+    public long Now => (_options.Retries.Time.GetUtcNow().UtcTicks - DateTime.UnixEpoch.Ticks) / TimeSpan.TicksPerMicrosecond;
 
     /// <summary>These shards and no others are led here now. Any thread; does not block.</summary>
     public void Lead(IReadOnlyList<ArchiveSource> sources)
@@ -212,8 +214,10 @@ public sealed class NodeArchiver : IAsyncDisposable
         {
         }
 
-        var stored = await SnapshotUploader.RunAsync(_context!, lease, time, cancellation).ConfigureAwait(false);
+        var offset = start.ExpiryOffsetAt(end.Lsn);
+        var stored = await SnapshotUploader.RunAsync(_context!, lease, time, offset, cancellation).ConfigureAwait(false);
         led.NewestSnapshot = stored.CreatedAt;
+        led.Recipients = [];
         led.Problem = null;
     }
 
@@ -235,8 +239,8 @@ public sealed class NodeArchiver : IAsyncDisposable
     /// <summary>Of the shards that are led here, by number. May read a few records.</summary>
     public IReadOnlyList<ShardArchiveStatus> Describe()
     {
-        var now = Now;
-        return [.. Select(static _ => true).Select(led => led.Describe(now)).OrderBy(static status => status.Shard)];
+        var (now, recipients) = (Now, AgeRecipient.Fingerprint(_options.Recipients));
+        return [.. Select(static _ => true).Select(led => led.Describe(now, recipients)).OrderBy(static status => status.Shard)];
     }
 
     /// <summary>Gives the lease up, so that the node's next process need not wait for its end.</summary>
@@ -346,6 +350,7 @@ public sealed class NodeArchiver : IAsyncDisposable
         var gap = _context.Describe(ArchiveObjectKind.Gap, ArchiveNames.Gap(led.Source.Shard, first, last), [], [range]) with
         {
             Encoding = ArchiveEncoding.Plain,
+            Recipients = null,
             Reason = led.Problem ?? "the log no longer had them when archiving went on",
         };
         await ArchiveUpload.PutAsync(_context.Store, _context.Root.Path, gap, [], _context.Retries, cancellation).ConfigureAwait(false);

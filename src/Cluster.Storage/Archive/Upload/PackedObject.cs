@@ -48,7 +48,7 @@ internal sealed class Spool
         var path = NewPath();
         try
         {
-            using var target = new FileStream(path, FileMode.CreateNew, FileAccess.Write, FileShare.None, bufferSize: 1 << 16);
+            using var target = ArchiveFileModes.OpenPrivate(path, FileMode.CreateNew);
             var file = ArchiveContent.Encode(plain, target, name, encoding, recipients);
             return (file, ObjectContent.FromFile(path, file.Bytes, Convert.FromHexString(file.Sha256)), path);
         }
@@ -61,11 +61,11 @@ internal sealed class Spool
 
     /// <summary>A file that is deleted when it is closed.</summary>
     public FileStream Scratch() => Files.PosixFileLayer.Run("write", _folder, () =>
-        new FileStream(NewPath(), FileMode.CreateNew, FileAccess.ReadWrite, FileShare.None, bufferSize: 1 << 16, FileOptions.DeleteOnClose));
+        ArchiveFileModes.OpenPrivate(NewPath(), FileMode.CreateNew, FileOptions.DeleteOnClose));
 
     private string NewPath()
     {
-        Directory.CreateDirectory(_folder);
+        ArchiveFileModes.CreatePrivateFolder(_folder);
         return Path.Combine(_folder, Guid.NewGuid().ToString("N"));
     }
 }

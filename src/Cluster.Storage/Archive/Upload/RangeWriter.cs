@@ -26,7 +26,7 @@ internal static class RangeWriter
         using var writer = new RecordFileWriter(target, header);
         var marks = new MarkCollector(new ArchiveMark(from.Lsn, from.Digest), also);
         var terms = new List<TermStart>();
-        long firstTime = 0, lastTime = 0;
+        var times = new RangeTimes();
         while (writer.Last < through && writer.Bytes < bytesMax)
         {
             using var slice = source.Read(writer.Last, (int)Math.Min(SliceBytes, bytesMax)) ?? throw new LogReleasedException(writer.Last.Next, source.First);
@@ -39,8 +39,7 @@ internal static class RangeWriter
                         terms.Add(new TermStart(record.Term, record.Lsn));
                     writer.Append(record);
                     marks.Add(record.Lsn, writer.Digest);
-                    lastTime = record.Timestamp;
-                    firstTime = firstTime == 0 ? lastTime : firstTime;
+                    times.Add(record);
                     rest = rest[record.Length..];
                 }
             }
@@ -56,8 +55,10 @@ internal static class RangeWriter
             Marks = marks.Take(),
             TermBefore = from.Term,
             Terms = terms,
-            FirstTime = firstTime,
-            LastTime = lastTime,
+            FirstTime = times.First,
+            LastTime = times.Last,
+            Jumps = times.Jumps,
+            ExpiryOffsets = times.ExpiryOffsets,
             Offset = offset,
             Bytes = writer.Bytes,
         };

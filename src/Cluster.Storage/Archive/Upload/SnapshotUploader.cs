@@ -18,8 +18,10 @@ internal static class SnapshotUploader
     /// <param name="context">Where to.</param>
     /// <param name="lease">Stays the caller's.</param>
     /// <param name="time">Of the snapshot's last record, µs.</param>
+    /// <param name="expiryOffset">In force at that record, µs.</param>
     /// <param name="cancellation">Leaves parts.</param>
-    public static async Task<ArchiveObject> RunAsync(UploadContext context, SnapshotLease lease, long time, CancellationToken cancellation)
+    public static async Task<ArchiveObject> RunAsync(
+        UploadContext context, SnapshotLease lease, long time, long expiryOffset, CancellationToken cancellation)
     {
         var manifest = lease.Manifest;
         var name = ArchiveNames.Snapshot(manifest.Shard, manifest.Last, manifest.Id);
@@ -50,6 +52,7 @@ internal static class SnapshotUploader
             Terms = manifest.Timeline,
             FirstTime = time,
             LastTime = time,
+            ExpiryOffsets = expiryOffset == 0 ? [] : [new ExpiryOffsetChange(manifest.Last, expiryOffset)],
             Bytes = lease.Bytes,
         };
         var value = context.Describe(ArchiveObjectKind.Snapshot, name, files, [range]);

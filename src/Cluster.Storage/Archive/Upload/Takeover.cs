@@ -9,7 +9,11 @@ namespace Cluster.Storage.Archive.Upload;
 /// <param name="Snapshots">Ends of the snapshots that are there.</param>
 /// <param name="Known">The last record that any chain has: with no head, what follows it up to the next snapshot is a gap.</param>
 /// <param name="NewestSnapshot">When the newest snapshot was made, µs since 1970; 0 if there is none.</param>
-internal sealed record TakeoverResult(LogPoint? Head, Lsn Segments, IReadOnlyList<Lsn> Snapshots, ArchiveMark Known, long NewestSnapshot);
+internal sealed record TakeoverResult(LogPoint? Head, Lsn Segments, IReadOnlyList<Lsn> Snapshots, ArchiveMark Known, long NewestSnapshot)
+{
+    /// <summary>Fingerprints of the recipients that the newest chain is encrypted to; empty text where an object does not say.</summary>
+    public IReadOnlyList<string> Recipients { get; init; } = [];
+}
 
 /// <summary>
 /// Finds the archived head of a shard by its chains, whoever uploaded them. Read are the objects from the newest snapshot on that the own log reaches back to, or all. The digest after a record
@@ -49,12 +53,13 @@ internal static class Takeover
         ArchiveChain? best = null;
         var known = default(ArchiveMark);
         long snapshotTime = 0;
-        foreach (var chain in ChainBuilder.Build(source.Shard, objects).Chains)
+        var chains = ChainBuilder.Build(source.Shard, objects);
+        foreach (var chain in chains.Chains)
         {
             if (chain.End > known.Lsn)
                 known = new ArchiveMark(chain.End, chain.EndDigest);
             if (chain.Start is { } snapshot)
-                snapshotTime = Math.Max(snapshotTime, snapshot.CreatedAt);
+                snapshotTime = snapshot.CreatedAt;
             if (OwnEnd(source, chain) is { } end && (head is null || end.Lsn < head.Value.Lsn))
                 (head, best) = (end, chain);
         }
@@ -62,7 +67,11 @@ internal static class Takeover
         // Nothing is archived, and the log is there from its first record on: that is where its archive begins.
         if (head is null && source.First == Lsn.First && known.Lsn.IsNone)
             head = default(LogPoint);
-        return new TakeoverResult(head, head is null ? Lsn.None : SegmentsThrough(source, objects, best), snapshots, known, snapshotTime);
+        var encrypted = (chains.Newest?.Objects ?? []).Where(static value => value.Encoding.HasFlag(ArchiveEncoding.Age));
+        return new TakeoverResult(head, head is null ? Lsn.None : SegmentsThrough(source, objects, best), snapshots, known, snapshotTime)
+        {
+            Recipients = [.. encrypted.Select(static value => value.Recipients ?? "").Distinct()],
+        };
     }
 
     /// <summary>The furthest record of a chain that the own log has, too, with the same digest: an archive may hold a history that was given up by an operator.</summary>

@@ -59,6 +59,7 @@ internal sealed class UploadContext
         Node = Node,
         CreatedAt = Now,
         Encoding = Encoding,
+        Recipients = AgeRecipient.Fingerprint(Recipients),
         PlainBytes = ranges.Sum(static range => range.Bytes),
         Files = files,
         Ranges = ranges,

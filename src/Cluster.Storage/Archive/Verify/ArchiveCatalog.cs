@@ -16,6 +16,7 @@ public sealed class ArchiveCatalog
 
     private readonly HashSet<string> _unusable = new(StringComparer.Ordinal);
     private readonly List<ArchiveFinding> _findings = [];
+    private readonly Dictionary<string, long?> _storedAt = new(StringComparer.Ordinal);
 
     /// <summary>By name, what each small object says, or why it cannot be read.</summary>
     private readonly ConcurrentDictionary<string, object> _small = new(StringComparer.Ordinal);
@@ -39,7 +40,7 @@ public sealed class ArchiveCatalog
     {
         get
         {
-            var shards = new SortedSet<int>();
+            var shards = new SortedSet<int>(Heads.Select(static head => head.Shard));
             for (var shard = -1; shard < (Info?.ShardCount ?? -1); shard++)
                 shards.Add(shard);
             foreach (var value in Objects)
@@ -51,6 +52,18 @@ public sealed class ArchiveCatalog
             return [.. shards];
         }
     }
+
+    /// <summary>Data shards. Without <see cref="Info"/> it is a lower bound: the highest shard that anything names.</summary>
+    public int ShardCount => Info?.ShardCount ?? Math.Max(0, Shards.DefaultIfEmpty().Max()) + 1;
+
+    /// <summary>The shards that a restore needs, the meta shard first.</summary>
+    public IEnumerable<int> RequiredShards => Enumerable.Range(-1, ShardCount + 1).Union(Shards);
+
+    /// <summary>When the store last saw a write, by its own clock, µs since 1970. Null if it has no modification times.</summary>
+    public long? LastStoredAt => _storedAt.Values.Max();
+
+    /// <summary>The store's modification time of the side object, µs since 1970.</summary>
+    public long? StoredAt(ArchiveObject value) => _storedAt.GetValueOrDefault(value.SideName);
 
     /// <summary>Lists and reads. Throws <see cref="ObjectStoreException"/> if the store cannot be read at all.</summary>
     public static Task<ArchiveCatalog> ReadAsync(IObjectStore store, ArchiveRoot root, RetryPolicy policy, CancellationToken cancellation = default) =>
@@ -74,9 +87,14 @@ public sealed class ArchiveCatalog
     private static async Task<ArchiveCatalog> ReadOnceAsync(IObjectStore store, ArchiveRoot root, RetryPolicy policy, ArchiveCatalog? known, CancellationToken cancellation)
     {
         var listed = new SortedDictionary<string, long>(StringComparer.Ordinal);
-        await foreach (var item in store.ListAsync(root.Path, cancellation).ConfigureAwait(false))
-            listed[item.Name[root.Path.Length..]] = item.Bytes;
         var catalog = new ArchiveCatalog(root);
+        await foreach (var item in store.ListAsync(root.Path, cancellation).ConfigureAwait(false))
+        {
+            var name = item.Name[root.Path.Length..];
+            listed[name] = item.Bytes;
+            catalog._storedAt[name] = (item.Modified - DateTimeOffset.UnixEpoch)?.Ticks / TimeSpan.TicksPerMicrosecond;
+        }
+
         var small = catalog._small;
         await Parallel.ForEachAsync(
             listed.Keys.Where(static name => ArchiveNames.KindOf(name) is not (ArchiveNameKind.Data or ArchiveNameKind.Unknown)),

@@ -43,6 +43,12 @@ public enum ArchiveFindingKind
 
     /// <summary>Nobody says how far the archive goes, or which shards there are: a missing end could not be seen.</summary>
     Unconfirmed,
+
+    /// <summary>The identities do not open all that the newest state of a shard needs.</summary>
+    NewestLocked,
+
+    /// <summary>A wrong clock stamped some records. They are whole, but the time at which they were written is uncertain.</summary>
+    UncertainTime,
 }
 
 /// <summary>Something about an archive that its operator must hear.</summary>
@@ -54,7 +60,9 @@ public sealed record ArchiveFinding(ArchiveFindingKind Kind, string Name, string
     /// <summary>
     /// Not by itself a loss: what it tells of is not needed, was said on purpose, or is on its way. If it is a loss there is another finding that names it.
     /// </summary>
-    public bool IsNotice => Kind is ArchiveFindingKind.Locked or ArchiveFindingKind.WithoutSide or ArchiveFindingKind.RecordedGap or ArchiveFindingKind.Unreached or ArchiveFindingKind.Foreign;
+    public bool IsNotice => Kind is ArchiveFindingKind.Locked or ArchiveFindingKind.WithoutSide or ArchiveFindingKind.RecordedGap
+        or ArchiveFindingKind.Unreached or ArchiveFindingKind.Foreign
+        or ArchiveFindingKind.UncertainTime;
 
     public override string ToString() => $"{Kind} {Name}: {Text}";
 }

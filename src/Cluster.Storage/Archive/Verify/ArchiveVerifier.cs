@@ -78,7 +78,18 @@ public static class ArchiveVerifier
         }
 
         List<ArchiveFinding> findings = [.. catalog.Findings, .. notices, .. catalog.ChainFindings()];
-        return new ArchiveVerification(findings, [.. catalog.Shards.Select(catalog.Chains)], catalog.Objects.Count, check.Bytes, check.HashesOnly);
+        List<ShardChains> shards = [.. catalog.Shards.Select(catalog.Chains)];
+        var locked = notices.Where(static item => item.Kind == ArchiveFindingKind.Locked).Select(static item => item.Name).ToHashSet();
+        foreach (var shard in shards)
+        {
+            if (shard.Newest?.Objects.FirstOrDefault(value => value.Files.Any(file => locked.Contains(file.Name))) is not { } needed)
+                continue;
+            var text = $"its newest state needs {needed.Name}, which none of the identities opens: "
+                + "add the earlier --identity, or run `cluster archive snapshot`";
+            findings.Add(new(ArchiveFindingKind.NewestLocked, ArchiveNames.Shard(shard.Shard), text));
+        }
+
+        return new ArchiveVerification(findings, shards, catalog.Objects.Count, check.Bytes, check.HashesOnly);
     }
 
     private static async Task CheckAsync(ObjectCheck check, List<ArchiveObject> objects, ConcurrentDictionary<string, List<ArchiveFinding>> found, ArchiveVerifyOptions options, CancellationToken cancellation)

@@ -17,6 +17,13 @@ internal static class ShardFindings
             findings.Add(new(ArchiveFindingKind.Fork, fork.One.Name, $"it and {fork.Other.Name} tell different things of record {fork.Lsn} of {name}"));
         foreach (var value in chains.Unreached)
             findings.Add(new(ArchiveFindingKind.Unreached, value.Name, $"no chain of {name} leads to its records"));
+        foreach (var span in chains.Times.Uncertain())
+        {
+            var text = $"a wrong clock may have stamped records {span.First} to {span.Last}: "
+                + "a restore to a moment among them may need --if-uncertain";
+            findings.Add(new(ArchiveFindingKind.UncertainTime, name, text));
+        }
+
         foreach (var head in heads)
         {
             if (head.Shard == chains.Shard && Contradicts(chains, head))

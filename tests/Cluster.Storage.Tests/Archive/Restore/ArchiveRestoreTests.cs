@@ -1,7 +1,6 @@
 using Cluster.Storage.Archive.Layout;
 using Cluster.Storage.Archive.Restore;
 using Cluster.Storage.Archive.Stores;
-using Cluster.Storage.Log;
 using Cluster.Storage.Tests.Archive.Layout;
 using Cluster.TestSupport.Storage;
 using Xunit;
@@ -286,21 +285,5 @@ public sealed class ArchiveRestoreTests
 
         archive.Finish();
         return moments;
-    }
-
-    private sealed class CrashAt(int count) : ICrashPoints
-    {
-        private int _left = count;
-
-        public string Last { get; private set; } = "";
-
-        public void Reached(string name)
-        {
-            // Others lie on the writer's threads, and are the log's own.
-            if (!(name.StartsWith("restore", StringComparison.Ordinal) || name.StartsWith("node.state", StringComparison.Ordinal) || name.StartsWith("folder", StringComparison.Ordinal)) || Interlocked.Decrement(ref _left) != 0)
-                return;
-            Last = name;
-            throw new SimulatedCrashException(name);
-        }
     }
 }

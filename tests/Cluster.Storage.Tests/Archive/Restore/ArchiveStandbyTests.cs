@@ -73,4 +73,74 @@ public sealed class ArchiveStandbyTests
         var cluster = ArchiveStandby.OpenAsCluster(archive.Options("standby"));
         Assert.Equal("0 a=2\n0 b=2\n", archive.Restored(new RestoreReport(cluster, [new(0, default)], [], 0), "standby"));
     }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_standby_interrupted_at_any_step_opens_with_all_that_it_had(bool followsAgain)
+    {
+        var store = new MemoryObjectStore();
+        using var archive = new RealArchive(store, ArchiveEncoding.Lz4, -1, 0);
+        archive.Put(0, "a", "1");
+        archive.Tick();
+        archive.Upload(asTail: false);
+        archive.Finish();
+        var (oldStore, oldModel) = (store.Copy(), archive.Model());
+        archive.Put(0, "only in the snapshot", "2");
+        archive.Snapshot(0);
+        archive.Tick();
+        archive.Upload(asTail: true);
+        var steps = new HashSet<string>();
+        for (var at = 1; ; at++)
+        {
+            var options = archive.Options($"{at}");
+            await FollowAsync(options with { Store = oldStore });
+            var points = new CrashAt(at);
+            var crashing = options with { Environment = options.Environment with { CrashPoints = points } };
+            var hasFollowed = false;
+            try
+            {
+                hasFollowed = await FollowAsync(crashing);
+                ArchiveStandby.OpenAsCluster(crashing);
+                break;
+            }
+            catch (SimulatedCrashException)
+            {
+                steps.Add(points.Last);
+            }
+
+            hasFollowed = hasFollowed || (followsAgain && await FollowAsync(options));
+            var restored = archive.Restored(new RestoreReport(ArchiveStandby.OpenAsCluster(options), [new(0, default)], [], 0), $"{at}");
+            Assert.True(restored == archive.Model() || (!hasFollowed && restored == oldModel), $"after {points.Last}: '{restored}'");
+            Assert.Equal(2, Directory.GetDirectories(options.Folder).Length);
+        }
+
+        Assert.Superset(new HashSet<string> { "restore.unpacked", "restore.discarded", "restore.founded" }, steps);
+    }
+
+    [Fact]
+    public async Task A_standby_that_lost_a_shard_opens_only_after_it_has_followed_again()
+    {
+        using var archive = new RealArchive(new MemoryObjectStore(), ArchiveEncoding.Lz4, -1, 0);
+        archive.Put(0, "a", "1");
+        archive.Tick();
+        archive.Upload(asTail: false);
+        archive.Finish();
+        var options = archive.Options("standby");
+        await FollowAsync(options);
+        Directory.Delete(Path.Combine(options.Folder, "shard-0"), recursive: true);
+        Assert.Contains("shard-0", Assert.Throws<RestoreFolderException>(() => ArchiveStandby.OpenAsCluster(options)).Message,
+            StringComparison.Ordinal);
+        await FollowAsync(options);
+        Assert.Equal("0 a=1\n",
+            archive.Restored(new RestoreReport(ArchiveStandby.OpenAsCluster(options), [new(0, default)], [], 0), "standby"));
+    }
+
+    internal static async Task<bool> FollowAsync(RestoreOptions options)
+    {
+        using var standby = ArchiveStandby.Open(options);
+        var round = await standby.RunAsync();
+        standby.Close();
+        return round.IsComplete;
+    }
 }

@@ -9,6 +9,7 @@ using Cluster.Storage.Keys;
 using Cluster.Storage.Log;
 using Cluster.Storage.Snapshots;
 using Cluster.Storage.Tests.Archive.Layout;
+using Cluster.Storage.Time;
 using Xunit;
 
 namespace Cluster.Storage.Tests.Archive.Restore;
@@ -26,6 +27,8 @@ internal sealed class RealArchive : IDisposable
     private readonly Dictionary<int, Dictionary<string, (string Value, long ExpiresAt)>> _keys = [];
     private long _time = 1_800_000_000_000_000;
     private long _sequence;
+    private long _error;
+    private long _stamp;
 
     public RealArchive(IObjectStore store, ArchiveEncoding encoding, params int[] shards)
     {
@@ -49,25 +52,35 @@ internal sealed class RealArchive : IDisposable
     /// <summary>Of the last write, µs.</summary>
     public long Now => _time;
 
+    /// <summary>Writes as releases without clock records did: stamps never go back, and side objects list no jumps.</summary>
+    public bool RaisesStamps { get; init; }
+
+    public ArchiveRoot Place { get; init; } = Root;
+
+    /// <summary>What a right clock shows, µs.</summary>
+    public long TrueNow => _time - _error;
+
+    public TimeProvider TrueClock => new Clock(this);
+
     public Lsn LastOf(int shard) => _shards[shard].Last;
 
     public StorageEnvironment Environment => StorageEnvironment.ForProcess(_writers);
 
     public void Put(int shard, string key, string value, long expiresAt = 0)
     {
-        Appended(shard, open => open.Store.AppendPut(new Term(1), ++_time, SessionStamp.None, Bytes(key), Bytes(value), expiresAt));
+        Appended(shard, open => open.Store.AppendPut(new Term(1), Stamp(), SessionStamp.None, Bytes(key), Bytes(value), expiresAt));
         _keys[shard][key] = (value, expiresAt);
     }
 
     public void Delete(int shard, string key)
     {
-        Appended(shard, open => open.Store.AppendDelete(new Term(1), ++_time, SessionStamp.None, Bytes(key)));
+        Appended(shard, open => open.Store.AppendDelete(new Term(1), Stamp(), SessionStamp.None, Bytes(key)));
         _keys[shard].Remove(key);
     }
 
     public void FlushAll(int shard)
     {
-        Appended(shard, open => open.Store.AppendFlushKeys(new Term(1), ++_time, SessionStamp.None));
+        Appended(shard, open => open.Store.AppendFlushKeys(new Term(1), Stamp(), SessionStamp.None));
         _keys[shard].Clear();
     }
 
@@ -89,10 +102,38 @@ internal sealed class RealArchive : IDisposable
     /// <summary>Everybody knows the time, as idle shards say it.</summary>
     public void Tick()
     {
-        _time++;
+        var stamp = Stamp();
         foreach (var open in _shards.Values)
         {
-            open.Store.AppendTime(new Term(1), _time);
+            open.Store.AppendTime(new Term(1), stamp);
+            open.Commit();
+        }
+    }
+
+    public void Pass(double seconds) => _time += (long)(seconds * 1e6);
+
+    /// <summary>Time passes on a cluster that has nothing to do.</summary>
+    public void Idle(int seconds)
+    {
+        for (var passed = 0; passed < seconds; passed += 10)
+        {
+            Pass(10);
+            Tick();
+        }
+    }
+
+    /// <summary>The cluster's clock is so many seconds ahead from now on.</summary>
+    public void SetClockError(long seconds)
+    {
+        var leap = seconds * 1_000_000 - _error;
+        (_time, _error) = (_time + leap, _error + leap);
+        var stamp = Stamp();
+        foreach (var open in _shards.Values)
+        {
+            if (RaisesStamps)
+                open.Store.AppendNoOp(new Term(1), stamp);
+            else
+                open.Store.AppendClock(new Term(1), stamp, new ClockRecord { Leap = leap, ExpiryOffset = -_error });
             open.Commit();
         }
     }
@@ -111,6 +152,7 @@ internal sealed class RealArchive : IDisposable
                 continue;
             var file = FileOf(open, _archived[shard]);
             var range = RangeScan.Read(new MemoryStream(file), file.Length, open.Last, Cluster, asTail ? offset : 0, "made here", [_archived[shard]]);
+            range = RaisesStamps ? range with { Jumps = null } : range;
             offset += file.Length;
             parts.Add((range, file));
             _archived[shard] = open.Last;
@@ -146,7 +188,8 @@ internal sealed class RealArchive : IDisposable
         var manifest = lease.Manifest;
         var range = new ArchiveRange
         {
-            Shard = shard, First = manifest.Last, Last = manifest.Last, Marks = [new(manifest.Last, manifest.Digest)], Terms = manifest.Timeline, FirstTime = _time, LastTime = _time, Bytes = bytes.Length,
+            Shard = shard, First = manifest.Last, Last = manifest.Last, Marks = [new(manifest.Last, manifest.Digest)],
+            Terms = manifest.Timeline, FirstTime = _stamp, LastTime = _stamp, Bytes = bytes.Length,
         };
         Put(ArchiveObjectKind.Snapshot, ArchiveNames.Snapshot(shard, manifest.Last, manifest.Id), [bytes[..(bytes.Length / 3)], bytes[(bytes.Length / 3)..]], [range]);
         _archived[shard] = open.Last;
@@ -157,26 +200,28 @@ internal sealed class RealArchive : IDisposable
     {
         var info = new ArchiveInfo
         {
-            Sequence = 1, ClusterId = Cluster, Generation = 0, ShardCount = _shards.Keys.Count(static shard => shard >= 0), CreatedAt = 7, HashSlots = [new(0, 16383, 0)], Settings = new Dictionary<string, string>(),
+            Sequence = 1, ClusterId = Cluster, Generation = Place.Generation, ShardCount = _shards.Keys.Count(static shard => shard >= 0),
+            CreatedAt = _time, HashSlots = [new(0, 16383, 0)], Settings = new Dictionary<string, string>(),
         };
-        ArchiveUpload.PutOneAsync(Store, Root.Path, info.Name, ObjectContent.FromBytes(info.Encode()), ArchiveBench.Retries).GetAwaiter().GetResult();
+        ArchiveUpload.PutOneAsync(Store, Place.Path, info.Name, ObjectContent.FromBytes(info.Encode()), ArchiveBench.Retries).GetAwaiter()
+            .GetResult();
         var lease = new ArchiveLeaseDocument
         {
             Node = Node, Process = Guid.Empty, Renewal = 1, DurationMs = 30_000, RenewedAt = 8, Heads = [.. _shards.Select(item => new ArchiveHead(item.Key, item.Value.Last, item.Value.Store.Digest))],
         };
-        Store.PutAsync(Root.Path + lease.Name, ObjectContent.FromBytes(lease.Encode()), PutCondition.None).GetAwaiter().GetResult();
+        Store.PutAsync(Place.Path + lease.Name, ObjectContent.FromBytes(lease.Encode()), PutCondition.None).GetAwaiter().GetResult();
     }
 
     public RestoreOptions Options(string name) => new()
     {
         Store = Store,
-        Root = Root,
+        Root = Place,
         Folder = Path.Combine(Folder, name),
         Identity = new PlainIdentity(),
         FolderOf = static shard => $"shard-{shard}",
         Environment = Environment,
         Identities = [ArchiveBench.Identity],
-        Retries = ArchiveBench.Retries,
+        Retries = ArchiveBench.Retries with { Time = TrueClock },
     };
 
     /// <summary>What the data shards of a restored folder hold, opened as a node does it.</summary>
@@ -236,6 +281,8 @@ internal sealed class RealArchive : IDisposable
         return text.ToString();
     }
 
+    private long Stamp() => _stamp = RaisesStamps ? Math.Max(++_time, _stamp + 1) : ++_time;
+
     private void Appended(int shard, Func<RestoringShard, AppendResult> append)
     {
         Assert.True(append(_shards[shard]).Appended);
@@ -280,12 +327,18 @@ internal sealed class RealArchive : IDisposable
 
         var value = new ArchiveObject
         {
-            Kind = kind, Name = name, ClusterId = Cluster, Generation = 0, Node = Node, CreatedAt = 5, Encoding = Encoding, PlainBytes = plain.Sum(static part => (long)part.Length), Files = files, Ranges = ranges,
+            Kind = kind, Name = name, ClusterId = Cluster, Generation = Place.Generation, Node = Node, CreatedAt = _time,
+            Encoding = Encoding, PlainBytes = plain.Sum(static part => (long)part.Length), Files = files, Ranges = ranges,
         };
-        ArchiveUpload.PutAsync(Store, Root.Path, value, contents, ArchiveBench.Retries).GetAwaiter().GetResult();
+        ArchiveUpload.PutAsync(Store, Place.Path, value, contents, ArchiveBench.Retries).GetAwaiter().GetResult();
     }
 
     private static byte[] Bytes(string text) => System.Text.Encoding.UTF8.GetBytes(text);
+
+    private sealed class Clock(RealArchive archive) : TimeProvider
+    {
+        public override DateTimeOffset GetUtcNow() => DateTimeOffset.UnixEpoch.AddTicks(archive.TrueNow * TimeSpan.TicksPerMicrosecond);
+    }
 
     /// <summary>A configuration that names the node, and a file.</summary>
     private sealed class PlainIdentity : IRestoredIdentity

@@ -151,7 +151,12 @@ public abstract class ObjectStoreConformance
     {
         var names = new List<string>();
         await foreach (var item in store.ListAsync(prefix))
+        {
             names.Add(item.Name);
+            if (store.Address != "memory")
+                Assert.InRange(DateTimeOffset.UtcNow - item.Modified!.Value, TimeSpan.FromMinutes(-1), TimeSpan.FromMinutes(20));
+        }
+
         names.Sort(StringComparer.Ordinal);
         return names;
     }

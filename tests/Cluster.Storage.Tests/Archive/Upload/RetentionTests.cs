@@ -13,19 +13,23 @@ public sealed class RetentionTests
         using var shard = new ReplicatedShard(1, replicas: 1);
         await using var bench = new UploadBench();
         var archiver = await bench.StartAsync(0);
-        for (var day = 0; day < 10; day++)
+        for (var hour = 0; hour < 10; hour++)
         {
             shard.Write(150);
             await bench.CatchUpAsync(archiver, shard);
             await archiver.UploadSnapshotAsync(0, shard.Store.BeginSnapshot(), CancellationToken.None);
-            await bench.AdvanceAsync(archiver, TimeSpan.FromDays(1));
-            shard.Clock = bench.Time.Elapsed;
+            await bench.AdvanceAsync(archiver, TimeSpan.FromHours(1));
+            for (var tick = 0; tick < 360; tick++)
+            {
+                shard.Clock += TimeSpan.FromSeconds(10);
+                shard.TellTime();
+            }
         }
 
         shard.Write(20);
         await bench.CatchUpAsync(archiver, shard);
         var clearing = new ArchiveClearing(bench.Store, UploadBench.Root, ArchiveBench.Retries with { Time = bench.Time });
-        var policy = new RetentionPolicy { KeepFor = TimeSpan.FromDays(3.5), SnapshotsMin = 2 };
+        var policy = new RetentionPolicy { KeepFor = TimeSpan.FromHours(3.5), SnapshotsMin = 2 };
         var before = bench.Store.Objects.Count;
         var plan = await clearing.PlanAsync(policy, CancellationToken.None);
         Assert.Equal(before, bench.Store.Objects.Count);
@@ -33,7 +37,6 @@ public sealed class RetentionTests
         Assert.Contains(plan.Deletions, static value => value.Kind == ArchiveObjectKind.Segment);
         Assert.Equal(6, plan.Deletions.Count(static value => value.Kind == ArchiveObjectKind.Snapshot));
 
-        // Interrupted anywhere, it leaves a whole archive; then it ends.
         await clearing.RunAsync(policy, CancellationToken.None);
         await bench.AssertRestoredAsync(shard);
         Assert.Empty((await clearing.PlanAsync(policy, CancellationToken.None)).Deletions);

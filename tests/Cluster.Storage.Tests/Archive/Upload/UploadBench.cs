@@ -29,6 +29,9 @@ internal sealed class UploadBench : IAsyncDisposable
 
     public bool Encrypt { get; init; }
 
+    /// <summary>Of the archivers that start from now on.</summary>
+    public AgeRecipient Recipient { get; set; } = ArchiveBench.Identity.Recipient;
+
     /// <summary>On a copy of the files of another data folder.</summary>
     public async Task<NodeArchiver> StartCopyAsync(int node, string original, string copy)
     {
@@ -50,7 +53,7 @@ internal sealed class UploadBench : IAsyncDisposable
             Node = new Guid(node, 7, 7, new byte[8]),
             Process = Guid.NewGuid(),
             SpoolFolder = Path.Combine(_folder, folder ?? $"{_archivers.Count}", "spool"),
-            Recipients = Encrypt ? [ArchiveBench.Identity.Recipient] : [],
+            Recipients = Encrypt ? [Recipient] : [],
             Retries = retries,
         });
         _archivers.Add(archiver);

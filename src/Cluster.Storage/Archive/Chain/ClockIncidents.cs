@@ -1,0 +1,108 @@
+using Cluster.Storage.Archive.Layout;
+
+namespace Cluster.Storage.Archive.Chain;
+
+/// <summary>
+/// Decides which readings of a shard's clock may be wrong, and bounds their true time. Pure.
+///
+/// A jump forward may be downtime, but a jump back proves a wrong clock. Either it was ahead since an earlier jump forward (or since
+/// the archive begins), or it is behind until a later one. If neither is clearly the better explanation, both stretches are suspect.
+/// The newest reading is taken as right.
+/// </summary>
+internal static class ClockIncidents
+{
+    /// <summary>A clock that ran for so long, and ten times as long as its rival, is the right one.</summary>
+    private const long EstablishedMicros = 3_600_000_000;
+
+    /// <summary>A tail is dated within this time after its records were gathered.</summary>
+    private const long GatherMicros = 1_000_000;
+
+    /// <summary>A jump back by less than this is within the difference of healthy clocks.</summary>
+    private const long SkewMicros = 2_000_000;
+
+    public static void Judge(List<TimePoint> points)
+    {
+        for (var i = 1; i < points.Count; i++)
+        {
+            if (Passed(points, i) < -SkewMicros)
+                Explain(points, i);
+        }
+
+        for (var i = points.Count - 1; i >= 0; i--)
+        {
+            var point = points[i];
+            var bound = i == points.Count - 1 ? point.Reading : points[i + 1].Latest - SurelyPassed(points, i + 1);
+            point.IsSuspect |= point.Reading > bound + TimeJump.StepMicrosMax;
+            point.Latest = point.IsSuspect ? bound : point.Reading;
+        }
+
+        for (var i = 0; i < points.Count; i++)
+        {
+            var point = points[i];
+            var bound = i == 0 || points[i - 1].NextEarliest == 0 ? 0 : points[i - 1].NextEarliest + SurelyPassed(points, i);
+            point.Earliest = point.IsExact ? point.Stamp : Math.Min(bound, point.Latest);
+            var isDated = point is { IsRaised: true, IsSuspect: false, EndsUpload: true };
+            point.NextEarliest = isDated ? Math.Max(point.Earliest, point.Reading - GatherMicros) : point.Earliest;
+        }
+    }
+
+    private static void Explain(List<TimePoint> points, int back)
+    {
+        var size = -Passed(points, back);
+        var (ahead, behind) = (Search(points, back, size, -1), Search(points, back, size, +1));
+        if (behind.Surplus >= 0)
+        {
+            var (isAhead, isBehind) = (Matches(ahead, behind), Matches(behind, ahead));
+            if (!isAhead && !isBehind)
+                (isAhead, isBehind) = (IsBrief(ahead, behind), IsBrief(behind, ahead));
+            if (!isBehind)
+                Suspect(ahead);
+            if (!isAhead)
+                Suspect(behind);
+            return;
+        }
+
+        Suspect(ahead);
+
+        // The clock may have gone from ahead straight to behind: then the jumps on both sides add up to this one.
+        if (ahead.Surplus < 0 && Search(points, back, -ahead.Surplus, +1) is { Surplus: >= 0 } rest)
+            Suspect(rest);
+
+        bool Matches(Stretch one, Stretch other) =>
+            one.Surplus >= 0 && one.Surplus <= size / 10 && (other.Surplus > size || other.Surplus < -size / 2);
+
+        static bool IsBrief(Stretch one, Stretch other) => other.Duration >= Math.Max(EstablishedMicros, 10 * one.Duration);
+
+        void Suspect(Stretch stretch)
+        {
+            // A small step that corrects drift does not cast doubt on a long history.
+            if (size > TimeJump.StepMicrosMax || stretch.Duration < EstablishedMicros)
+                points[Math.Min(back, stretch.End)..Math.Max(back, stretch.End)].ForEach(static point => point.IsSuspect = true);
+        }
+    }
+
+    /// <summary>Walks away from a jump back until other jumps make up for it. The surplus is negative if they never do.</summary>
+    private static Stretch Search(List<TimePoint> points, int back, long size, int direction)
+    {
+        var (at, surplus, duration) = (back + direction, -size, 0L);
+        for (; at > 0 && at < points.Count; at += direction)
+        {
+            var passed = Passed(points, at);
+            var mayHideIt = points[at] is { Step: TimeStep.Unknown, IsRaised: false } && passed >= -surplus;
+            if (points[at].Step == TimeStep.Jump || mayHideIt)
+                surplus += passed;
+            else
+                duration += passed;
+            if (surplus >= 0)
+                break;
+        }
+
+        return new Stretch(at, surplus, duration);
+    }
+
+    private static long Passed(List<TimePoint> points, int at) => points[at].Reading - points[at - 1].Reading;
+
+    private static long SurelyPassed(List<TimePoint> points, int at) => points[at].Step == TimeStep.Continuous ? Passed(points, at) : 0;
+
+    private readonly record struct Stretch(int End, long Surplus, long Duration);
+}

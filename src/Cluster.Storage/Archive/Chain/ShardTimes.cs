@@ -1,0 +1,112 @@
+using Cluster.Storage.Archive.Layout;
+
+namespace Cluster.Storage.Archive.Chain;
+
+/// <summary>
+/// A place in a log: the last record through <paramref name="Through"/> that is stamped <paramref name="Stamp"/> or earlier, but at
+/// least <paramref name="After"/>. Without a stamp both LSNs are the same.
+/// </summary>
+public readonly record struct TimeCut(Lsn After, Lsn Through, long? Stamp)
+{
+    public static TimeCut At(Lsn lsn) => new(lsn, lsn, null);
+}
+
+/// <summary>Records that were written between two moments, and whose stamps do not say when.</summary>
+public readonly record struct UncertainSpan(Lsn First, Lsn Last, long From, long Through);
+
+/// <summary>
+/// Maps between the records of a shard and true time, by its side objects alone. Where the clock was right the stamps are the time.
+/// Elsewhere there are two bounds (<see cref="ClockIncidents"/>). Times are µs since 1970. Immutable.
+/// </summary>
+public sealed class ShardTimes
+{
+    private readonly List<TimePoint> _points;
+    private readonly List<Lsn> _lsns;
+
+    internal ShardTimes(IReadOnlyList<(ArchiveObject Object, ArchiveRange Range)> ranges)
+    {
+        _points = TimePoints.Of(ranges);
+        _lsns = _points.ConvertAll(static point => point.Lsn);
+        ClockIncidents.Judge(_points);
+    }
+
+    /// <summary>The last record that was certainly written by that moment.</summary>
+    public TimeCut CertainlyBy(long time)
+    {
+        var at = _points.FindLastIndex(point => point.Latest <= time);
+        return at < 0 ? TimeCut.At(Lsn.None)
+            : FollowsStamps(at) ? Cut(at, time - _points[at + 1].Latest + _points[at + 1].Stamp)
+            : TimeCut.At(_lsns[at]);
+    }
+
+    /// <summary>The last record that may have been written by that moment.</summary>
+    public TimeCut PossiblyBy(long time)
+    {
+        var at = _points.FindLastIndex(point => point.Earliest <= time);
+        return at < 0 ? TimeCut.At(Lsn.None)
+            : FollowsStamps(at) ? Cut(at, time - _points[at].Earliest + _points[at].Stamp)
+            : TimeCut.At(at == _points.Count - 1 || _points[at].NextEarliest > time ? _lsns[at] : _lsns[at + 1] - 1);
+    }
+
+    /// <summary>The record before the first with a later stamp, right or wrong. Null if no stamp is later.</summary>
+    public TimeCut? StampedBy(long time) => _points.FindIndex(point => point.Stamp > time) switch
+    {
+        < 0 => null,
+        0 => new TimeCut(Lsn.None, _lsns[0] - 1, time),
+        var later => Cut(later - 1, time),
+    };
+
+    /// <summary>When a record with that stamp was written.</summary>
+    public (long Earliest, long Latest) Of(Lsn lsn, long stamp)
+    {
+        var at = IndexThrough(lsn);
+        if (at < 0)
+            return (0, _points[0].Latest);
+        var (before, next) = (_points[at], _points[Math.Min(at + 1, _points.Count - 1)]);
+        return before.Lsn == lsn ? (before.Earliest, before.Latest)
+            : FollowsStamps(at) ? (before.Earliest == 0 ? 0 : stamp + before.Earliest - before.Stamp, stamp + next.Latest - next.Stamp)
+            : (before.NextEarliest, next.Latest);
+    }
+
+    /// <summary>The chain's first state had been reached at this moment.</summary>
+    public long From(ArchiveChain chain) => Of(Lsn.Max(chain.StartMark.Lsn, Lsn.First), chain.StartTime).Latest;
+
+    /// <summary>No record after that one was written before this moment.</summary>
+    public long CompleteThrough(Lsn lsn) => IndexThrough(lsn) is >= 0 and var at ? _points[at].NextEarliest : 0;
+
+    /// <summary>The time that the shard shows to have passed after a record, µs. Jumps do not count: they may be leaps.</summary>
+    public long PassedSince(Lsn lsn) => Enumerable.Range(1, _points.Count - 1)
+        .Where(i => _lsns[i - 1] >= lsn && _points[i].Step != TimeStep.Jump)
+        .Where(i => _points[i].Step == TimeStep.Continuous || !(_points[i].IsSuspect || _points[i - 1].IsSuspect))
+        .Sum(i => _points[i].Reading - _points[i - 1].Reading);
+
+    /// <summary>The clock jumps between that record and the next one that a side object dates.</summary>
+    public bool JumpsAfter(Lsn lsn) => _points.ElementAtOrDefault(IndexThrough(lsn) + 1)?.Step == TimeStep.Jump;
+
+    /// <summary>Only the date of the upload that ends with this record says when it was written.</summary>
+    public bool IsDatedByUpload(Lsn lsn) => _lsns.BinarySearch(lsn) is >= 0 and var at && _points[at].IsRaised;
+
+    public IEnumerable<UncertainSpan> Uncertain()
+    {
+        for (var first = _points.FindIndex(static point => !point.IsExact); first >= 0;)
+        {
+            var last = first;
+            while (last + 1 < _points.Count && !_points[last + 1].IsExact)
+                last++;
+            yield return new(first == 0 ? _lsns[0] : _lsns[first - 1].Next, _lsns[last], _points[first].Earliest, _points[last].Latest);
+            first = _points.FindIndex(last + 1, static point => !point.IsExact);
+        }
+    }
+
+    private int IndexThrough(Lsn lsn)
+    {
+        var at = _lsns.BinarySearch(lsn);
+        return at >= 0 ? at : ~at - 1;
+    }
+
+    /// <summary>Between this point and the next, stamps differ from true time by a constant.</summary>
+    private bool FollowsStamps(int at) =>
+        at + 1 < _points.Count && (_points[at + 1].Step == TimeStep.Continuous || (_points[at].IsExact && _points[at + 1].IsExact));
+
+    private TimeCut Cut(int at, long stamp) => new(_lsns[at], _lsns[at + 1] - 1, stamp);
+}

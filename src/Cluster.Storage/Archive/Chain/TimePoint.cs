@@ -1,0 +1,51 @@
+namespace Cluster.Storage.Archive.Chain;
+
+/// <summary>A record whose timestamp a side object tells, and what follows for its true time. Times are µs since 1970.</summary>
+internal sealed class TimePoint(Lsn lsn, long stamp)
+{
+    public Lsn Lsn => lsn;
+
+    public long Stamp => stamp;
+
+    /// <summary>Set if the stamp was raised to that of an earlier record from the future. The upload then dates the record.</summary>
+    public long? UploadedAt { get; set; }
+
+    /// <summary>The upload took all that was committed, so the next record is younger.</summary>
+    public bool EndsUpload { get; set; }
+
+    /// <summary>An upload that ends with the record bears the same time.</summary>
+    public bool IsConfirmed { get; set; }
+
+    public bool IsRaised => UploadedAt is not null;
+
+    /// <summary>What the cluster's clock showed.</summary>
+    public long Reading => UploadedAt ?? stamp;
+
+    /// <summary>How the clock came here from the point before.</summary>
+    public TimeStep Step { get; set; }
+
+    /// <summary>The clock may have been wrong.</summary>
+    public bool IsSuspect { get; set; }
+
+    public bool IsExact => !IsSuspect && !IsRaised;
+
+    /// <summary>Lower bound of the record's true time; 0 if there is none.</summary>
+    public long Earliest { get; set; }
+
+    public long Latest { get; set; }
+
+    /// <summary>Lower bound of the true time of all later records.</summary>
+    public long NextEarliest { get; set; }
+}
+
+internal enum TimeStep
+{
+    /// <summary>The records between are missing, or their side object lists no jumps: there may be one.</summary>
+    Unknown,
+
+    /// <summary>The difference of the readings has really passed.</summary>
+    Continuous,
+
+    /// <summary>Downtime, or a clock that was set.</summary>
+    Jump,
+}

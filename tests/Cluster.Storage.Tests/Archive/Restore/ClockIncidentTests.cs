@@ -1,0 +1,226 @@
+using Cluster.Storage.Archive.Layout;
+using Cluster.Storage.Archive.Restore;
+using Cluster.Storage.Archive.Verify;
+using Cluster.Storage.Tests.Archive.Layout;
+using Cluster.TestSupport.Storage;
+using Xunit;
+
+namespace Cluster.Storage.Tests.Archive.Restore;
+
+/// <summary>Archives whose clock goes wrong, compared with a model that knows the true time of every write.</summary>
+public sealed class ClockIncidentTests
+{
+    private const long Year = 365 * 86_400;
+
+    private static readonly long[] Errors = [60, -60, 3600, -3600, Year, -Year];
+
+    public static IEnumerable<object[]> Incidents => Errors.SelectMany(static error => new object[][] { [error, false], [error, true] });
+
+    [Theory]
+    [MemberData(nameof(Incidents))]
+    public async Task A_restore_to_any_moment_after_the_clock_was_set_right_is_complete(long error, bool raisesStamps)
+    {
+        using var life = new Life(raisesStamps, new Random(1));
+        life.Run(3);
+        life.Incident(error, rounds: 2);
+        life.Moments.Clear();
+        life.Run(1);
+        await life.AssertAsync(mayRefuse: false);
+
+        // Real time passes the wrong stamps.
+        life.Archive.Pass(Math.Max(0, error - 100));
+        life.Run(12);
+        var (now, model) = (life.Moments[^1].Time, life.Archive.Model());
+        await life.AssertAsync(mayRefuse: true);
+        life.Moments.RemoveAt(0);
+        await life.AssertAsync(mayRefuse: false);
+        Assert.Equal(model,
+            life.Archive.Restored(await ArchiveRestore.RunAsync(life.Archive.Options("now"), RestoreRequest.AtTime(now)), "now"));
+    }
+
+    [Fact]
+    public async Task Every_moment_of_a_random_life_is_restored_exactly_or_refused_with_true_bounds()
+    {
+        var lives = int.TryParse(Environment.GetEnvironmentVariable("CLUSTER_ARCHIVE_LIVES"), out var count) ? count : 24;
+        for (var seed = 0; seed < lives; seed++)
+        {
+            var random = new Random(seed);
+            using var life = new Life(raisesStamps: seed % 3 == 0, random) { Name = $"seed {seed}", IsVaried = seed % 3 != 0 };
+            life.Run(random.Next(1, 6));
+            for (var incidents = life.IsVaried ? random.Next(4) : 1; incidents > 0; incidents--)
+            {
+                life.Incident(Errors[random.Next(Errors.Length)], random.Next(1, 9));
+                life.Run(random.Next(1, 9));
+            }
+
+            await life.AssertAsync(mayRefuse: true);
+            life.Moments.RemoveRange(0, life.Moments.Count - 1);
+            await life.AssertAsync(mayRefuse: false);
+        }
+    }
+
+    [Theory]
+    [InlineData(120)]
+    [InlineData(-120)]
+    public async Task Raised_stamps_are_found_inside_a_segment_that_replaced_their_tails(long error)
+    {
+        using var life = new Life(raisesStamps: true, new Random(2));
+        life.Run(3);
+        life.Incident(error, rounds: 4);
+        life.Run(16);
+        life.Archive.Store = new MemoryObjectStore();
+        life.Archive.UploadAgain();
+        life.Archive.Finish();
+        await life.AssertAsync(mayRefuse: true);
+    }
+
+    [Fact]
+    public async Task A_clock_that_is_still_ahead_is_not_taken_for_downtime()
+    {
+        using var life = new Life(raisesStamps: false, new Random(3));
+        life.Run(2);
+        life.Archive.Pass(3600);
+        life.Note();
+        life.Run(2);
+        await life.AssertAsync(mayRefuse: false);
+        life.Archive.SetClockError(3600);
+        life.Run(2);
+        await life.AssertAsync(mayRefuse: true);
+    }
+
+    [Fact]
+    public async Task Stamps_can_be_believed_while_the_clock_is_still_behind()
+    {
+        using var life = new Life(raisesStamps: false, new Random(4));
+        life.Run(2);
+        var (request, model) = (RestoreRequest.AtTime(life.Moments[^1].Time), life.Archive.Model());
+        life.Archive.SetClockError(-Year);
+        life.Run(2);
+        var options = life.Archive.Options("to") with { Patience = TimeSpan.Zero };
+        var refusal = await Assert.ThrowsAsync<RestoreRefusedException>(() => ArchiveRestore.RunAsync(options, request));
+        Assert.Contains("--if-uncertain stamped", refusal.Message, StringComparison.Ordinal);
+        Assert.Equal(model,
+            life.Archive.Restored(await ArchiveRestore.RunAsync(options, request with { IfUncertain = IfUncertain.Stamped }), "to"));
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(3600)]
+    [InlineData(-3600)]
+    public async Task Restored_keys_have_the_time_left_that_they_had_at_the_moment(long error)
+    {
+        using var archive = new RealArchive(new MemoryObjectStore(), ArchiveEncoding.Plain, -1, 0);
+        archive.SetClockError(error);
+        var start = archive.Now;
+        archive.Put(0, "alive", "1", archive.TrueNow + 25_000_000);
+        archive.Put(0, "dead", "1", archive.TrueNow + 2_000_000);
+        archive.Idle(60);
+        archive.Upload(asTail: true);
+        archive.Finish();
+        foreach (var keepExpired in (bool[])[false, true])
+        {
+            var options = archive.Options($"{keepExpired}") with { KeepExpired = keepExpired };
+            var report = await ArchiveRestore.RunAsync(options, RestoreRequest.AtTime(start + 5_000_000));
+            var left = new List<long>();
+            var folder = Path.Combine(options.Folder, "shard-0");
+            RestoredKeys.Read(
+                options.Environment, folder, report.Shards[1], report.Cluster.Cluster, _ => true, (_, _, ttl) => left.Add(ttl), default);
+            Assert.Equal(keepExpired ? 0 : 20_000_000, Assert.Single(left));
+        }
+
+        var changes = new List<ArchivedChange>();
+        var catalog = await ArchiveCatalog.ReadAsync(archive.Store, RealArchive.Root, ArchiveBench.Retries);
+        await new ArchiveSearch(archive.Store, catalog, [], ArchiveBench.Retries).RunAsync(0, "alive"u8.ToArray(), changes.Add);
+        Assert.Equal(start + 25_000_000, Assert.Single(changes).ExpiresAt);
+    }
+
+    private sealed class Life : IDisposable
+    {
+        private readonly Random _random;
+        private readonly List<Lsn> _writes = [];
+
+        public Life(bool raisesStamps, Random random)
+        {
+            _random = random;
+            var store = new MemoryObjectStore();
+            Archive = new RealArchive(store, ArchiveEncoding.Plain, -1, 0) { RaisesStamps = raisesStamps };
+            store.Clock = Archive.TrueClock;
+            Archive.Tick();
+            Archive.Upload(asTail: true);
+            Archive.Finish();
+        }
+
+        public RealArchive Archive { get; }
+
+        public string Name { get; init; } = "";
+
+        /// <summary>With segments, snapshots and objects that span a leap.</summary>
+        public bool IsVaried { get; init; }
+
+        /// <summary>True times, and how many writes were acknowledged by then.</summary>
+        public List<(long Time, int Writes)> Moments { get; } = [];
+
+        public void Note() => Moments.Add((Archive.TrueNow, _writes.Count));
+
+        /// <summary>Rounds of ten seconds, each with a write and a moment after it.</summary>
+        public void Run(int rounds)
+        {
+            for (var round = 0; round < rounds; round++)
+            {
+                Archive.Pass(3);
+                Archive.Put(0, $"key-{_writes.Count}", "1");
+                _writes.Add(Archive.LastOf(0));
+                Upload();
+                Archive.Pass(3);
+                Note();
+                Archive.Pass(4);
+                Archive.Tick();
+                Upload();
+            }
+        }
+
+        public void Incident(long error, int rounds)
+        {
+            Archive.Pass(_random.Next(8));
+            Archive.SetClockError(error);
+            Run(rounds);
+            Archive.Pass(_random.Next(8));
+            Archive.SetClockError(0);
+        }
+
+        public async Task AssertAsync(bool mayRefuse)
+        {
+            Archive.Upload(asTail: true);
+            var retries = Archive.Options("").Retries;
+            var planning = new RestorePlanning(
+                Archive.Store, await ArchiveCatalog.ReadAsync(Archive.Store, Archive.Place, retries), [], retries);
+            foreach (var (time, writes) in Moments)
+            {
+                var request = RestoreRequest.AtTime(time);
+                var plan = await planning.PlanAsync(request);
+                var where = $"{Name} after write {writes}: {string.Join(' ', plan.Problems.Select(static problem => problem.Text))}";
+                Assert.True(plan.IsPossible ? WritesOf(plan) == writes : mayRefuse, where);
+                Assert.All(plan.Problems, static problem => Assert.Contains("--if-uncertain", problem.Text, StringComparison.Ordinal));
+                if (plan.Problems.Any(static problem => problem.Kind == RestoreObstacle.TooEarly))
+                    continue;
+                Assert.True(WritesOf(
+                    await planning.PlanAsync(request with { IfUncertain = IfUncertain.Earlier })) <= writes, "earlier " + where);
+                Assert.True(WritesOf(await planning.PlanAsync(request with { IfUncertain = IfUncertain.Later })) >= writes,
+                    "later " + where);
+            }
+        }
+
+        public void Dispose() => Archive.Dispose();
+
+        private int WritesOf(RestorePlan plan) => _writes.Count(lsn => lsn <= plan.Shards.Single(static shard => shard.Shard == 0).Through);
+
+        private void Upload()
+        {
+            if (IsVaried && _random.Next(3) > 0)
+                return;
+            Archive.Upload(asTail: !IsVaried || _random.Next(2) == 0);
+            if (IsVaried && _random.Next(6) == 0)
+                Archive.Snapshot(0);
+        }
+    }
+}

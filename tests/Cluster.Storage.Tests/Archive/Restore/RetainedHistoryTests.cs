@@ -1,0 +1,114 @@
+using Cluster.Storage.Archive.Layout;
+using Cluster.Storage.Archive.Restore;
+using Cluster.Storage.Archive.Retention;
+using Cluster.Storage.Archive.Stores;
+using Cluster.Storage.Archive.Verify;
+using Cluster.Storage.Tests.Archive.Layout;
+using Cluster.TestSupport.Storage;
+using Xunit;
+
+namespace Cluster.Storage.Tests.Archive.Restore;
+
+public sealed class RetainedHistoryTests
+{
+    private const long Month = 30 * 86_400;
+
+    private static readonly RetentionPolicy Policy = new() { KeepFor = TimeSpan.FromSeconds(250), SnapshotsMin = 1 };
+
+    [Theory]
+    [InlineData(0, false)]
+    [InlineData(Month, false)]
+    [InlineData(Month, true)]
+    [InlineData(-Month, false)]
+    public async Task History_ages_by_the_time_that_has_passed_and_not_by_a_wrong_clock(long error, bool raisesStamps)
+    {
+        var store = new MemoryObjectStore();
+        using var archive = new RealArchive(store, ArchiveEncoding.Plain, -1, 0) { RaisesStamps = raisesStamps };
+        Live(archive, periods: 1);
+        archive.SetClockError(error);
+        Live(archive, periods: 1);
+        archive.Finish();
+        Assert.Empty((await ClearAsync(store, archive.Place)).Deletions);
+        Live(archive, periods: 3);
+        Assert.All((await ClearAsync(store, archive.Place)).Shards, static shard => Assert.Equal(3, shard.Snapshots));
+    }
+
+    [Fact]
+    public async Task Nothing_goes_that_is_young_by_the_clock_of_the_store()
+    {
+        var store = new MemoryObjectStore { Clock = new ManualTimeProvider() };
+        using var archive = new RealArchive(store, ArchiveEncoding.Plain, -1, 0);
+        Live(archive, periods: 5);
+        Assert.Empty((await ClearAsync(store, archive.Place)).Deletions);
+    }
+
+    [Fact]
+    public async Task Retention_interrupted_at_any_deletion_leaves_a_sound_archive_and_can_be_finished()
+    {
+        var whole = new MemoryObjectStore();
+        using var archive = new RealArchive(whole, ArchiveEncoding.Plain, -1, 0);
+        Live(archive, periods: 6);
+        archive.Finish();
+        var finished = whole.Copy();
+        Assert.NotEmpty((await ClearAsync(finished, archive.Place)).Deletions);
+        for (var at = 0; at < whole.Objects.Count - finished.Objects.Count; at++)
+        {
+            var (store, left) = (whole.Copy(), at);
+            store.Fault = (operation, _) => operation == "delete" && left-- == 0 ? StoreFault.Denied : StoreFault.None;
+            await Assert.ThrowsAsync<ObjectStoreException>(() => ClearAsync(store, archive.Place));
+            var verified = await ArchiveVerifier.VerifyAsync(store, archive.Place, new() { Decode = false });
+            Assert.DoesNotContain(verified.Findings, static finding => !finding.IsNotice);
+            Assert.True(RestorePlanner.Plan(verified.Shards, RestoreTarget.AtTime(archive.Now - 250_000_000)).IsPossible);
+            await ClearAsync(store, archive.Place);
+            Assert.Equal(finished.Objects.Keys.Where(IsSide), store.Objects.Keys.Where(IsSide));
+        }
+
+        static bool IsSide(string name) => ArchiveNames.KindOf(name) == ArchiveNameKind.Side;
+    }
+
+    [Fact]
+    public async Task An_older_generation_serves_its_moments_until_the_newer_one_fulfils_the_policy()
+    {
+        var store = new MemoryObjectStore();
+        using var older = new RealArchive(store, ArchiveEncoding.Plain, -1, 0);
+        using var newer = new RealArchive(store, ArchiveEncoding.Plain, -1, 0) { Place = new("", RealArchive.Cluster, 1) };
+        store.Clock = older.TrueClock;
+        Live(older, periods: 1);
+        older.Finish();
+        store.Clock = newer.TrueClock;
+        newer.Pass(Month);
+        Live(newer, periods: 2);
+        newer.Finish();
+        Assert.Empty((await ClearAsync(store, newer.Place)).Generations);
+        var roots = await ArchiveRoots.FindAsync(store, "");
+        Assert.Equal(older.Place, await RestoreGeneration.AtAsync(store, roots, older.Now, ArchiveBench.Retries, default));
+        Assert.Equal(newer.Place, await RestoreGeneration.AtAsync(store, roots, newer.Now, ArchiveBench.Retries, default));
+
+        // A node that was given up still archives.
+        Live(older, periods: 1);
+        Live(newer, periods: 2);
+        Assert.Empty((await ClearAsync(store, newer.Place)).Generations);
+        Live(newer, periods: 1);
+        Assert.Equal([older.Place], (await ClearAsync(store, newer.Place)).Generations);
+        Assert.Equal([newer.Place], await ArchiveRoots.FindAsync(store, ""));
+    }
+
+    /// <summary>Periods of 100 s, each of which begins with snapshots.</summary>
+    private static void Live(RealArchive archive, int periods)
+    {
+        for (var period = 0; period < periods; period++)
+        {
+            archive.Random(new Random(period), 30);
+            archive.Tick();
+            archive.Upload(asTail: false);
+            archive.Snapshot(-1);
+            archive.Snapshot(0);
+            archive.Idle(100);
+            archive.Upload(asTail: true);
+        }
+    }
+
+    /// <summary>On a machine whose clock is years ahead.</summary>
+    private static Task<RetentionPlan> ClearAsync(MemoryObjectStore store, ArchiveRoot root) =>
+        new ArchiveClearing(store, root, ArchiveBench.Retries with { Time = new ManualTimeProvider() }).RunAsync(Policy, default);
+}

@@ -13,6 +13,7 @@ namespace Cluster.Actors.Membership;
 /// B2 Only its proposer turns a proposal into a topology, and only with the confirmations of all nodes it names.
 /// B3 A node holds at most one proposal; it takes another only when every member of the first has refused that one.
 /// B4 Whoever has refused a proposal never confirms or commits it. So two proposals that share a node never both commit.
+/// B5 A node's own refusal says nothing about the others: it may have confirmed before, and the proposer may have committed.
 /// A crash leaves either the state before or after a save; every message is repeated by <see cref="Tick"/> until it is moot.
 /// </summary>
 public sealed class BootstrapCore
@@ -30,6 +31,10 @@ public sealed class BootstrapCore
     private readonly Dictionary<Guid, (ContactInfo Info, long At)> _contacts = [];
     private readonly HashSet<Guid> _confirmed = [];
     private readonly HashSet<Guid> _abandonedBy = [];
+
+    /// <summary>Proposals that every member has refused. Not stored: after a restart the members are asked again.</summary>
+    private readonly HashSet<Guid> _dead = [];
+
     private Proposal? _abandoning;
     private BootstrapState _state;
 
@@ -79,12 +84,14 @@ public sealed class BootstrapCore
         _contacts[info.Node.Id] = (info, now);
         if (_state.Committed is not null || info.ClusterId == Guid.Empty) return;
 
-        // It has a cluster, we have none. If it is our proposal's, that is committed and we are in it; if it is another one,
-        // our proposal has to be dead first (B3). Either way the announcement brings the topology.
-        if (_state.Stored is null || _state.Stored.Content.ClusterId == info.ClusterId || _state.Refused.Contains(_state.Stored.Id))
+        // A node commits once: as a member of another cluster it never confirms or commits this proposal.
+        if (_abandoning is { } dying && dying.Content.ClusterId != info.ClusterId) On(new ProposalRefused(dying.Id, info.Node.Id));
+
+        // It has a cluster, we have none. The announcement brings the topology.
+        if (MayJoin(info.ClusterId))
             Outbox.Add((info.Node.Remote, new Announce(_self, info.ClusterId, Forwarded: false, _levels)));
         else
-            Abandon(_state.Stored);
+            Abandon(_state.Stored!);
     }
 
     public void Tick(long now)
@@ -146,15 +153,16 @@ public sealed class BootstrapCore
 
     public void On(ProposalConflict message)
     {
-        if (_state.Committed is null && _state.Stored?.Id == message.Proposal && !_state.Refused.Contains(message.Held.Id)) Abandon(message.Held);
+        if (_state.Committed is null && _state.Stored?.Id == message.Proposal && !_dead.Contains(message.Held.Id)) Abandon(message.Held);
         else if (_state.Stored?.Id == message.Proposal && FindRemote(message.Node) is { } remote)
-            Reply(remote, new Propose(_state.Stored, _state.Refused));
+            Reply(remote, new Propose(_state.Stored, [.. _dead]));
     }
 
     public void On(AbandonProposal message, string sender)
     {
         if (_state.Committed is { } committed)
         {
+            if (_state.Refused.Contains(message.Proposal)) Reply(sender, new ProposalRefused(message.Proposal, _self.Id));
             // Ours may be the very proposal, or another: the asker sees the cluster id and joins it or goes on.
             Reply(sender, new TopologyCommitted(committed));
             return;
@@ -172,6 +180,7 @@ public sealed class BootstrapCore
             foreach (var node in dying.Content.Nodes)
                 if (!_abandonedBy.Contains(node.Id)) return;
 
+            _dead.Add(dying.Id);
             _abandoning = null;
             _abandonedBy.Clear();
             Save(_state with { Stored = _state.Stored?.Id == dying.Id ? null : _state.Stored, Refused = Refuse([dying.Id]) });
@@ -186,8 +195,7 @@ public sealed class BootstrapCore
     public void On(TopologyCommitted message)
     {
         var content = message.Content;
-        if (_state.Committed is not null || content.Find(_self.Id) is null) return;
-        if (_state.Stored is { } held && held.Content.ClusterId != content.ClusterId && !_state.Refused.Contains(held.Id)) return;
+        if (_state.Committed is not null || content.Find(_self.Id) is null || !MayJoin(content.ClusterId)) return;
         Save(_state with { Stored = null, Committed = content });
     }
 
@@ -199,6 +207,12 @@ public sealed class BootstrapCore
 
     /// <summary>The others of its cluster have given this node up. Durable when this returns: it holds also where nobody is left to say it.</summary>
     public void GivenUpBy(ClusterLineage newer) => Save(_state with { SupersededBy = newer });
+
+    /// <summary>The cluster is that of the proposal held here, or the proposer has refused that proposal (B2, B5).</summary>
+    private bool MayJoin(Guid cluster) =>
+        _state.Stored is not { } held
+        || held.Content.ClusterId == cluster
+        || (_abandoning?.Id == held.Id && _abandonedBy.Contains(held.Proposer));
 
     /// <summary>A new cluster begins at the highest level that all of its nodes can run at; null: there is none.</summary>
     private int? CommonLevel(ImmutableArray<Guid> nodes)
@@ -242,7 +256,7 @@ public sealed class BootstrapCore
             if (_confirmed.Contains(node.Id)) continue;
             missing.Add(node.Name);
             // The node may have moved since: its own word beats the proposal's.
-            Reply(FindRemote(node.Id) ?? node.Remote, new Propose(proposal, _state.Refused));
+            Reply(FindRemote(node.Id) ?? node.Remote, new Propose(proposal, [.. _dead]));
         }
 
         Waiting = missing.Count == 0 ? "" : $"waiting for {string.Join(", ", missing)} to confirm the new cluster";

@@ -62,6 +62,66 @@ public sealed class BootstrapTests
         }
     }
 
+    /// <summary>After any message one founder loses its disk, another is down, and new nodes make up the expected number.</summary>
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    public void A_founder_never_enters_a_second_cluster_wherever_the_bootstrap_is_interrupted(int newcomers)
+    {
+        int halfBorn = 0;
+        for (int seed = 1; seed <= 60; seed++)
+        {
+            for (int messages = 0; messages <= 6; messages++)
+            {
+                var run = new Run(seed, nodes: 3) { MessagesLeft = messages };
+                run.Settle(6);
+                if (run.Nodes[1].Core.Committed is not null && run.Nodes[2].Core.Committed is null) halfBorn++;
+                run.MessagesLeft = int.MaxValue;
+                run.Wipe(0);
+                run.Nodes[1].Up = false;
+                // Two newcomers form a cluster with the wiped node before the third founder is back.
+                run.Nodes[2].Up = newcomers == 1;
+                for (int i = 0; i < newcomers; i++) run.Add();
+                for (int round = 0; round < 4; round++)
+                {
+                    run.Restart();
+                    run.Settle(10);
+                    run.CheckNoNodeInTwoClusters();
+                    run.Nodes[2].Up = run.Admits = true;
+                }
+            }
+        }
+
+        Assert.True(halfBorn > 0);
+    }
+
+    [Fact]
+    public void A_node_left_with_a_dead_proposal_joins_the_cluster_that_the_others_have_formed()
+    {
+        int left = 0;
+        for (int seed = 1; seed <= 60; seed++)
+        {
+            var run = new Run(seed, nodes: 3) { MessagesLeft = 2, Admits = true };
+            run.Settle(6);
+            var late = run.Nodes.MaxBy(node => node.Entry.Id)!;
+            var held = late.Store.State.Stored!;
+            run.MessagesLeft = int.MaxValue;
+            // All three have refused it, and only the other two know that.
+            foreach (var node in run.Nodes) node.Store.Save(new BootstrapState(node == late ? held : null, [held.Id], null));
+            late.Up = false;
+            run.Add();
+            run.Restart();
+            run.Settle(20);
+            if (late.Store.State.Stored is not null && run.Nodes[3].Core.Committed is not null) left++;
+            late.Up = true;
+            run.Settle(20);
+            run.CheckOneCluster();
+            Assert.True(late.Core.Committed is not null, $"seed {seed}: {late.Core.Waiting}");
+        }
+
+        Assert.Equal(60, left);
+    }
+
     [Fact]
     public void A_newcomer_joins_the_cluster_that_it_meets_instead_of_forming_another()
     {
@@ -91,7 +151,7 @@ public sealed class BootstrapTests
     public void Builds_without_a_common_level_form_a_cluster_or_do_not_say_why_not()
     {
         var run = new Run(seed: 5, nodes: 3);
-        run.Levels["node-2"] = new FeatureRange(3, 4);
+        run.Levels["node-2"] = new FeatureRange(FeatureRange.OfThisBuild.Highest + 1, FeatureRange.OfThisBuild.Highest + 2);
         run.Restart();
         run.Settle(40);
         Assert.All(run.Nodes, node => Assert.Null(node.Core.Committed));
@@ -170,6 +230,24 @@ public sealed class BootstrapTests
         /// <summary>Of nodes that run another build, from their next start on.</summary>
         public Dictionary<string, FeatureRange> Levels { get; } = [];
 
+        /// <summary>Messages other than contacts that are still delivered.</summary>
+        public int MessagesLeft { get; set; } = int.MaxValue;
+
+        /// <summary>A cluster adds the nodes that announce themselves, as its meta shard does.</summary>
+        public bool Admits { get; set; }
+
+        public void Add() => Nodes.Add(NewNode(Nodes.Count));
+
+        public void CheckNoNodeInTwoClusters()
+        {
+            var clusters = Nodes.Select(node => node.Core.Committed).OfType<TopologyContent>().ToList();
+            foreach (var node in Nodes)
+            {
+                int count = clusters.Where(c => c.Find(node.Entry.Id) is not null).DistinctBy(c => c.ClusterId).Count();
+                Assert.True(count <= 1, $"{node.Entry.Name} is a member of {count} clusters");
+            }
+        }
+
         public void Restart()
         {
             foreach (var node in Nodes) node.Core = Start(node.Entry, node.Store);
@@ -232,6 +310,7 @@ public sealed class BootstrapTests
 
         private void Deliver(Node node, string from, object message)
         {
+            if (message is not ContactInfo && MessagesLeft-- <= 0) return;
             switch (message)
             {
                 case ContactInfo m: node.Core.Heard(m, _now); break;
@@ -243,6 +322,7 @@ public sealed class BootstrapTests
                 case TopologyCommitted m: node.Core.On(m); break;
                 case Announce m:
                     Announced.Add(m);
+                    if (Admits && node.Core.Committed?.WithAnnounced(m.Node) is { } grown) node.Core.Keep(grown);
                     if (node.Core.Committed?.Find(m.Node.Id) is not null) _wire.Add((node.Entry.Remote, m.Node.Remote, new TopologyCommitted(node.Core.Committed)));
                     break;
             }

@@ -41,7 +41,7 @@ public sealed class RecoveryPlanTests
     }
 
     [Fact]
-    public void The_older_of_two_replicas_goes_on_or_one_that_may_lack_records()
+    public void The_newest_log_goes_on_even_if_it_may_lack_records()
     {
         var wide = TopologyContent.Initial(Guid.NewGuid(), 1, 5, Topology.Nodes);
         string[] givenUp = ["node-3", "node-4", "node-5"];
@@ -49,10 +49,44 @@ public sealed class RecoveryPlanTests
         var newer = Report(1, lastTerm: 8, lastLsn: 90, wide);
         Assert.Equal(Id(1), Holder(RecoveryPlan.Make([longer, newer], givenUp)));
         newer = newer with { Shards = [.. newer.Shards.Select(held => held with { Counts = false })] };
-        Assert.Equal(Id(0), Holder(RecoveryPlan.Make([longer, newer], givenUp)));
+        Assert.Equal(Id(1), Holder(RecoveryPlan.Make([longer, newer], givenUp)));
         Assert.Equal(Id(1), Holder(RecoveryPlan.Make([newer], ["node-1", .. givenUp])));
 
         static Guid Holder(RecoveryPlan plan) => plan.Shards.Single(shard => shard is { Shard: 0, Fate: ShardFate.GoesOn }).Holder;
+    }
+
+    /// <summary>Voters are nodes 1 to 3. Every order of three logs, with and without doubt, for each set of survivors.</summary>
+    [Theory]
+    [InlineData(0, 3, 4)]
+    [InlineData(0, 1, 3)]
+    public void No_survivor_has_a_newer_log_than_the_holder_and_a_quorum_is_never_overruled(int first, int second, int third)
+    {
+        int[] nodes = [first, second, third];
+        var topology = TopologyContent.Initial(Guid.NewGuid(), 1, 3, Topology.Nodes);
+        string[] givenUp = [.. Enumerable.Range(0, 5).Except(nodes).Select(node => $"node-{node + 1}")];
+        (long Term, long Lsn)[] ends = [(3, 100), (3, 2_000_000), (9, 1_000_000)];
+        HeldShard[] kinds = [.. ends.SelectMany(end => Enumerable.Range(0, 2)
+            .Select(counts => new HeldShard(0, end.Term, end.Lsn, 0, 0, counts == 1, topology.Placements[0])))];
+        foreach (var held in from a in kinds from b in kinds from c in kinds select new[] { a, b, c })
+        {
+            var plan = RecoveryPlan.Make([.. nodes.Select((node, i) => new SurvivorReport(Id(node), topology, [held[i]]))], givenUp);
+            var outcome = plan.Shards.Single(shard => shard.Shard == 0);
+            bool elects = second == 1 && held[0].Counts && held[1].Counts;
+            Assert.Equal(elects ? ShardFate.KeepsQuorum : ShardFate.GoesOn, outcome.Fate);
+            if (elects) continue;
+            var chosen = held[Array.FindIndex(nodes, node => Id(node) == outcome.Holder)];
+            Assert.Equal(held.Max(replica => (replica.LastTerm, replica.LastLsn)), (chosen.LastTerm, chosen.LastLsn));
+        }
+    }
+
+    [Theory]
+    [InlineData(90, ShardFate.KeepsQuorum)]
+    [InlineData(110, ShardFate.GoesOn)]
+    public void A_learner_counts_for_a_quorum_only_if_a_newer_log_has_promoted_it(long learnerLsn, ShardFate fate)
+    {
+        var voter = new SurvivorReport(Id(0), Topology, [new HeldShard(0, 3, 100, 0, 0, true, [Id(0), Id(1), Id(2)])]);
+        var learner = new SurvivorReport(Id(1), Topology, [new HeldShard(0, 3, learnerLsn, 0, 0, true, [Id(0), Id(2)])]);
+        Assert.Equal(fate, Fate(RecoveryPlan.Make([voter, learner], ["node-3", "node-4", "node-5"]), 0));
     }
 
     [Fact]

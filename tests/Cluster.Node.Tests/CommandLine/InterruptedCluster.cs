@@ -27,6 +27,9 @@ internal sealed class InterruptedCluster : ILogListener
     /// <summary>Node 2: the machine failed while it did not wait for its disk, and nobody else has it.</summary>
     public const int Doubtful = 6;
 
+    /// <summary>Node 2: a learner with a longer log than node 1, the only voter that is left.</summary>
+    public const int Learned = 8;
+
     public const string GivenUp = "node-3,node-4,node-5";
     private const int Records = 12;
 
@@ -123,19 +126,30 @@ internal sealed class InterruptedCluster : ILogListener
         // The doubtful one last: the machine stops with it.
         foreach (int shard in Enumerable.Range(ShardId.Meta, Shards + 1).OrderBy(static shard => shard == Doubtful))
         {
-            if (!Topology.BirthOf(shard).Contains(IdOf(node))) continue;
+            bool learns = node == 2 && shard == Learned;
+            if (!learns && !Topology.BirthOf(shard).Contains(IdOf(node))) continue;
             string path = Path.Combine(folder, ShardFolders.NameOf(shard));
-            state.Save(shard, new ShardReplicaState(new Term(2), IdOf(node), 1), static _ => { });
+            state.Save(shard, new ShardReplicaState(new Term(2), IdOf(node), learns ? 2 : 1), static _ => { });
             bool doubtful = node == 2 && shard == Doubtful;
             using var store = Open(state, path, shard, environment, doubtful ? FsyncMode.Os : FsyncMode.Always);
             store.AppendNoOp(new Term(1), 1_000);
             for (int i = 1; i < Records; i++) store.AppendPut(new Term(i < Records / 2 ? 1 : 2), 1_000 + i, SessionStamp.None, Encoding.ASCII.GetBytes($"key{i}"), "value"u8);
+            if (learns) AddLearner(store, IdOf(node));
             store.AdvanceCommit(new Lsn(Records - 3));
             store.RequestFlush();
             if (!doubtful) store.Close(static _ => { });
             if (node == 1 && shard == Diverged) new DivergenceMark(new Lsn(5), 1, 2, IdOf(4)).Write(Files, path);
             if (doubtful) Files = Files.AfterProcessDeath();
         }
+    }
+
+    private static void AddLearner(ShardStore store, Guid node)
+    {
+        var configuration = new Actors.Shards.Core.Configuration(
+            Lsn.None, [.. Topology.BirthOf(Learned).Select(static voter => new Member(voter, 1))], [new Member(node, 2)]);
+        var payload = new byte[ConfigurationCodec.Size(configuration)];
+        ConfigurationCodec.Write(configuration, payload);
+        store.AppendConfiguration(new Term(2), 2_000, payload);
     }
 
     private ShardStore Open(NodeStateFile state, string folder, int shard, StorageEnvironment environment, FsyncMode fsync) => ShardStore.Open(new ShardStoreOptions

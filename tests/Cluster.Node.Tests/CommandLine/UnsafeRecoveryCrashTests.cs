@@ -129,6 +129,7 @@ public sealed class UnsafeRecoveryCrashTests
         var state = cluster.State(node);
         Assert.Null(state.Refusal(InterruptedCluster.FolderOf(node), InterruptedCluster.Topology.ClusterId, FeatureRange.OfThisProcess()));
         Assert.Equal(1, state.Committed!.RecoveryGeneration);
+        Assert.Equal(InterruptedCluster.IdOf(2), Assert.Single(state.Committed.PlacementOf(InterruptedCluster.Learned)));
         for (int shard = ShardId.Meta; shard < InterruptedCluster.Shards; shard++)
         {
             var before = LooksBefore[(node, shard)];

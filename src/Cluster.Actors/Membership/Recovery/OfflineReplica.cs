@@ -51,7 +51,8 @@ public sealed class OfflineReplica : ILogListener, IDisposable
     {
         var state = State;
         var configuration = Newest(firstVoters);
-        bool counts = !_store.Recovery.MayHaveLostAcknowledged && configuration.IsVoter(_node.NodeId, state.Incarnation);
+        bool counts = !_store.Recovery.MayHaveLostAcknowledged
+            && configuration.TryFind(_node.NodeId, out var member) && member.Incarnation == state.Incarnation;
         return new HeldShard(_shard, _store.LastTerm.Value, _store.LastLsn.Value, _store.CommitLsn.Value, _store.Recovery.LastTimestamp, counts, [.. configuration.Voters.Select(voter => voter.Node)]);
     }
 

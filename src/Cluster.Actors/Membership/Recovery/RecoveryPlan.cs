@@ -72,25 +72,33 @@ public sealed record RecoveryPlan(TopologyContent Content, ImmutableArray<ShardO
 
     private static (ShardOutcome Outcome, ImmutableArray<Guid> Placement) Decide(int shard, IReadOnlyList<SurvivorReport> reports, ImmutableArray<Guid> survivors)
     {
-        SurvivorReport? best = null;
-        foreach (var report in reports.OrderBy(report => report.Node))
-            if (report.Find(shard) is { } held && (best is null || IsBetter(held, best.Find(shard)!))) best = report;
-        if (best is null)
+        // R2: a learner or a replica in doubt holds a prefix of a leader's log like any other.
+        var newestFirst = reports.Where(report => report.Find(shard) is not null)
+            .Select(report => (report.Node, Held: report.Find(shard)!))
+            .OrderByDescending(replica => (replica.Held.LastTerm, replica.Held.LastLsn, replica.Held.Counts, MayStand(replica)))
+            .ThenBy(replica => replica.Node)
+            .ToList();
+        if (newestFirst.Count == 0)
         {
             var next = survivors[(shard - ShardId.Meta) % survivors.Length];
             return (new ShardOutcome(shard, ShardFate.Lost, next, null), [next]);
         }
 
-        var replica = best.Find(shard)!;
-        var left = replica.Voters.RemoveAll(voter => reports.FirstOrDefault(report => report.Node == voter)?.Find(shard) is not { Counts: true });
-        return left.Length * 2 > replica.Voters.Length
-            ? (new ShardOutcome(shard, ShardFate.KeepsQuorum, left[0], replica), left)
-            : (new ShardOutcome(shard, ShardFate.GoesOn, best.Node, replica), [best.Node]);
+        // R1: the best candidate gets the votes of those of its voters whose logs are not newer than its own.
+        if (newestFirst.FindIndex(MayStand) is >= 0 and var at)
+        {
+            var candidate = newestFirst[at].Held;
+            var voting = newestFirst.Skip(at).Where(replica => replica.Held.Counts).Select(replica => replica.Node).ToHashSet();
+            var left = candidate.Voters.RemoveAll(voter => !voting.Contains(voter));
+            if (left.Length * 2 > candidate.Voters.Length)
+                return (new ShardOutcome(shard, ShardFate.KeepsQuorum, left[0], candidate), left);
+        }
+
+        var (holder, best) = newestFirst[0];
+        return (new ShardOutcome(shard, ShardFate.GoesOn, holder, best), [holder]);
     }
 
-    /// <summary>R2. One that may lack acknowledged records is the last choice.</summary>
-    private static bool IsBetter(HeldShard one, HeldShard other) =>
-        (one.Counts, one.LastTerm, one.LastLsn).CompareTo((other.Counts, other.LastTerm, other.LastLsn)) > 0;
+    private static bool MayStand((Guid Node, HeldShard Held) replica) => replica.Held.Counts && replica.Held.Voters.Contains(replica.Node);
 
     private static TopologyContent NewestOf(IReadOnlyList<SurvivorReport> reports)
     {

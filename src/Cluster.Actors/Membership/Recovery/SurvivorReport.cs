@@ -7,7 +7,7 @@ namespace Cluster.Actors.Membership.Recovery;
 
 /// <summary>A replica that a survivor has.</summary>
 /// <param name="Timestamp">Of the newest record, µs since 1970.</param>
-/// <param name="Counts">False if it may lack what it had acknowledged: it is taken only if nobody has a better one.</param>
+/// <param name="Counts">False if it may lack what it had acknowledged: it is no part of a quorum.</param>
 /// <param name="Voters">Of the newest configuration in its log.</param>
 public sealed record HeldShard(int Shard, long LastTerm, long LastLsn, long CommitLsn, long Timestamp, bool Counts, ImmutableArray<Guid> Voters);
 

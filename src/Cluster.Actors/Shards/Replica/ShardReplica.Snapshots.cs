@@ -69,6 +69,7 @@ internal sealed partial class ShardReplica
         FlushBurst(now);
         GoOn(now);
         Offer(fetched, now);
+        if (_offered is not null) _journal.Info($"the snapshot that ends with LSN {fetched.Manifest.Last.Value} cannot be installed yet");
         Settle(now);
     }
 
@@ -110,12 +111,19 @@ internal sealed partial class ShardReplica
             case SnapshotVerdict.NotNeeded:
                 _ofNoUse = Lsn.Max(_ofNoUse, manifest.Last);
                 _journal.Info($"the snapshot that ends with LSN {manifest.Last.Value} is not needed any more: LSN {_store.CommitLsn.Value} is committed here, the log ends with {_store.LastLsn.Value}");
-                _fetch.Abandon();
+                AbandonSnapshot();
                 break;
             default:
                 _offered = fetched;
                 break;
         }
+    }
+
+    /// <summary>Its files are deleted, so it must not be offered again.</summary>
+    private void AbandonSnapshot()
+    {
+        _offered = null;
+        _fetch.Abandon();
     }
 
     /// <summary>The core has stopped voting and acknowledging; it ends with the store, and another one starts on what is in its place.</summary>
@@ -133,7 +141,7 @@ internal sealed partial class ShardReplica
 
         _bootstrapCause = BootstrapCause.None;
         _cell.IsStale = false;
-        _fetch.Abandon();
+        AbandonSnapshot();
     }
 
     private void TickSnapshots(long now)
@@ -157,7 +165,7 @@ internal sealed partial class ShardReplica
         if (_fetch.IsActive && _core.Bootstrap == BootstrapState.None)
         {
             _journal.Info($"catches up from the log of {_core.Leader} after all: the snapshot is not needed any more");
-            _fetch.Abandon();
+            AbandonSnapshot();
         }
 
         if (_core.Last < answer.Commit) return;

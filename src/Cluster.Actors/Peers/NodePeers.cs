@@ -28,6 +28,9 @@ public sealed class NodePeers(TimeProvider time, LinkDirectory links) : IShardPe
 
     internal NodeParking Parked { get; } = new(time);
 
+    /// <summary>What the gate was last told; kept here so that it outlives a restart of the gate.</summary>
+    internal PeersChanged? Known { get; set; }
+
     public void Send(Guid to, int shard, ShardMessage message)
     {
         if (_links.TryGetValue(to, out var port)) port.Put(shard, message);

@@ -35,8 +35,14 @@ public sealed class PeerGate : ReceiveActor
     public static Props Props(PeerSettings settings, NodePeers peers, NodeClocks clocks) =>
         Akka.Actor.Props.Create(() => new PeerGate(settings, peers, clocks));
 
+    protected override void PreStart()
+    {
+        if (_peers.Known is { } known) OnPeersChanged(known);
+    }
+
     private void OnPeersChanged(PeersChanged message)
     {
+        _peers.Known = message;
         var gone = new HashSet<Guid>(_links.Keys);
         foreach (var address in message.Peers)
         {

@@ -93,8 +93,9 @@ public sealed partial class PeerLink : ReceiveActor, IWithTimers
     protected override void PostStop()
     {
         _peers.Close(_address.Node, _port);
+        // In this order: a shard that parked after the check would never be woken.
+        _pair.Close();
         CheckParked(patienceMicros: -1);
-        _peers.Parked.Close(_address.Node, _pair);
         _status.Attach(null);
         if (_remote is not null)
         {

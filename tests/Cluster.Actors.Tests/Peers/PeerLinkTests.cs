@@ -298,6 +298,16 @@ public sealed class PeerLinkTests : IAsyncLifetime
         Assert.Equal(1, bytes.Released);
     }
 
+    [Fact]
+    public async Task A_restarted_gate_links_again_without_a_new_topology()
+    {
+        var (a, b) = await Link();
+        a.FailGate();
+        await Task.WhenAll(a.Up(), b.Up());
+        a.Peers.Send(b.Node, 7, Ack(1));
+        Assert.Equal(1, await b.NextAck());
+    }
+
     public Task InitializeAsync() => Task.CompletedTask;
 
     public async Task DisposeAsync()
@@ -412,6 +422,8 @@ public sealed class PeerLinkTests : IAsyncLifetime
 
         public void Know(Side other) => _gate.Tell(new PeersChanged([other.Remote, Remote]));
 
+        public void FailGate() => _system.ActorSelection($"/user/node/{PeerGate.Name}").Tell(Kill.Instance);
+
         /// <summary>Waits for a link. On a machine that pauses one may be lost and made anew before.</summary>
         public async Task Up()
         {
@@ -448,6 +460,8 @@ public sealed class PeerLinkTests : IAsyncLifetime
             var gate = Context.ActorOf(PeerGate.Props(settings, peers, new NodeClocks(new HybridClock(TimeProvider.System), process: 1)), PeerGate.Name);
             ReceiveAny(m => gate.Forward(m));
         }
+
+        protected override SupervisorStrategy SupervisorStrategy() => new OneForOneStrategy(_ => Directive.Restart);
     }
 
     private sealed class Sink<T> : ReceiveActor

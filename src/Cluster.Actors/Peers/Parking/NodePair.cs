@@ -33,6 +33,9 @@ internal sealed partial class NodePair(Action news)
     /// <summary>`news` was called and no heartbeat was written since.</summary>
     private bool _newsTold;
 
+    /// <summary>Null while no link watches over the parked shards.</summary>
+    private Action? _news = news;
+
     private long _stamp;
     private long _heardAt;
     private long _echoed;
@@ -57,21 +60,35 @@ internal sealed partial class NodePair(Action news)
         public bool Withdrawn;
     }
 
-    /// <summary>The shard's replica here is parked in this term.</summary>
-    public void Vouch(int shard, long term, long now)
+    public void Open(Action linkNews)
     {
+        lock (_lock) (_news, _newsTold) = (linkNews, false);
+    }
+
+    public void Close()
+    {
+        lock (_lock) _news = null;
+    }
+
+    /// <summary>The shard's replica here is parked in this term. False: the link is closed, so it must not park.</summary>
+    public bool Vouch(int shard, long term, long now)
+    {
+        Action tell;
         lock (_lock)
         {
+            if (_news is null) return false;
+            tell = _news;
             Forget(shard);
             bool matched = _theirs.TermOf(shard) == term;
             if (!matched) _unmatched++;
             _parked[shard] = new Parked { Term = term, UnmatchedSince = matched ? 0 : now };
             Change(shard, term);
-            if (_newsTold) return;
+            if (_newsTold) return true;
             _newsTold = true;
         }
 
-        news();
+        tell();
+        return true;
     }
 
     /// <summary>The replica is about to go on by itself. What the heartbeats have told of its peer, up to this moment (N1).</summary>

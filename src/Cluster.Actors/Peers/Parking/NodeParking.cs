@@ -3,7 +3,7 @@ using Cluster.Actors.Shards;
 
 namespace Cluster.Actors.Peers.Parking;
 
-/// <summary>The parked shards of this node towards all others: one <see cref="NodePair"/> per node that there is a link to. Any thread.</summary>
+/// <summary>The parked shards of this node towards all others: one <see cref="NodePair"/> per node that it has had a link to. Any thread.</summary>
 internal sealed class NodeParking(TimeProvider time) : IShardParking
 {
     /// <summary>As many shards as a cluster may have.</summary>
@@ -20,19 +20,17 @@ internal sealed class NodeParking(TimeProvider time) : IShardParking
     /// <summary><paramref name="news"/> is called when something should be said soon; it only passes a message on.</summary>
     public NodePair Open(Guid node, Action news)
     {
-        var pair = new NodePair(news);
-        _pairs[node] = pair;
+        // The pair outlives its link: a shard that the closing has woken still has to take what the heartbeats have told.
+        var pair = _pairs.GetOrAdd(node, static (_, first) => new NodePair(first), news);
+        pair.Open(news);
         return pair;
     }
-
-    public void Close(Guid node, NodePair pair) => _pairs.TryRemove(new KeyValuePair<Guid, NodePair>(node, pair));
 
     public bool Vouch(Guid node, int shard, long term)
     {
         if (!_pairs.TryGetValue(node, out var pair) || shard + 1 >= _parked.Length) return false;
         Volatile.Write(ref _parked[shard + 1], true);
-        pair.Vouch(shard, term, Now);
-        return true;
+        return pair.Vouch(shard, term, Now);
     }
 
     public ParkedContact Leave(Guid node, int shard)

@@ -1,5 +1,8 @@
+using Cluster.Actors.Membership;
 using Cluster.Node.Hosting;
+using Cluster.Storage.Archive.Restore;
 using Cluster.Storage.Log;
+using Cluster.Storage.State;
 
 namespace Cluster.Node.CommandLine;
 
@@ -8,6 +11,22 @@ internal static class DataFolderFiles
 {
     /// <summary>A plugin's folder is one or two levels below, its log one further.</summary>
     private const int DepthMax = 3;
+
+    /// <summary>No state file and no log: a wrong path, or a mount point without its disk.</summary>
+    public static bool HoldsNoData(string dataFolder)
+    {
+        try
+        {
+            return !Directory.EnumerateFiles(dataFolder)
+                    .Any(static path => Path.GetFileName(path) is NodeStateFile.FileName or BootstrapFile.FileName or RestoreMark.FileName)
+                && ShardFolders.In(dataFolder).Count == 0
+                && OtherLogs(dataFolder).Count == 0;
+        }
+        catch (UnauthorizedAccessException e)
+        {
+            throw new NodeRefusedException($"--data: {e.Message} Run the command as the user that runs the node");
+        }
+    }
 
     /// <summary>Folders with a log that is no shard's, by name. Copies of repairs and folders that were never finished are none.</summary>
     public static IReadOnlyList<string> OtherLogs(string dataFolder)
@@ -24,6 +43,8 @@ internal static class DataFolderFiles
         {
             string name = Path.GetFileName(path);
             if (shards.Contains(path) || name.EndsWith(".new", StringComparison.Ordinal) || name.Contains(".damaged-", StringComparison.Ordinal) || name == TestRestore.FolderName || SnapshotLeftovers.IsOne(name)) continue;
+            // It belongs to the file system, and only root may read it.
+            if (name == "lost+found") continue;
             if (LogFolder.IsOne(path)) found.Add(path);
             else if (depth < DepthMax) Search(path, shards, depth + 1, found);
         }

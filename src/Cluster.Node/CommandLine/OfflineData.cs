@@ -21,6 +21,8 @@ internal static class OfflineData
     public static int Run(string dataFolder, bool onlyLooks, TextWriter errors, CancellationToken cancellation, Func<CancellationToken, int> action)
     {
         if (!Directory.Exists(dataFolder)) throw new NodeRefusedException($"--data: {dataFolder} is no folder");
+        if (DataFolderFiles.HoldsNoData(dataFolder))
+            throw new NodeRefusedException($"--data: {dataFolder} holds no data of a node: check the path, and that its disk is mounted");
         using var signals = new InterruptSignals(cancellation);
         try
         {
@@ -43,9 +45,10 @@ internal static class OfflineData
         }
     }
 
-    /// <summary>The lock of a folder; null if its file system is read-only and that does not matter.</summary>
+    /// <summary>The lock of a folder; null for a reader if there is no lock file or it cannot be written.</summary>
     public static DataFolderLock? Hold(string folder, bool onlyLooks)
     {
+        if (onlyLooks && !File.Exists(Path.Combine(folder, DataFolderLock.LockFileName))) return null;
         try
         {
             return DataFolderLock.Acquire(folder);
@@ -56,14 +59,16 @@ internal static class OfflineData
         }
     }
 
+    public static int NumberOf(string shard) =>
+        shard == "meta" ? ShardId.Meta
+        : int.TryParse(shard, NumberStyles.None, CultureInfo.InvariantCulture, out int number) ? number
+        : throw new NodeRefusedException($"--shard: expected a number or meta, got '{shard}'");
+
     /// <summary>The folders asked for; all of them if no shard was named.</summary>
     public static IReadOnlyList<string> Select(string dataFolder, string? shard)
     {
         if (shard is null) return ShardFolders.In(dataFolder);
-        int number = ShardId.Meta;
-        if (shard != "meta" && !int.TryParse(shard, NumberStyles.None, CultureInfo.InvariantCulture, out number))
-            throw new NodeRefusedException($"--shard: expected a number or meta, got '{shard}'");
-        string folder = Path.Combine(dataFolder, ShardFolders.NameOf(number));
+        string folder = Path.Combine(dataFolder, ShardFolders.NameOf(NumberOf(shard)));
         return Directory.Exists(folder) ? [folder] : throw new NodeRefusedException($"--shard: {folder} is no folder");
     }
 }

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using Cluster.Storage.Log;
 using Cluster.Storage.Repair;
+using Cluster.Storage.State;
 
 namespace Cluster.Node.CommandLine;
 
@@ -25,17 +26,38 @@ internal static class RepairVerb
             return Task.FromResult(OfflineData.Run(folder, onlyLooks: false, errors, cancellation, token =>
             {
                 using var progress = new ProgressLine(errors);
-                return Repair(OfflineData.Select(folder, parsed.GetValue(shard))[0], parsed.GetValue(acceptLoss), output, progress, token);
+                return Repair(folder, parsed.GetValue(shard)!, parsed.GetValue(acceptLoss), output, progress, token);
             }));
         });
         return command;
     }
 
-    private static int Repair(string folder, bool acceptLoss, TextWriter output, ProgressLine progress, CancellationToken cancellation)
+    private static int Repair(
+        string dataFolder, string shard, bool acceptLoss, TextWriter output, ProgressLine progress, CancellationToken cancellation)
     {
+        string folder = OfflineData.Select(dataFolder, shard)[0];
         using var writers = new WriterPool(1);
-        var report = LogRepair.Run(StorageEnvironment.ForProcess(writers), folder, acceptLoss, (done, total) => progress.Show(Path.GetFileName(folder), done, total), cancellation);
+        var environment = StorageEnvironment.ForProcess(writers);
+        var node = NodeStateFile.Inspect(environment.Files, dataFolder) is null
+            ? null
+            : NodeStateFile.Open(dataFolder, environment, Guid.Empty);
+        var report = LogRepair.Run(
+            environment, folder, acceptLoss, (done, total) => progress.Show(Path.GetFileName(folder), done, total), cancellation);
         progress.Dispose();
+
+        // A node that has run with the replica in doubt, or has given it up, has noted that in node.state as a negative incarnation.
+        int number = OfflineData.NumberOf(shard);
+        if (node?.Find(number) is { Incarnation: < 0 } state)
+        {
+            if (!acceptLoss) report = report with { Counts = false };
+            else if (report.Kept.IsNone) throw new LogRepairException($"{folder} has no records: bring back the original folder first");
+            else
+            {
+                Save(node, number, state with { Incarnation = -state.Incarnation });
+                output.WriteLine($"{NodeStateFile.FileName}: the replica has its incarnation {-state.Incarnation} again");
+            }
+        }
+
         if (report.CopyFolder is null)
         {
             output.WriteLine(report.Counts
@@ -51,5 +73,12 @@ internal static class RepairVerb
             ? "the replica counts at once: acknowledged records that are lost here are lost for good unless another replica has them"
             : "the replica does not count until a leader has taken it in again");
         return ExitCode.Ok;
+    }
+
+    private static void Save(NodeStateFile node, int shard, ShardReplicaState state)
+    {
+        var saved = new TaskCompletionSource<Exception?>(TaskCreationOptions.RunContinuationsAsynchronously);
+        node.Save(shard, state, saved.SetResult);
+        if (saved.Task.GetAwaiter().GetResult() is { } error) throw error;
     }
 }

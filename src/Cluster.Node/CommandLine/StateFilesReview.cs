@@ -19,27 +19,33 @@ internal static class StateFilesReview
         Guid? cluster = null;
         bool whole = Judge(NodeStateFile.FileName, output, () =>
         {
-            if (NodeStateFile.Inspect(files, dataFolder) is not { } node) return null;
+            if (NodeStateFile.Inspect(files, dataFolder) is not { } node)
+            {
+                bool needed = Has(BootstrapFile.FileName) || ShardFolders.In(dataFolder).Count > 0;
+                return needed ? Missing() : null;
+            }
+
             cluster = node.ClusterId;
             var missing = new List<string>();
             foreach (var entry in node.Shards)
             {
                 string folder = Path.Combine(dataFolder, ShardFolders.NameOf(entry.Shard));
                 // While a snapshot is being installed the folder has no name for a moment.
-                if (entry.State is not null && !Directory.Exists(folder) && !File.Exists(SnapshotFolder.Intent(folder))) missing.Add(ShardFolders.NameOf(entry.Shard));
+                // A replica that has moved to another node leaves an entry with a negative incarnation, and no folder.
+                if (entry.State is { Incarnation: > 0 } && !Directory.Exists(folder) && !File.Exists(SnapshotFolder.Intent(folder))) missing.Add(ShardFolders.NameOf(entry.Shard));
             }
 
             string text = $"node {node.NodeId}, cluster {node.ClusterId?.ToString() ?? "none"}, {node.Shards.Count} shards";
             string marked = string.Join(", ", node.Shards.Where(entry => entry.Poisoned).Select(entry => ShardFolders.NameOf(entry.Shard)));
             if (marked.Length > 0) text += $"; a write or sync of {marked} failed: the next opening copies what is in doubt";
-            return missing.Count == 0 ? (text + "; ok", true) : (text + $"; MISSING: {string.Join(", ", missing)}: bring the folder back, or the replica starts empty under a new incarnation", false);
+            return missing.Count == 0 ? (text + "; ok", true) : (text + $"; MISSING: {string.Join(", ", missing)}: bring the folder back, or the replica waits for a copy from a leader on another node", false);
         });
         whole &= Judge(RestoreMark.FileName, output, () => RestoreMark.Read(files, dataFolder) is { } mark
             ? ($"UNFINISHED: {(mark.Phase == RestorePhase.Following ? "a standby that follows an archive" : $"a restore to {mark.Request}")}; no node starts here", false)
             : null);
         whole &= Judge(BootstrapFile.FileName, output, () =>
         {
-            if (!files.FileExists(Path.Combine(dataFolder, BootstrapFile.FileName))) return null;
+            if (!Has(BootstrapFile.FileName)) return cluster is null ? null : Missing();
             var state = new BootstrapFile(files, dataFolder).Load();
             if (state.Committed is not { } topology) return ("no topology yet; ok", true);
             string text = $"{topology.Lineage}, topology {topology.Epoch}, {topology.Nodes.Length} nodes, {topology.ShardCount} shards";
@@ -47,6 +53,11 @@ internal static class StateFilesReview
             return cluster is null || cluster == topology.ClusterId ? (text + "; ok", true) : (text + $"; DAMAGED: {NodeStateFile.FileName} belongs to cluster {cluster}", false);
         });
         return whole;
+
+        bool Has(string name) => files.FileExists(Path.Combine(dataFolder, name));
+
+        // An unfinished restore writes both files last, and has a line of its own.
+        (string, bool)? Missing() => Has(RestoreMark.FileName) ? null : ("MISSING: the node cannot use this folder without it", false);
     }
 
     private static bool Judge(string name, TextWriter output, Func<(string Text, bool Whole)?> read)

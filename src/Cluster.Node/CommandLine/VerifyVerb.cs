@@ -2,7 +2,6 @@ using System.CommandLine;
 using Cluster.Storage;
 using Cluster.Storage.Files;
 using Cluster.Storage.Repair;
-using Cluster.Storage.State;
 
 namespace Cluster.Node.CommandLine;
 
@@ -43,7 +42,7 @@ internal static class VerifyVerb
             string owner = Path.GetDirectoryName(folder)!;
             try
             {
-                using var held = owner == dataFolder || !File.Exists(Path.Combine(owner, DataFolderLock.LockFileName)) ? null : OfflineData.Hold(owner, onlyLooks: true);
+                using var held = owner == dataFolder ? null : OfflineData.Hold(owner, onlyLooks: true);
                 whole &= Verify(folder, name, output, progress, cancellation);
             }
             catch (DataFolderInUseException e)

@@ -1,6 +1,7 @@
 using Cluster.Node.CommandLine;
 using Cluster.Storage;
 using Cluster.Storage.Log;
+using Cluster.Storage.State;
 using Xunit;
 
 namespace Cluster.Node.Tests.CommandLine;
@@ -22,7 +23,7 @@ public sealed class RepairVerbTests : IDisposable, ILogListener, IRecordReplay
     public async Task Damage_is_neither_told_nor_cut_by_command_and_no_copy_is_kept()
     {
         WriteLog(records: 3000);
-        var (code, text) = await Run("verify", "--data", _folder.Path);
+        var (code, text) = await Run("verify", "--data", _folder.Path, "--shard", "3");
         Assert.Equal(0, code);
         Assert.Matches("^shard-0003: LSN 1 to 3000 in [0-9]+ files, committed to 0; ok\n$", text);
         string first = Directory.GetFiles(Shard, "wal-*.seg").Order().First();
@@ -72,9 +73,29 @@ public sealed class RepairVerbTests : IDisposable, ILogListener, IRecordReplay
     [Fact]
     public async Task A_shard_that_is_not_there_is_repaired()
     {
+        WriteLog(records: 1);
         var errors = new StringWriter();
         Assert.Equal(2, await ClusterProgram.RunAsync(["repair", "--data", _folder.Path, "--shard", "7"], TextWriter.Null, errors));
         Assert.Contains("shard-0007", errors.ToString());
+    }
+
+    [Theory]
+    [InlineData(10, 0, 2)]
+    [InlineData(0, 1, -2)]
+    public async Task Accepting_the_loss_restores_the_incarnation_of_a_replica_that_has_records(int records, int code, long incarnation)
+    {
+        WriteLog(records);
+        using var pool = new WriterPool(1);
+        var saved = new TaskCompletionSource<Exception?>(TaskCreationOptions.RunContinuationsAsynchronously);
+        Node().Save(3, new ShardReplicaState(new Term(5), null, -2), saved.SetResult);
+        Assert.Null(await saved.Task);
+        string[] repair = ["repair", "--data", _folder.Path, "--shard", "3"];
+        Assert.Contains("after --accept-loss", (await Run(repair)).Output);
+        Assert.Equal(-2, Node().Find(3)!.Value.Incarnation);
+        Assert.Equal(code, await ClusterProgram.RunAsync([.. repair, "--accept-loss"], TextWriter.Null, TextWriter.Null));
+        Assert.Equal(new ShardReplicaState(new Term(5), null, incarnation), Node().Find(3));
+
+        NodeStateFile Node() => NodeStateFile.Open(_folder.Path, StorageEnvironment.ForProcess(pool), Guid.NewGuid());
     }
 
     void ILogListener.Flushed(Lsn through) => _flushed.Release();

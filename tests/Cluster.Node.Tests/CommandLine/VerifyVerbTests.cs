@@ -31,7 +31,6 @@ public sealed class VerifyVerbTests : IDisposable, ILogListener, IRecordReplay
         WriteLog("shard-0000", 0, Cluster);
         WriteLog("shard-0001", 1, Cluster);
         WriteLog("plugins/journal/log", -2, Guid.NewGuid());
-        new BootstrapFile(new PosixFileLayer(), _folder.Path).Save(BootstrapState.Empty);
         var (code, text) = await Run();
         Assert.Equal(0, code);
         Assert.Matches(
@@ -64,7 +63,6 @@ public sealed class VerifyVerbTests : IDisposable, ILogListener, IRecordReplay
     {
         Node(Cluster, shards: [0]);
         WriteLog("shard-0000", 0, Cluster);
-        new BootstrapFile(new PosixFileLayer(), _folder.Path).Save(BootstrapState.Empty);
         string path = Path.Combine(_folder.Path, name);
         if (!File.Exists(path)) File.WriteAllBytes(path, new byte[100]);
         for (int offset = 10; offset < new FileInfo(path).Length; offset += 4096) Flip(path, offset);
@@ -83,6 +81,45 @@ public sealed class VerifyVerbTests : IDisposable, ILogListener, IRecordReplay
         var (code, text) = await Run();
         Assert.Equal(1, code);
         Assert.Contains("MISSING: shard-0001", text);
+    }
+
+    [Theory]
+    [InlineData("verify")]
+    [InlineData("verify --shard 0")]
+    [InlineData("repair --shard 0 --accept-loss")]
+    [InlineData("unsafe-recover --accept-loss")]
+    public async Task A_folder_without_data_is_refused_and_left_untouched(string command)
+    {
+        string other = Directory.CreateDirectory(Path.Combine(_folder.Path, "lost+found")).FullName;
+        var errors = new StringWriter();
+        Assert.Equal(2, await ClusterProgram.RunAsync([.. command.Split(' '), "--data", _folder.Path], TextWriter.Null, errors));
+        Assert.Contains("holds no data of a node", errors.ToString());
+        Assert.Equal([other], Directory.GetFileSystemEntries(_folder.Path));
+    }
+
+    [Fact]
+    public async Task Verify_fails_without_any_one_file_and_creates_none()
+    {
+        Node(Cluster, shards: [0]);
+        WriteLog("shard-0000", 0, Cluster);
+        string[] files = Directory.GetFiles(_folder.Path, "*", SearchOption.AllDirectories);
+        foreach (string file in files)
+        {
+            File.Move(file, Path.Combine(_folder.Path, "away"));
+            var (code, text) = await Run();
+            Assert.True(code == 1, $"without {file}: {text}");
+            File.Move(Path.Combine(_folder.Path, "away"), file);
+        }
+
+        Assert.Equal(0, (await Run()).Code);
+        Assert.Equal(files.Order(), Directory.GetFiles(_folder.Path, "*", SearchOption.AllDirectories).Order());
+    }
+
+    [Fact]
+    public async Task A_replica_that_has_moved_to_another_node_is_not_reported_missing()
+    {
+        Node(Cluster, shards: [0], incarnation: -1);
+        Assert.Equal(0, (await Run()).Code);
     }
 
     [Fact]
@@ -135,12 +172,13 @@ public sealed class VerifyVerbTests : IDisposable, ILogListener, IRecordReplay
     {
     }
 
-    private void Node(Guid cluster, int[] shards)
+    private void Node(Guid cluster, int[] shards, long incarnation = 1)
     {
+        new BootstrapFile(new PosixFileLayer(), _folder.Path).Save(BootstrapState.Empty);
         var file = NodeStateFile.Open(_folder.Path, StorageEnvironment.ForProcess(_pool), Guid.NewGuid());
         using var saved = new CountdownEvent(1 + shards.Length);
         file.SaveClusterId(cluster, _ => saved.Signal());
-        foreach (int shard in shards) file.Save(shard, new ShardReplicaState(new Term(3), null, 1), _ => saved.Signal());
+        foreach (int shard in shards) file.Save(shard, new ShardReplicaState(new Term(3), null, incarnation), _ => saved.Signal());
         Assert.True(saved.Wait(TimeSpan.FromSeconds(30)));
     }
 

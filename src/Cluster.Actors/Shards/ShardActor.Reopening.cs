@@ -20,9 +20,6 @@ public sealed partial class ShardActor
     private long _startedAt;
     private bool _gaveUp;
 
-    /// <summary>Why the data of the shard's only voter, as far as is known here, cannot be opened. Others may have joined it since, and lead by now.</summary>
-    private Exception? _lost;
-
     /// <summary>An append met the failed log before its message did.</summary>
     private void Poisoned(ShardReplica replica, Exception cause)
     {
@@ -94,14 +91,7 @@ public sealed partial class ShardActor
                 TryStart();
                 break;
             case ShardFolderException { Problem: ShardFolderProblem.Missing or ShardFolderProblem.HalfCreated } or WalCorruptException or StateFileException when !_gaveUp:
-                if (_local.MayReturnEmpty)
-                {
-                    ReturnEmpty(error);
-                    break;
-                }
-
-                _lost = error;
-                Fence(error);
+                AwaitLeader(error);
                 break;
             case StorageFailedException:
                 // It may be the giving up that the disk has refused: then it is tried again.
@@ -115,12 +105,5 @@ public sealed partial class ShardActor
                 Fence(error);
                 break;
         }
-    }
-
-    private void ReturnEmpty(Exception loss)
-    {
-        (_gaveUp, _lost, _failure) = (true, null, null);
-        _journal.Error(loss, "its data is lost or damaged: this replica comes back empty and under a new incarnation, with a copy from the shard's leader");
-        Plan(new Reopening.GiveUp(_journal));
     }
 }

@@ -13,7 +13,7 @@ namespace Cluster.Actors.Shards;
 /// <code>
 /// state        accepts                                rejects                         leaves when
 /// recovering   batches (forwarded blindly: no leader  READONLY batches with LOADING   the store is open and the core runs → running,
-///              is known, replicas are asked), ticks   peers' replica messages: drops  or cannot be opened → reopening, fenced
+///              is known, replicas are asked), ticks   peers' replica messages: drops  or cannot be opened → reopening, lost, fenced
 /// running      everything                             by the core's own rules         storage fails or a snapshot is here → reopening,
 ///                                                                                     histories part or a bug shows → fenced, the shard
 ///                                                                                     goes on without it → reopening, then vacant
@@ -23,6 +23,7 @@ namespace Cluster.Actors.Shards;
 ///                                                                                     a member → recovering, with an empty store
 /// fenced       batches (forwarded), forwards are      READONLY batches with MISCONF   never: the process must restart, or its ActorSystem
 ///              refused with what is known                                             be rebuilt; the next actor opens the store anew
+/// lost         as recovering; shown as fenced         READONLY batches with MISCONF   a leader on another node is heard → reopening
 /// stopping     nothing                                everything                      everything is answered: the actor ends
 /// </code>
 /// catching-up, replicating and leading, which operators see, are the core's phases within running.
@@ -290,6 +291,7 @@ public sealed partial class ShardActor : UntypedActor
                 _ticks!.Taken();
                 _forwards.Tick(now);
                 if (_reopening is not null) TryReopen(now);
+                else if (_lost is not null) TellLoss(now);
                 else if (_opened && _failure is null) TryStart();
                 break;
             case Opened opened:
@@ -308,6 +310,9 @@ public sealed partial class ShardActor : UntypedActor
                 break;
             case ShardInbound { Message: LeaderNoticeMessage { Notice.Resigned: false } } when _lost is { } loss:
                 ReturnEmpty(loss);
+                break;
+            case ShardInbound { Message: NotAMemberMessage removed } when _lost is not null:
+                VacateLost(removed);
                 break;
             case ShardInbound inbound:
                 inbound.Message.Release();

@@ -13,6 +13,9 @@ namespace Cluster.Actors.Shards;
 public sealed record ShardReport(bool Leads, long HeadLsn, long CommitLsn, long SafeReplayLsn, Guid? CommitHolder, long At, ReplicaReport[] Replicas)
 {
     public static readonly ShardReport None = new(Leads: false, 0, 0, 0, null, 0, []);
+
+    /// <summary>Voters whose removal is not committed yet: a cut would bring them back.</summary>
+    public Guid[] Leaving { get; init; } = [];
 }
 
 /// <summary>One replica in the registry.</summary>

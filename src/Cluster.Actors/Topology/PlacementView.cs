@@ -5,7 +5,9 @@ namespace Cluster.Actors.Topology;
 
 /// <summary>What a node has and what is asked of it.</summary>
 /// <param name="Away">Since when it has been silent, µs since 1970; 0: it is here.</param>
-/// <param name="Replicas">That it has or is to have, the meta shard's included.</param>
+/// <param name="Replicas">
+/// That it has or is to have, the meta shard's included. If none is known, the shards without a leader: it may hold any of them.
+/// </param>
 /// <param name="Leaders">Data shards that it leads.</param>
 public sealed record NodePlacement(Guid Node, NodeDuty Duty, long Away, int Replicas, int Leaders)
 {
@@ -37,8 +39,15 @@ public sealed record PlacementView(ImmutableArray<NodePlacement> Nodes, int Movi
             }
         }
 
-        var nodes = content.Nodes.Select(node => new NodePlacement(
-            node.Id, content.MarkOf(node.Id).Duty, content.MarkOf(node.Id).AwaySince, OrderRules.ReplicasOn(content, members, node.Id), leaders.GetValueOrDefault(node.Id)) { IsHeard = isHeard(node.Id) });
+        var nodes = content.Nodes.Select(node =>
+        {
+            var mark = content.MarkOf(node.Id);
+            int known = OrderRules.ReplicasOn(content, members, node.Id);
+            return new NodePlacement(node.Id, mark.Duty, mark.AwaySince, known > 0 ? known : leaderless, leaders.GetValueOrDefault(node.Id))
+            {
+                IsHeard = isHeard(node.Id),
+            };
+        });
         return new PlacementView([.. nodes], moving, leaderless);
     }
 }

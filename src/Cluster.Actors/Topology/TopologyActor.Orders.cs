@@ -94,9 +94,10 @@ public sealed partial class TopologyActor
     private void OnOrderDone(ClusterOrderDone done)
     {
         if (!_orders.TryGetValue(done.Number, out var given)) return;
-        // Who leads moves, and a raise takes a moment: it is asked again, until the time is over.
+        // Who leads moves, and a raise or a report takes a moment: it is asked again, until the time is over.
         if (done.Error == MetaMoved) return;
-        if (done.Error.StartsWith(LevelRules.UnderWay, StringComparison.Ordinal))
+        if (done.Error.StartsWith(LevelRules.UnderWay, StringComparison.Ordinal)
+            || done.Error.StartsWith(OrderRules.Unconfirmed, StringComparison.Ordinal))
         {
             given.Waits = done.Error;
             return;

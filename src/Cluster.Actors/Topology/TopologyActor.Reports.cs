@@ -23,7 +23,7 @@ public sealed partial class TopologyActor
         if (changes.IsEmpty && now - _reportedAt < ReportMicros) return;
         _reportedAt = now;
         var report = Report(before, changes);
-        _node.Members.Take(changes.IsEmpty ? report : Report(after: 0, _led.All), now, OnMembersChanged);
+        if (!_node.Members.Take(report, now, OnMembersChanged)) _node.Members.Take(Report(after: 0, _led.All), now, OnMembersChanged);
         foreach (var node in _content.Nodes)
             if (node.Id != _node.Contact.Self.Id) At(node).Tell(report, Self);
     }

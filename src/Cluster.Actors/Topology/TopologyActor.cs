@@ -46,7 +46,7 @@ public sealed partial class TopologyActor : ReceiveActor, IWithTimers
         _node = node;
         _peers = peers;
         _clock = new MonotonicClock(node.Time);
-        _led = new LedShards(node.Contact.Self.Id);
+        _led = new LedShards(node.Contact.Self.Id, node.Members.VersionOf(node.Contact.Self.Id));
         _sweep = new PlacementSweep(node.Membership);
         _content = content;
         // A node begins with what is on its disk.
@@ -135,6 +135,8 @@ public sealed partial class TopologyActor : ReceiveActor, IWithTimers
             return;
         }
 
+        // With the next tick: FORGET waits until every leader has reported this epoch.
+        _reportedAt = long.MinValue / 2;
         bool isRaised = content.Level > _content.Level;
         _content = content;
         _node.ShowClocks(content);

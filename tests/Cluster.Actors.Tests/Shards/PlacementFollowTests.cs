@@ -154,6 +154,83 @@ public sealed class PlacementFollowTests : ShardTestKit
         Assert.Equal(await load, await anew.Client().GetUntilAnswered(0, "k0"));
     }
 
+    [Theory]
+    [InlineData(0, false)]
+    [InlineData(1, false)]
+    [InlineData(1, true)]
+    public async Task The_only_voter_serves_again_when_its_missing_or_damaged_folder_is_restored(int voter, bool damaged)
+    {
+        using var shards = BornOnTheFirst(nodes: 2);
+        var only = shards.Nodes[voter];
+        await shards.Nodes[0].Client().SetUntilAcknowledged(0, "first", "1");
+        await Place(shards, [0, 1]);
+        await Place(shards, [voter]);
+        await only.Client().SetUntilAcknowledged(0, "first", "2");
+        // An opening records how far the log is synced: damage before that is no torn tail.
+        await only.Kill();
+        only.Start();
+        await only.Kill();
+        string segment = Directory.GetFiles(only.ShardFolder, "wal-*").Order(StringComparer.Ordinal).First();
+        byte[] intact = await File.ReadAllBytesAsync(segment);
+        if (damaged) await File.WriteAllBytesAsync(segment, [(byte)~intact[0], .. intact[1..]]);
+        else Directory.Move(only.ShardFolder, only.ShardFolder + ".away");
+
+        only.Start();
+        await Until(() => only.Cell.State is ShardState.Fenced or ShardState.CatchingUp);
+        Assert.Equal(ShardState.Fenced, only.Cell.State);
+        await only.Kill();
+
+        if (damaged) await File.WriteAllBytesAsync(segment, intact);
+        else Directory.Move(only.ShardFolder + ".away", only.ShardFolder);
+        only.Start();
+        Assert.Equal("2", await only.Client().GetUntilAnswered(0, "first"));
+    }
+
+    [Fact]
+    public async Task A_replica_that_lost_its_folder_and_was_removed_meanwhile_becomes_vacant()
+    {
+        using var shards = BornOnTheFirst(nodes: 3);
+        var removed = shards.Nodes[2];
+        await Place(shards, [0, 1, 2]);
+        await removed.Kill();
+        await Place(shards, [0, 1]);
+        Directory.Delete(removed.ShardFolder, recursive: true);
+        removed.Start();
+        await Until(() => removed.Cell.State == ShardState.Fenced || !removed.Cell.HasLocalReplica);
+        Publish(shards, [0, 1]);
+        await Until(() => !removed.Cell.HasLocalReplica);
+        await removed.Client().SetUntilAcknowledged(0, "first", "1");
+    }
+
+    [Fact]
+    public async Task A_leader_reports_a_removed_replica_until_the_removal_is_committed()
+    {
+        using var shards = BornOnTheFirst(nodes: 3);
+        var (leader, removed) = (shards.Nodes[0], shards.Nodes[2]);
+        await Place(shards, [0, 1, 2]);
+        await leader.Client().SetUntilAcknowledged(0, "first", "1");
+        var led = new LedShards(leader.Id);
+        using var disk = new ManualResetEventSlim();
+        shards.Nodes[1].Files.FailingSyncs = path => path.Contains("wal-", StringComparison.Ordinal) && !disk.Wait(Patience);
+        try
+        {
+            await Place(shards, [0, 1]);
+            Assert.False(IsReportedWithout());
+        }
+        finally
+        {
+            disk.Set();
+        }
+
+        await Until(IsReportedWithout);
+
+        bool IsReportedWithout()
+        {
+            led.Refresh(leader.Shards);
+            return led.All is [var shard] && !shard.Voters.Contains(removed.Id) && !shard.Learners.Contains(removed.Id);
+        }
+    }
+
     private TestShards BornOnTheFirst(int nodes, long copyBytesPerSecond = 0)
     {
         var first = new Guid("00000000-0000-0000-0000-000000000001");
@@ -161,7 +238,7 @@ public sealed class PlacementFollowTests : ShardTestKit
         {
             Initial = new Configuration(Lsn.None, [new Member(first, 1)], []),
             InitialIncarnation = options.StateFile.NodeId == first ? 1 : 0,
-            StartsVacant = options.StateFile.NodeId != first,
+            StartsVacant = options.StateFile.NodeId != first && options.StateFile.Find(0) is null,
         })
         {
             CopyBytesPerSecond = copyBytesPerSecond,

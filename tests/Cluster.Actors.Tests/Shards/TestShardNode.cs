@@ -123,7 +123,16 @@ internal sealed class TestShardNode : IDisposable
         // The writers end before the store: nothing is written or closed any more.
         _writers!.Dispose();
         if (_local!.IsVacant) return;
-        await _local.OpenAsync();
+        try
+        {
+            await _local.OpenAsync();
+        }
+        catch (StorageException e) when (e is ShardFolderException or WalCorruptException)
+        {
+            // The test has removed or damaged the folder: there is no store to dispose.
+            return;
+        }
+
         _local.Store.Dispose();
     }
 

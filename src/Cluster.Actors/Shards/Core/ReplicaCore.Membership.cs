@@ -57,6 +57,9 @@ public sealed partial class ReplicaCore
     /// <summary>No change on the leader's own account before this: the last record could not be appended.</summary>
     private long _changeNotBefore = long.MinValue;
 
+    /// <summary>The newest configuration that no cut can undo.</summary>
+    public Configuration CommittedConfiguration => _configurations.Committed;
+
     /// <summary>
     /// A new replica, as a learner under a new incarnation. With <paramref name="vote"/> it becomes a voter once it has caught up; that wish is part
     /// of the configuration and outlives this leader. For a learner that is a member already only the wish is added.

@@ -88,12 +88,6 @@ public sealed partial class LocalShard
     /// <summary>Snapshots that took the place of this replica's data since the process began. Any thread.</summary>
     internal long FullResyncs => Interlocked.Read(ref _fullResyncs);
 
-    /// <summary>
-    /// Whether data that is lost may come back from the others by itself: a shard with one voter has nobody to get it from, and only an operator can say what is to become of it.
-    /// One that was born so may have got others since: then their leader will speak to it.
-    /// </summary>
-    internal bool MayReturnEmpty => options.Initial.Voters.Length > 1 || options.Initial.Voters[0].Node != options.StateFile.NodeId;
-
     internal void BeginOperation() => Interlocked.Increment(ref _operations);
 
     internal void EndOperation() => Interlocked.Decrement(ref _operations);

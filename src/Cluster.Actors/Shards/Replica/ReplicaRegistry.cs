@@ -108,8 +108,14 @@ internal sealed class ReplicaRegistry(int shard, Guid self, IShardPeers peers)
         }
 
         cell.SetReplicas(replicas);
-        cell.Report = new ShardReport(leads, cell.AppendedLsn, cell.CommitLsn, safe == long.MaxValue ? 0 : safe, leads ? CommitHolder(core) : null, now, reports);
+        cell.Report = new ShardReport(leads, cell.AppendedLsn, cell.CommitLsn, safe == long.MaxValue ? 0 : safe, leads ? CommitHolder(core) : null, now, reports)
+        {
+            Leaving = configuration.Lsn > core.Commit ? LeavingVoters(core) : [],
+        };
     }
+
+    private static Guid[] LeavingVoters(ReplicaCore core) =>
+        [.. core.CommittedConfiguration.Voters.Select(voter => voter.Node).Where(node => !core.Configuration.TryFind(node, out _))];
 
     /// <summary>
     /// Ordered by what they have durable, the voter at the majority's place decides how far the commit LSN is: the others before it have more, and

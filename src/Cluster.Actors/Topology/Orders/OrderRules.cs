@@ -6,6 +6,9 @@ namespace Cluster.Actors.Topology;
 /// <summary>What an order does to the topology, or why it cannot be followed and what to type instead. Pure; asked by the leader of the meta shard.</summary>
 internal static class OrderRules
 {
+    /// <summary>How the refusal of a FORGET begins that the next reports may lift.</summary>
+    public const string Unconfirmed = "TRYAGAIN cannot confirm";
+
     /// <summary>The most that `cluster.replicas` takes.</summary>
     private const int ReplicasMax = 7;
 
@@ -22,14 +25,14 @@ internal static class OrderRules
             ClusterVerb.EndDrain => ("", content.WithMark(content.MarkOf(node.Id) with { Duty = NodeDuty.Serving })),
             ClusterVerb.Replace when isHere(node.Id) => ($"ERR {node.Name} is here and serves: CLUSTER DRAIN {node.Name} empties it", null),
             ClusterVerb.Replace => ("", content.WithMark(content.MarkOf(node.Id) with { Duty = NodeDuty.GivenUp })),
-            ClusterVerb.Forget => Forget(content, node, members),
+            ClusterVerb.Forget => Forget(content, node, isHere, members),
             ClusterVerb.AddVoter => Place(content, order.Argument, node, adds: true),
             ClusterVerb.RemoveVoter => Place(content, order.Argument, node, adds: false),
             _ => ("ERR this node does not know that order: run the same version on all nodes", null),
         };
     }
 
-    /// <summary>How many replicas a node has, or is to have.</summary>
+    /// <summary>How many replicas a node is known to have, or is to have.</summary>
     public static int ReplicasOn(TopologyContent content, ShardMembersMap members, Guid node)
     {
         int count = 0;
@@ -45,10 +48,22 @@ internal static class OrderRules
         return ($"ERR {node.Name} is the only node that serves, so nobody could take its shards: start another node first", null);
     }
 
-    private static (string, TopologyContent?) Forget(TopologyContent content, NodeEntry node, ShardMembersMap members)
+    private static (string, TopologyContent?) Forget(TopologyContent content, NodeEntry node, Func<Guid, bool> isHere, ShardMembersMap members)
     {
         int left = ReplicasOn(content, members, node.Id);
-        if (left == 0) return ("", content.WithoutNode(node.Id));
+        if (left == 0)
+        {
+            // The placement is only a wish. Only a shard's leader knows where its replicas are.
+            for (int shard = ShardId.Meta; shard < content.ShardCount; shard++)
+            {
+                if (members[shard].Leader is { } leader && isHere(leader) && members.IsCurrent(leader, content.Epoch)) continue;
+                return ($"{Unconfirmed} that {node.Name} is empty: no current report from a leader of shard {ShardId.TextOf(shard)}. "
+                    + "Start the nodes that CLUSTER PLACEMENT lists as unreachable, then try again", null);
+            }
+
+            return ("", content.WithoutNode(node.Id));
+        }
+
         return content.MarkOf(node.Id).Duty == NodeDuty.Draining
             ? ($"TRYAGAIN {node.Name} still has {left} replicas: CLUSTER PLACEMENT shows how its drain gets on", null)
             : ($"ERR {node.Name} has {left} replicas: CLUSTER DRAIN {node.Name} first", null);

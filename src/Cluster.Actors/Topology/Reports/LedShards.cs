@@ -4,12 +4,13 @@ using Cluster.Actors.Shards;
 namespace Cluster.Actors.Topology;
 
 /// <summary>What this node leads, and since when it has changed. Of the topology actor.</summary>
-internal sealed class LedShards(Guid self)
+/// <param name="lastVersion">Reported by an earlier topology actor of this process: receivers ignore versions below it.</param>
+internal sealed class LedShards(Guid self, long lastVersion = 0)
 {
     private readonly Dictionary<int, LedShard> _led = [];
 
-    /// <summary>Grows with every change; 1 before the first.</summary>
-    public long Version { get; private set; } = 1;
+    /// <summary>Grows with every change, and with every new topology actor.</summary>
+    public long Version { get; private set; } = lastVersion + 1;
 
     public ImmutableArray<LedShard> All => [.. _led.Values];
 
@@ -24,8 +25,8 @@ internal sealed class LedShards(Guid self)
             bool leads = cell.State == ShardState.Leading && report.Leads && cell.Leadership.Leader == self;
             _led.TryGetValue(shard, out var known);
             if (!leads && known is null) continue;
-            if (leads && known is not null && known.Term == cell.Leadership.Term && IsSame(known, report.Replicas)) continue;
-            var now = leads ? Describe(shard, cell.Leadership.Term, report.Replicas) : known! with { Leads = false };
+            if (leads && known is not null && known.Term == cell.Leadership.Term && IsSame(known, report)) continue;
+            var now = leads ? Describe(shard, cell.Leadership.Term, report) : known! with { Leads = false };
             if (leads) _led[shard] = now;
             else _led.Remove(shard);
             (changes ??= ImmutableArray.CreateBuilder<LedShard>()).Add(now);
@@ -37,9 +38,11 @@ internal sealed class LedShards(Guid self)
     }
 
     /// <summary>The registry lists voters first, each kind in the order of the configuration.</summary>
-    private static bool IsSame(LedShard known, ReplicaReport[] replicas)
+    private static bool IsSame(LedShard known, ShardReport report)
     {
-        if (known.Voters.Length + known.Learners.Length != replicas.Length) return false;
+        var replicas = report.Replicas;
+        if (known.Voters.Length + known.Learners.Length != replicas.Length + report.Leaving.Length) return false;
+        if (!known.Learners.AsSpan().EndsWith(report.Leaving)) return false;
         for (int i = 0; i < replicas.Length; i++)
         {
             bool voter = i < known.Voters.Length;
@@ -49,8 +52,8 @@ internal sealed class LedShards(Guid self)
         return true;
     }
 
-    private static LedShard Describe(int shard, long term, ReplicaReport[] replicas) => new(
+    private static LedShard Describe(int shard, long term, ShardReport report) => new(
         shard, term, Leads: true,
-        [.. replicas.Where(r => r.Role != ShardRole.Learner).Select(r => r.Node)],
-        [.. replicas.Where(r => r.Role == ShardRole.Learner).Select(r => r.Node)]);
+        [.. report.Replicas.Where(r => r.Role != ShardRole.Learner).Select(r => r.Node)],
+        [.. report.Replicas.Where(r => r.Role == ShardRole.Learner).Select(r => r.Node), .. report.Leaving]);
 }

@@ -4,11 +4,13 @@ using Cluster.Actors.Wire;
 namespace Cluster.Actors.Topology;
 
 /// <summary>A shard as its leader has it; with <paramref name="Leads"/> false: the node leads it no longer.</summary>
+/// <param name="Learners">Includes a voter whose removal is not committed yet.</param>
 public sealed record LedShard(int Shard, long Term, bool Leads, ImmutableArray<Guid> Voters, ImmutableArray<Guid> Learners);
 
 /// <summary>
 /// From the topology actor of each node to those of all others: what it leads, when that changes, and without content once per second as a sign of life. The meta
-/// shard's leader plans by it, and nodes without a replica learn from it whom to forward to. Soft state: nothing that must be right depends on it.
+/// shard's leader plans by it, and nodes without a replica learn from it whom to forward to.
+/// Soft state: a shard without a current report is unknown, never empty.
 /// </summary>
 /// <param name="ProcessId">Random per process: another one knows nothing of what was said before.</param>
 /// <param name="Epoch">Of the topology that the node has.</param>

@@ -17,7 +17,7 @@ public sealed class ShardMembersMap
     private readonly Dictionary<Guid, Heard> _nodes = [];
     private volatile ShardMembers[] _shards = [];
 
-    private readonly record struct Heard(long ProcessId, long Version, long At, long Epoch, NodeLevels Levels);
+    private readonly record struct Heard(long ProcessId, long Version, long At, long Epoch, NodeLevels Levels, bool Missed);
 
     /// <summary>Grows with every shard that is different. Of the writer.</summary>
     internal long Version { get; private set; }
@@ -36,7 +36,10 @@ public sealed class ShardMembersMap
     /// <summary>Monotonic µs; null: never.</summary>
     internal long? HeardAt(Guid node) => _nodes.TryGetValue(node, out var heard) ? heard.At : null;
 
-    internal long EpochOf(Guid node) => _nodes.TryGetValue(node, out var heard) ? heard.Epoch : 0;
+    internal long VersionOf(Guid node) => _nodes.GetValueOrDefault(node).Version;
+
+    /// <summary>The node has that topology or a newer one, and none of its reports is missing here.</summary>
+    internal bool IsCurrent(Guid node, long epoch) => _nodes.TryGetValue(node, out var heard) && !heard.Missed && heard.Epoch >= epoch;
 
     /// <summary>Null: it was never heard.</summary>
     internal NodeLevels? LevelsOf(Guid node) => _nodes.TryGetValue(node, out var heard) ? heard.Levels : null;
@@ -49,7 +52,7 @@ public sealed class ShardMembersMap
         // Late or repeated: a sign of life all the same.
         bool news = whole ? !known || report.Version >= heard.Version : known && report.After == heard.Version;
         bool missed = !whole && (!known || report.Version > heard.Version) && !news;
-        _nodes[report.Node] = new Heard(report.ProcessId, news ? report.Version : known ? heard.Version : 0, now, report.Epoch, report.NodeLevels);
+        _nodes[report.Node] = new Heard(report.ProcessId, news ? report.Version : known ? heard.Version : 0, now, report.Epoch, report.NodeLevels, missed);
         if (!news) return !missed;
         if (whole) ForgetAllBut(report, changed);
         foreach (var led in report.Shards)

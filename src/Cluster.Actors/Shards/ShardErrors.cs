@@ -19,6 +19,8 @@ internal static class ShardErrors
     public static ReadOnlySpan<byte> ArchiveBehind => "MISCONF too much of the shard's log waits for the archive (CLUSTER ARCHIVE STATUS); writes go on by themselves once it has caught up"u8;
     public static ReadOnlySpan<byte> TooLarge => "ERR key or value too large"u8;
     public static ReadOnlySpan<byte> ReadersBusy => "TRYAGAIN too many reads wait for the disk"u8;
+    public static ReadOnlySpan<byte> ScansBusy => "TRYAGAIN too much work of SCAN commands is under way"u8;
+    public static ReadOnlySpan<byte> PatternTooCostly => "ERR the MATCH pattern takes too long on one key: use a shorter pattern"u8;
     public static ReadOnlySpan<byte> WritersSlowed => "TRYAGAIN writes of the shard are slowed down until a replica has got its new copy"u8;
     public static ReadOnlySpan<byte> QuorumSlow => "TRYAGAIN writes of the shard are slowed down until a majority of its replicas can follow"u8;
     public static ReadOnlySpan<byte> Loading => "LOADING the replica on this node is recovering"u8;

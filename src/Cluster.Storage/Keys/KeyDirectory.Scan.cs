@@ -27,6 +27,28 @@ public sealed unsafe partial class KeyDirectory
         return cursor;
     }
 
+    /// <summary>
+    /// As <see cref="Scan"/>, with positions and without the keys that <paramref name="pending"/> changes. Returns the position after the
+    /// last bucket. Writer only.
+    /// </summary>
+    internal long ScanAsWriter(uint from, int count, PendingOverlay? pending, List<ScannedKey> found)
+    {
+        var table = Table();
+        var buckets = KeyTable.Buckets(table);
+        long position = from;
+        for (var visits = 1024 + count; visits > 0 && position < ScannedKey.EndPosition && found.Count < count; visits--)
+        {
+            var bucket = LinearAddress.Bucket(Reverse((ulong)position << 32), buckets);
+            var end = (long)(Reverse((ulong)bucket) >> 32) + (ScannedKey.EndPosition >> LinearAddress.Bits(bucket, buckets));
+            var page = (KeyPage*)KeyTable.Slot(table, bucket);
+            if (page != null)
+                KeyPage.CollectUnchanged(page, position, end, pending, found);
+            position = end;
+        }
+
+        return position;
+    }
+
     /// <summary>Returns the end of the bucket's interval; 0 is the end of all.</summary>
     private ulong ScanBucket(ulong cursor, List<ValueLocation> found)
     {

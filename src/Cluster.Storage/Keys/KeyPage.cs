@@ -113,6 +113,19 @@ internal unsafe struct KeyPage
         }
     }
 
+    /// <summary>Adds the entries in an interval of positions that no pending record changes. Writer only.</summary>
+    public static void CollectUnchanged(KeyPage* page, long from, long end, PendingOverlay? pending, List<ScannedKey> found)
+    {
+        for (var i = 0; i < page->_count; i++)
+        {
+            var entry = Entry(page, i);
+            var hash = new KeyHash(entry->Low, entry->High);
+            var position = ScannedKey.PositionOf(hash);
+            if (position >= from && position < end && pending?.TryFind(hash, out _) != true)
+                found.Add(new ScannedKey(position, entry->Location));
+        }
+    }
+
     /// <summary>Adds the entries that expire at that time and whose hash ends in those bits. Writer only.</summary>
     public static void CollectExpiring(KeyPage* page, uint lowBits, long expiresAt, List<ExpiredKey> found)
     {

@@ -162,6 +162,20 @@ public sealed class PendingOverlay
         return count;
     }
 
+    /// <summary>Adds the keys in an interval of positions whose pending state is a value. Looks at every pending operation.</summary>
+    internal void CollectPuts(long from, long end, List<ScannedKey> found)
+    {
+        for (var sequence = _newestMark != 0 ? _newestMark + 1 : _entries.First; sequence < _entries.End; sequence++)
+        {
+            ref var entry = ref _entries[sequence];
+            if (entry.Superseded || entry.Kind != PendingKind.Put)
+                continue;
+            var position = ScannedKey.PositionOf(entry.Hash);
+            if (position >= from && position < end)
+                found.Add(new ScannedKey(position, entry.Location));
+        }
+    }
+
     private void Add(PendingKind kind, in KeyHash hash, Lsn lsn, ValueLocation location, int recordBytes, long expiresAt)
     {
         ref var entry = ref Append(lsn, recordBytes, out var sequence);

@@ -11,7 +11,6 @@ public sealed class ValuePin : IDisposable
 {
     private readonly ShardLog _log;
     private readonly ValueLocation _location;
-    private readonly RecordLocation _inLog;
     private Segment? _segment;
     private DataFile? _data;
 
@@ -19,7 +18,6 @@ public sealed class ValuePin : IDisposable
     {
         _log = log;
         _location = location;
-        _inLog = new RecordLocation((int)location.File, location.Offset, location.Length);
         _segment = segment;
         _data = data;
     }
@@ -33,16 +31,19 @@ public sealed class ValuePin : IDisposable
     }
 
     /// <summary>Copies a part of the operation. Blocks. False: its record was cut.</summary>
-    internal bool TryRead(int offset, Span<byte> destination)
+    internal bool TryRead(int offset, Span<byte> destination) => TryRead(_location, offset, destination);
+
+    /// <summary>The same for any operation in the pinned file.</summary>
+    internal bool TryRead(ValueLocation location, int offset, Span<byte> destination)
     {
-        ArgumentOutOfRangeException.ThrowIfGreaterThan((uint)(offset + destination.Length), (uint)_location.Length, nameof(offset));
+        ArgumentOutOfRangeException.ThrowIfGreaterThan((uint)(offset + destination.Length), (uint)location.Length, nameof(offset));
         if (_data is { } data)
-            return data.File.Read(_location.Offset + (long)offset, destination) == destination.Length;
+            return data.File.Read(location.Offset + (long)offset, destination) == destination.Length;
         ObjectDisposedException.ThrowIf(_segment is null, this);
-        return _log.TryReadFromBuffer(_inLog, offset, destination)
+        return _log.TryReadFromBuffer(new RecordLocation((int)location.File, location.Offset, location.Length), offset, destination)
             || (_segment.File is { } file
-                && _location.Offset + (long)_location.Length <= _segment.WrittenBytes
-                && file.Read(_location.Offset + (long)offset, destination) == destination.Length);
+                && location.Offset + (long)location.Length <= _segment.WrittenBytes
+                && file.Read(location.Offset + (long)offset, destination) == destination.Length);
     }
 
     public void Dispose()

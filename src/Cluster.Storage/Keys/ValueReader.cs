@@ -38,15 +38,17 @@ internal static class ValueReader
     }
 
     /// <summary>Copies the key of a stored value, or as much of it as the span holds.</summary>
-    public static ValueReadOutcome ReadKey(ValueFiles files, ValueLocation location, Span<byte> key, out int keyLength, long now, bool mayBlock)
+    public static ValueReadOutcome ReadKey(
+        ValueFiles files, ValueLocation location, Span<byte> key, out int keyLength, long now, bool mayBlock, ValuePin? pin = null)
     {
         keyLength = 0;
         var headerBytes = KeyOperationFormat.HeaderBytes(location.HasExpiry);
         Span<byte> header = stackalloc byte[headerBytes];
-        if (location.Length < headerBytes || !Fetch(files, location, 0, header, mayBlock))
+        if (location.Length < headerBytes || !Fetch(files, location, 0, header, mayBlock, pin))
             return Missing(mayBlock);
         var length = BinaryPrimitives.ReadUInt32LittleEndian(header[KeyOperationFormat.KeyLengthOffset..]);
-        if (length > (uint)(location.Length - headerBytes) || !Fetch(files, location, headerBytes, key[..(int)Math.Min(length, (uint)key.Length)], mayBlock))
+        if (length > (uint)(location.Length - headerBytes)
+            || !Fetch(files, location, headerBytes, key[..(int)Math.Min(length, (uint)key.Length)], mayBlock, pin))
             return Missing(mayBlock);
         keyLength = (int)length;
         return location.HasExpiry && now != 0 && BinaryPrimitives.ReadInt64LittleEndian(header[KeyOperationFormat.ExpiryOffset..]) <= now
@@ -138,7 +140,8 @@ internal static class ValueReader
     }
 
     private static bool Fetch(ValueFiles files, ValueLocation location, int offset, Span<byte> target, bool mayBlock, ValuePin? pin = null) =>
-        pin is not null ? pin.TryRead(offset, target) : mayBlock ? files.TryRead(location, offset, target) : files.TryReadFromMemory(location, offset, target);
+        pin is not null ? pin.TryRead(location, offset, target)
+        : mayBlock ? files.TryRead(location, offset, target) : files.TryReadFromMemory(location, offset, target);
 
     private static ValueReadOutcome Missing(bool mayBlock) => mayBlock ? ValueReadOutcome.Gone : ValueReadOutcome.NotInMemory;
 }

@@ -332,6 +332,64 @@ public sealed class ForwardingTests
         Assert.Equal(["a", "b"], _applied);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void An_answer_of_the_leader_that_handed_over_counts_after_the_next_is_known(bool noticeCameFirst)
+    {
+        var accepted = AcceptWrite();
+        if (noticeCameFirst) BeginHandOver();
+        else _sender.HandOverBegan(term: 1);
+        Submit("b");
+        _sender.NoLeader(2);
+        Leads(Other, 2);
+        Assert.Empty(_wire.Sent);
+
+        accepted.Batch.SetBulk(0, "first reply"u8);
+        var replies = new byte[accepted.Batch.EncodedRepliesBytes];
+        accepted.Batch.WriteReplies(replies);
+        _sender.Receive(Leader, new ForwardReply(accepted.Stream, accepted.Number, ForwardOutcome.Answered, 1, Leader, null, replies), now: 0);
+        DeliverAll();
+        Assert.Equal(["a=first reply", "b=OK"], _owner.Completed);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Batches_go_on_in_order_when_the_leader_dies_during_its_hand_over(bool linkBreaks)
+    {
+        AcceptWrite();
+        BeginHandOver();
+        Submit("b");
+        Leads(Other, 2);
+        if (linkBreaks) _sender.LinkBroken(Leader);
+        else _sender.Tick(now: 500_000);
+        Assert.True(((ForwardRequest)_wire.Sent[0].Message).Batch.MayBeAppended);
+        DeliverAll();
+        Assert.Equal(["a=OK", "b=OK"], _owner.Completed);
+    }
+
+    [Fact]
+    public void A_leader_forwards_nothing_before_it_has_stepped_down()
+    {
+        _sender.SelfLeads(1, now: 0);
+        Submit("a");
+        _sender.Receive(Other, new ForwardReply(0, 0, ForwardOutcome.Refused, 2, Other, null, default), now: 0);
+        Assert.Empty(_wire.Sent);
+    }
+
+    /// <summary>The leader of term 1 takes a write of "a" and does not answer yet.</summary>
+    private ForwardRequest AcceptWrite()
+    {
+        Leads(Leader, 1);
+        Enqueue("a", CommandKind.Set, _owner, new ConnectionSession());
+        var request = Copy(_wire.Sent[0].Message);
+        long number = request.Number;
+        Assert.Equal(ForwardVerdict.Accept, _receiver.Judge(Client, request.Stream, request.Term, ref number));
+        _wire.Sent.Clear();
+        return request;
+    }
+
     /// <summary>The receiver begins to lead, and the sender hears who does at <paramref name="now"/> (µs).</summary>
     private void Leads(Guid leader, long term, long now = 0)
     {

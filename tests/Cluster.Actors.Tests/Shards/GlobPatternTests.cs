@@ -1,4 +1,5 @@
 using System.Text;
+using System.Text.RegularExpressions;
 using Cluster.Actors.Shards;
 using Xunit;
 
@@ -30,14 +31,41 @@ public class GlobPatternTests
     [InlineData("a\\", "a\\", true)]
     [InlineData("*a*b*", "xxaxxbxx", true)]
     [InlineData("*aab", "aaab", true)]
-    public void A_pattern_matches_otherwise_than_in_Redis(string pattern, string text, bool matches) =>
+    public void A_pattern_matches_as_in_Redis(string pattern, string text, bool matches) =>
         Assert.Equal(matches, GlobPattern.Matches(Encoding.ASCII.GetBytes(pattern), Encoding.ASCII.GetBytes(text)));
 
     [Fact]
-    public void A_pattern_of_many_stars_takes_exponential_time()
+    public void Random_patterns_match_like_their_regular_expressions()
     {
-        byte[] pattern = Encoding.ASCII.GetBytes(string.Concat(Enumerable.Repeat("a*", 500)) + "b");
-        byte[] text = Encoding.ASCII.GetBytes(new string('a', 5000));
-        Assert.False(GlobPattern.Matches(pattern, text));
+        (string Glob, string Expression)[] elements =
+            [("a", "a"), ("a", "a"), ("b", "b"), ("*", ".*"), ("*", ".*"), ("?", "."), ("[^a]", "[^a]"), ("[*a]", "[*a]"), (@"\*", @"\*")];
+        var random = new Random(1);
+        for (int round = 0; round < 5000; round++)
+        {
+            var drawn = random.GetItems(elements, random.Next(9));
+            string pattern = string.Concat(drawn.Select(element => element.Glob));
+            var expression = new Regex($"^{string.Concat(drawn.Select(element => element.Expression))}$");
+            for (int i = 0; i < 20; i++)
+            {
+                string text = random.GetString("aaabb*", random.Next(12));
+                bool matches = GlobPattern.Matches(Encoding.ASCII.GetBytes(pattern), Encoding.ASCII.GetBytes(text));
+                Assert.True(expression.IsMatch(text) == matches, $"{pattern} on {text}");
+            }
+        }
+    }
+
+    [Theory]
+    [InlineData("A", "b")]
+    [InlineData("A", "b*")]
+    [InlineData(@"\A", "bA*")]
+    [InlineData("?", "b")]
+    [InlineData("A*", "b")]
+    public void Long_patterns_take_linear_time(string repeated, string end)
+    {
+        byte[] pattern = Encoding.ASCII.GetBytes($"*{string.Concat(Enumerable.Repeat(repeated, 200_000))}{end}");
+        byte[] text = Encoding.ASCII.GetBytes(new string('A', 400_000));
+        long steps = 2 * (pattern.Length + text.Length);
+        Assert.False(GlobPattern.Matches(pattern, text, ref steps));
+        Assert.True(steps >= 0);
     }
 }

@@ -180,9 +180,9 @@ public sealed class ReadBeforeWriteTests : ShardTestKit
         private readonly ManualResetEventSlim _open = new();
         private readonly ManualResetEventSlim _entered = new();
 
-        public Gate(BlockingWorkers workers)
+        public Gate(BlockingWorkers workers, bool scans = false)
         {
-            Assert.True(workers.TryRun(this));
+            Assert.True(scans ? workers.TryRunScan(this) : workers.TryRun(this));
             Assert.True(_entered.Wait(Patience));
         }
 

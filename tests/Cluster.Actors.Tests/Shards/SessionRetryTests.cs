@@ -201,12 +201,9 @@ public sealed class SessionRetryTests : ShardTestKit
         await survivor.SetUntilAcknowledged(0, "mark", "1");
         shards.Network.Reconnect(leader.Id);
 
-        // The read keeps its whole batch, so the later write is the first to reach the next leader.
-        Assert.Equal("1", await later);
-        gate.Open();
-        // The shard has never heard of a write of that session before the later one.
-        Assert.StartsWith("UNKNOWN", (await earlier)[1]);
-        Assert.Equal("2", await survivor.GetUntilAnswered(0, "list"));
+        Assert.Equal("2", await later);
+        Assert.Equal(["100", "1"], await earlier);
+        Assert.Equal("12", await survivor.GetUntilAnswered(0, "list"));
     }
 
     [Fact]

@@ -9,6 +9,9 @@ internal struct BatchProgress
     /// <summary>The queue that counts it as unanswered; null if another node forwarded it.</summary>
     public ShardQueue? TakenFrom;
 
-    /// <summary>The leader has read values of it from the disk: it waits behind batches of its connection that were submitted later.</summary>
+    /// <summary>Its place among the batches that this replica took as leader.</summary>
+    public long Order;
+
+    /// <summary>The leader has read values of it from the disk: later batches of its connection may be answered before it.</summary>
     public bool IsLate;
 }

@@ -6,7 +6,7 @@ namespace Cluster.Actors.Shards;
 
 public sealed partial class CommandBatch
 {
-    private readonly PooledBytes _replyBytes = new();
+    private PooledBytes _replyBytes = new();
     private Reply[] _replies = new Reply[4];
 
     public ref readonly Reply ReplyTo(int index) => ref ReplyAt(index);

@@ -39,7 +39,7 @@ public enum TransferVerdict : byte
 
 // Transfer of leadership (replication rule 2.11).
 //
-// Steps: 0. while clients are served as before, the target shows that it is close behind (T2); 1. nothing more is appended (CanAppend); 2. the target has everything durable, and everything is committed, so that each waiting
+// Steps: 0. while clients are served as before, the target shows that it is close behind (T2); 1. no new command is appended (CanAppend); 2. the target has everything durable, and everything is committed, so that each waiting
 // client gets its answer here (the owner says when it holds none any more: RepliesWait); 3. TimeoutNow to the target, and from then on no lease in this term; 4. the target campaigns in the next
 // term without asking first, its vote requests marked with this term; a voter honours the mark only while its own term is still this one.
 // Invariant T1: a marked vote request of term T exists only after T's leader sent TimeoutNow, and that leader reads by no lease since.
@@ -118,6 +118,13 @@ public sealed partial class ReplicaCore
 
     /// <summary>Nothing is appended, for leadership is being handed over. It may begin and end with any input: the owner then says whether replies wait.</summary>
     public bool IsTransferring => _transfer is { IsFrozen: true };
+
+    /// <summary>
+    /// The owner may append for commands that it accepted before step 1. That holds while the transfer waits for its replies:
+    /// TimeoutNow has not left, and will leave only when the target has these records too.
+    /// </summary>
+    public bool CanFinishAccepted =>
+        CanAppend || (IsLeading && _repliesWait && _transfer is { RepeatAt: long.MaxValue, HurryAt: not long.MaxValue });
 
     /// <summary>A voter that could take over soon: heard of late, and not far behind.</summary>
     public bool IsNear(Guid voter, long now) =>

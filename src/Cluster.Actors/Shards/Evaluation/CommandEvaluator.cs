@@ -10,13 +10,18 @@ namespace Cluster.Actors.Shards;
 /// <summary>A value that is not in memory, or a scan: it has to be read on a thread that may block.</summary>
 /// <param name="Pin">Keeps the value where it was found: looked up again later it would be another one, perhaps of a later write of the same connection.</param>
 /// <param name="Now">Of a scan: the moment that it is about, µs since 1970.</param>
-internal readonly record struct ColdValue(int Command, ValueLocation Location, ValuePin? Pin, long Now = 0)
+/// <param name="Page">Of a scan: its keys.</param>
+internal readonly record struct ColdValue(int Command, ValueLocation Location, ValuePin? Pin, long Now = 0, ScanPage? Page = null)
 {
     public static ColdValue Of(ShardStore store, int command, ValueLocation location) => new(command, location, store.Pin(location));
 
     public static void Release(IEnumerable<ColdValue> values)
     {
-        foreach (var value in values) value.Pin?.Dispose();
+        foreach (var value in values)
+        {
+            value.Pin?.Dispose();
+            value.Page?.Dispose();
+        }
     }
 }
 
@@ -161,8 +166,8 @@ internal sealed partial class CommandEvaluator(ShardStore store, HybridClock clo
             case CommandKind.Transaction:
                 return Transaction(batch, index);
             case CommandKind.Scan:
-                Cold.Add(new ColdValue(index, default, Pin: null, clock.Now));
-                return ReplyDependency.Look(Lsn.None);
+                ScanReader.Begin(store, batch, index, Cold, withPending: true, clock.Now);
+                return ReplyDependency.Look(store.LastPendingLsn);
             case CommandKind.Count:
                 batch.SetInteger(index, store.CountWithPending());
                 return ReplyDependency.Look(store.LastPendingLsn);

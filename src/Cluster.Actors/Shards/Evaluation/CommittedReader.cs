@@ -22,13 +22,7 @@ internal static class CommittedReader
     /// <summary>Blocks. False if the value was not committed, and its record is cut.</summary>
     public static bool CopyFromDisk(ShardStore store, CommandBatch batch, in ColdValue cold)
     {
-        var (index, location, pin, now) = cold;
-        if (batch[index].Kind == CommandKind.Scan)
-        {
-            ScanReader.Answer(store, batch, index, now);
-            return true;
-        }
-
+        var (index, location, pin, _, _) = cold;
         var to = Reserve(batch, index, location, out int offset);
         var key = batch.Key(index);
         var outcome = batch[index].Kind == CommandKind.GetRange
@@ -81,7 +75,7 @@ internal static class CommittedReader
                     batch.SetInteger(i, CommandEvaluator.TimeLeft(store.FindCommitted(batch.Key(i)), batch[i].Flags, now, clock));
                     break;
                 case CommandKind.Scan:
-                    cold.Add(new ColdValue(i, default, Pin: null, now));
+                    ScanReader.Begin(store, batch, i, cold, withPending: false, now);
                     break;
                 case CommandKind.Count:
                     batch.SetInteger(i, store.Count);

@@ -99,12 +99,20 @@ internal sealed class HeldBatches
         return null;
     }
 
-    /// <summary>Forgets all; adds them to the list, of each lane the newest first.</summary>
-    public void TakeAll(List<HeldBatch> to)
+    /// <summary>Moves all batches to the list and releases their values.</summary>
+    public void TakeAll(List<CommandBatch> to)
     {
         foreach (var line in _lanes.Values)
-            while (line.Count > 0) to.Add(line.PopBack());
-        foreach (var held in to) SetFetch(held, null);
+        {
+            while (line.Count > 0)
+            {
+                var held = line.PopFront();
+                SetFetch(held, null);
+                if (held.Cold is { } cold) ColdValue.Release(cold);
+                to.Add(held.Batch);
+            }
+        }
+
         _lanes.Clear();
         Count = 0;
     }

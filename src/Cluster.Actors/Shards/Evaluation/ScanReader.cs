@@ -5,7 +5,7 @@ using Cluster.Storage.Keys;
 namespace Cluster.Actors.Shards;
 
 /// <summary>
-/// Carries out one <see cref="CommandKind.Scan"/> on the committed keys of a shard. The names of keys are read where the values are, so it blocks.
+/// Carries out one <see cref="CommandKind.Scan"/>. The shard's actor fixes the keys when it evaluates the command; a worker reads their names.
 /// Command value: `u32 position, i32 epoch, i32 count, pattern`; an empty pattern matches all. Reply: a bulk of `u32 position (0: the shard is done),
 /// i32 epoch`, then per key `i32 length, key`. Little-endian.
 /// </summary>
@@ -13,80 +13,79 @@ internal static class ScanReader
 {
     public const int ArgumentBytes = 12;
 
+    /// <summary>Bytes that the scans of one batch may read and compare: about a tenth of a second.</summary>
+    public const long BatchStepsMax = 1 << 25;
+
     /// <summary>Bytes of names after which a reply ends.</summary>
     private const int ReplyBytesAim = 1 << 20;
 
-    /// <summary>Keys that are looked at in one reply, whatever COUNT says.</summary>
-    private const int CountMax = 10_000;
+    /// <summary>Keys that the scans of one batch look at, whatever COUNT says. Each further scan takes one bucket.</summary>
+    private const int BatchKeysMax = 10_000;
 
-    private const int StepKeys = 64;
-
-    /// <summary>Looks at one step whose keys are moved away by merges under the scan's eyes.</summary>
-    private const int StepAttemptsMax = 32;
-
-    /// <param name="now">Keys whose time is over then are not told, µs since 1970.</param>
-    public static void Answer(ShardStore store, CommandBatch batch, int index, long now)
+    /// <summary>Adds the scan to the cold values of its batch. For the store's owner.</summary>
+    /// <param name="now">Keys that have expired by then are left out, µs since 1970.</param>
+    public static void Begin(ShardStore store, CommandBatch batch, int index, List<ColdValue> cold, bool withPending, long now)
     {
         var arguments = batch.Value(index);
-        int epoch = (int)(store.ScanEpoch & ScanCursor.EpochMask);
-        ulong position = BinaryPrimitives.ReadInt32LittleEndian(arguments[4..]) == epoch ? (ulong)BinaryPrimitives.ReadUInt32LittleEndian(arguments) << 32 : 0;
-        int count = Math.Clamp(BinaryPrimitives.ReadInt32LittleEndian(arguments[8..]), 1, CountMax);
-        var pattern = arguments[ArgumentBytes..];
+        bool continues = BinaryPrimitives.ReadInt32LittleEndian(arguments[4..]) == EpochOf(store);
+        uint from = continues ? BinaryPrimitives.ReadUInt32LittleEndian(arguments) : 0;
+        int left = BatchKeysMax;
+        foreach (var earlier in cold) left -= earlier.Page?.Count ?? 0;
+        int count = Math.Max(1, Math.Min(BinaryPrimitives.ReadInt32LittleEndian(arguments[8..]), left));
+        cold.Add(new ColdValue(index, default, Pin: null, now, store.TakeScanPage(from, count, withPending)));
+    }
 
+    /// <summary>Blocks. The reply ends early when the batch has no <paramref name="steps"/> left.</summary>
+    public static void Answer(ShardStore store, CommandBatch batch, in ColdValue scan, ref long steps, Func<bool> mustEnd)
+    {
+        var tooCostly = steps == BatchStepsMax ? ShardErrors.PatternTooCostly : ShardErrors.ScansBusy;
         var reply = new PooledBytes();
-        var found = new List<ValueLocation>();
-        byte[] name = new byte[256];
         reply.Reserve(8);
-        int seen = 0;
-        do
+        if (AppendNames(scan, batch.Value(scan.Command)[ArgumentBytes..], reply, ref steps, mustEnd) is { } next)
         {
-            int written = reply.Length;
-            int attempts = 0;
-            ulong next;
-            while (true)
-            {
-                found.Clear();
-                next = store.ScanCommitted(position, Math.Min(StepKeys, count - seen), found);
-                if (TryAppend(store, found, pattern, now, ref name, reply)) break;
-                reply.Truncate(written);
-                if (++attempts < StepAttemptsMax) continue;
-                batch.SetError(index, ShardErrors.ReadersBusy);
-                reply.Reset();
-                return;
-            }
-
-            seen += found.Count;
-            position = next;
+            var header = reply.Range(0, 8);
+            BinaryPrimitives.WriteUInt32LittleEndian(header, next);
+            BinaryPrimitives.WriteInt32LittleEndian(header[4..], EpochOf(store));
+            batch.SetBulk(scan.Command, reply.Written);
         }
-        while (position != 0 && seen < count && reply.Length < ReplyBytesAim);
+        else
+        {
+            batch.SetError(scan.Command, mustEnd() ? ShardErrors.ScansBusy : tooCostly);
+        }
 
-        var header = reply.Range(0, 8);
-        BinaryPrimitives.WriteUInt32LittleEndian(header, (uint)(position >> 32));
-        BinaryPrimitives.WriteInt32LittleEndian(header[4..], epoch);
-        batch.SetBulk(index, reply.Written);
         reply.Reset();
     }
 
-    /// <summary>False if a key's bytes are gone from where the scan found them: it lies elsewhere by now, or is deleted.</summary>
-    private static bool TryAppend(ShardStore store, List<ValueLocation> found, ReadOnlySpan<byte> pattern, long now, ref byte[] name, PooledBytes reply)
+    private static int EpochOf(ShardStore store) => (int)(store.ScanEpoch & ScanCursor.EpochMask);
+
+    /// <summary>Returns the position to go on with, or null if it got past no key.</summary>
+    private static uint? AppendNames(in ColdValue scan, ReadOnlySpan<byte> pattern, PooledBytes reply, ref long steps, Func<bool> mustEnd)
     {
-        foreach (var location in found)
+        var page = scan.Page!;
+        var keys = page.InOrder();
+        byte[] name = new byte[256];
+        foreach (var (position, location) in keys)
         {
-            var outcome = store.ReadKey(location, name, out int length, now);
-            if (outcome != ValueReadOutcome.Gone && length > name.Length)
+            uint? resumeAt = position > keys[0].Position ? position : null;
+            if (steps < 0 || mustEnd() || (resumeAt is not null && reply.Length >= ReplyBytesAim)) return resumeAt;
+            var outcome = page.ReadKey(location, name, out int length, scan.Now);
+            if (outcome == ValueReadOutcome.Copied && length > name.Length)
             {
                 name = new byte[length];
-                outcome = store.ReadKey(location, name, out length, now);
+                outcome = page.ReadKey(location, name, out length, scan.Now);
             }
 
-            if (outcome == ValueReadOutcome.Gone) return false;
+            if (outcome == ValueReadOutcome.Gone) throw new ValueGoneException();
             if (outcome != ValueReadOutcome.Copied) continue;
             var key = name.AsSpan(0, length);
-            if (!pattern.IsEmpty && !GlobPattern.Matches(pattern, key)) continue;
+            steps -= length;
+            bool matches = pattern.IsEmpty || GlobPattern.Matches(pattern, key, ref steps);
+            if (steps < 0) return resumeAt;
+            if (!matches) continue;
             BinaryPrimitives.WriteInt32LittleEndian(reply.Reserve(sizeof(int)), length);
             reply.Append(key);
         }
 
-        return true;
+        return page.Next;
     }
 }

@@ -66,13 +66,8 @@ internal sealed class WaitingBatches(int shard, ShardSettings settings)
         }
     }
 
-    /// <summary>
-    /// Leadership is lost. Forwarded batches go back to their senders. Those of this node's connections go to <paramref name="again"/>, newest first: with a stamp all of them,
-    /// for whoever leads next finds what was appended; without one only those that looked, if no later batch of their connection appended something or was evaluated
-    /// before them. The rest is unknown if it appended something, else it gets a definite error.
-    /// </summary>
-    /// <param name="overtaken">Lanes of which a later batch has appended something already; null if there are none.</param>
-    public void LeadershipLost(Term term, List<CommandBatch> again, HashSet<object>? overtaken)
+    /// <summary>Leadership is lost: moves all batches to the list.</summary>
+    public void TakeAll(List<CommandBatch> to)
     {
         while (_release.TryTakeAny(out _))
         {
@@ -80,27 +75,7 @@ internal sealed class WaitingBatches(int shard, ShardSettings settings)
 
         while (_waiting.Count > 0)
         {
-            var batch = _waiting.PopBack();
-            if (batch is null) continue;
-            if (TryGiveBack(batch)) continue;
-            if (batch.HasStamp)
-            {
-                // A read before it would see what it has written.
-                if (HasAppended(batch)) (overtaken ??= []).Add(batch.Owner!.Lane);
-                batch.Rewind(term.Value);
-                again.Add(batch);
-                continue;
-            }
-
-            if (!HasAppended(batch) && batch.Owner is not ForwardOrigin && !batch.Progress.IsLate && !batch.IsOvertaken && overtaken?.Contains(batch.Owner!.Lane) != true)
-            {
-                batch.ClearReplies();
-                again.Add(batch);
-                continue;
-            }
-
-            (overtaken ??= []).Add(batch.Owner!.Lane);
-            Fail(batch, shard, term, ShardErrors.LeaderChanged);
+            if (_waiting.PopFront() is { } batch) to.Add(batch);
         }
 
         _first = 0;

@@ -11,7 +11,9 @@ namespace Cluster.Actors.Shards;
 /// Invariants:
 ///   F1 queued batches are sent in the order of submission; the end of a stream puts all that may be sent again back, in order;
 ///   F2 a stream is bound to one leader in one term: another target starts another stream;
-///   F3 every batch is completed by its time-out: with a definite error if it cannot have been appended, otherwise its writes as unknown.
+///   F3 every batch is completed by its time-out: with a definite error if it cannot have been appended, otherwise its writes as unknown;
+///   F4 the stream to a leader that hands over drains before it ends, and no queued batch goes anywhere meanwhile. Only that leader has
+///      the replies of reads and long replies: the session table does not keep them.
 /// What a crash of this node leaves: nothing; its clients' connections are gone, and what they sent is unknown to them.
 /// </summary>
 internal sealed class ForwardSender(int shard, Guid self, IShardPeers peers, ShardSettings settings, long firstStream)
@@ -47,11 +49,25 @@ internal sealed class ForwardSender(int shard, Guid self, IShardPeers peers, Sha
     private long _term;
     private bool _usable;
 
+    private bool _selfLeads;
+
+    /// <summary>F4: the leader that the batches in flight were sent to. The target may be the next one already.</summary>
+    private Drain? _drain;
+
+    private readonly record struct Drain(Guid Leader, long Term, long EndsAt);
+
     private readonly record struct InFlight(CommandBatch Batch, long Number);
 
     public int QueuedCount => _queued.Count;
 
     public int UnansweredCount => _inFlight.Count + _doubts.Count;
+
+    /// <summary>F4: new batches have to queue, also if this node leads.</summary>
+    public bool IsDraining => _drain is not null;
+
+    public bool CanTakeQueued => _queued.Count > 0 && !IsDraining;
+
+    private long StreamTerm => _drain?.Term ?? _term;
 
     /// <summary>Who may be asked for the leader while none is known.</summary>
     public void SetReplicas(Guid[] replicas) => _replicas = replicas;
@@ -62,22 +78,14 @@ internal sealed class ForwardSender(int shard, Guid self, IShardPeers peers, Sha
         Pump();
     }
 
-    /// <summary>Puts a batch back that was taken for an evaluation which left no trace.</summary>
+    /// <summary>Puts a batch back that this node took under a leadership that is over.</summary>
     public void EnqueueFirst(CommandBatch batch) => _queued.PushFront(batch);
-
-    /// <summary>Puts a batch back that was evaluated under a leadership that is over.</summary>
-    public void Retry(CommandBatch batch, long term)
-    {
-        batch.Rewind(term);
-        _queued.PushFront(batch);
-        Pump();
-    }
 
     /// <summary>Takes the oldest batch that was not sent, for this node's own evaluation once it leads.</summary>
     public bool TryTakeQueued(out CommandBatch batch)
     {
         batch = null!;
-        if (_queued.Count == 0) return false;
+        if (!CanTakeQueued) return false;
         batch = _queued.PopFront();
         return true;
     }
@@ -86,7 +94,8 @@ internal sealed class ForwardSender(int shard, Guid self, IShardPeers peers, Sha
     public void LeaderIs(Guid leader, long term, long now)
     {
         if (term < _term || leader == self || (term == _term && leader == _leader && _usable)) return;
-        EndStream();
+        if (IsDraining) LimitDrain(now);
+        else EndStream();
         _doubts.GiveUpOlderTerms(term, now + DoubtGrace);
         _doubts.Tick(now, _timeoutMicros);
         _leader = leader;
@@ -98,7 +107,7 @@ internal sealed class ForwardSender(int shard, Guid self, IShardPeers peers, Sha
     /// <summary>Nobody is known to lead: what was sent stays in doubt.</summary>
     public void NoLeader(long term)
     {
-        EndStream();
+        if (!IsDraining) EndStream();
         _term = Math.Max(_term, term);
         _usable = false;
     }
@@ -106,9 +115,20 @@ internal sealed class ForwardSender(int shard, Guid self, IShardPeers peers, Sha
     /// <summary>This node leads; its actor takes what is queued.</summary>
     public void SelfLeads(long term, long now)
     {
+        _selfLeads = true;
         NoLeader(term);
+        LimitDrain(now);
         _doubts.GiveUpOlderTerms(term, now + DoubtGrace);
         _doubts.Tick(now, _timeoutMicros);
+    }
+
+    /// <summary>Until this call, replies that name another leader are ignored: queued batches would overtake those taken here.</summary>
+    public void SelfStepsDown() => _selfLeads = false;
+
+    /// <summary>The leader of that term hands over. News of the election may arrive before its own notice.</summary>
+    public void HandOverBegan(long term)
+    {
+        if (term == _term && !IsDraining && _inFlight.Count > 0) BeginDrain();
     }
 
     public void Receive(Guid from, ForwardReply reply, long now)
@@ -117,7 +137,7 @@ internal sealed class ForwardSender(int shard, Guid self, IShardPeers peers, Sha
         {
             Answered(reply);
         }
-        else if (reply.Stream != _stream || from != _leader)
+        else if (reply.Stream != _stream || from != (_drain?.Leader ?? _leader))
         {
             if (reply.Outcome is ForwardOutcome.Refused or ForwardOutcome.Moving) _doubts.Refuse(reply.Stream, reply.Number);
         }
@@ -127,12 +147,18 @@ internal sealed class ForwardSender(int shard, Guid self, IShardPeers peers, Sha
         }
 
         bool news = reply.Term > _term || (reply.Term == _term && !_usable && (reply.Leader != _leader || reply.Leader == from));
-        if (reply.Leader != Guid.Empty && reply.Outcome != ForwardOutcome.Moving && news) LeaderIs(reply.Leader, reply.Term, now);
+        if (reply.Leader != Guid.Empty && reply.Outcome != ForwardOutcome.Moving && news && !_selfLeads) LeaderIs(reply.Leader, reply.Term, now);
         Pump();
     }
 
     /// <summary>A node is not heard any more: once there is another leader, nothing is waited for from that one.</summary>
-    public void LinkBroken(Guid peer) => _broken = peer;
+    public void LinkBroken(Guid peer)
+    {
+        _broken = peer;
+        if (peer != _drain?.Leader) return;
+        EndStream();
+        Pump();
+    }
 
     private long DoubtGrace => _leader == _broken ? 0 : DoubtGraceMicros;
 
@@ -140,7 +166,7 @@ internal sealed class ForwardSender(int shard, Guid self, IShardPeers peers, Sha
     public void LinkRestored(Guid peer)
     {
         if (_broken == peer) _broken = Guid.Empty;
-        if (!_usable || peer != _leader || _inFlight.Count == 0) return;
+        if (peer != (_drain?.Leader ?? _leader) || _inFlight.Count == 0) return;
         EndStream();
         Pump();
     }
@@ -155,11 +181,12 @@ internal sealed class ForwardSender(int shard, Guid self, IShardPeers peers, Sha
             batch.Complete();
         }
 
-        while (_inFlight.Count > 0 && Expired(_inFlight[0].Batch, now)) ForwardDoubts.GiveUp(_inFlight.PopFront().Batch, shard, _term);
+        while (_inFlight.Count > 0 && Expired(_inFlight[0].Batch, now)) ForwardDoubts.GiveUp(_inFlight.PopFront().Batch, shard, StreamTerm);
+        if (now >= _drain?.EndsAt) EndStream();
         _doubts.Tick(now, _timeoutMicros);
         Pump();
-        if (_usable && _inFlight.Count > 0) Check(now);
-        else if (!_usable && _queued.Count > 0 && now >= _probeAt) Probe(now);
+        if (_usable && !IsDraining && _inFlight.Count > 0) Check(now);
+        else if (!_usable && !_selfLeads && _queued.Count + _inFlight.Count > 0 && now >= _probeAt) Probe(now);
     }
 
     /// <summary>The actor stops: everything is completed with what is known.</summary>
@@ -172,13 +199,27 @@ internal sealed class ForwardSender(int shard, Guid self, IShardPeers peers, Sha
             batch.Complete();
         }
 
-        while (_inFlight.Count > 0) ForwardDoubts.GiveUp(_inFlight.PopFront().Batch, shard, _term);
+        while (_inFlight.Count > 0) ForwardDoubts.GiveUp(_inFlight.PopFront().Batch, shard, StreamTerm);
         _doubts.GiveUpAll();
+    }
+
+    private void BeginDrain()
+    {
+        _drain = new Drain(_leader, _term, long.MaxValue);
+        // Only that leader can say that it goes on.
+        _usable = false;
+    }
+
+    /// <summary>A leader is ready for the queued batches: the one before it answers soon or not at all.</summary>
+    private void LimitDrain(long now)
+    {
+        if (_drain is { } drain) _drain = drain with { EndsAt = Math.Min(drain.EndsAt, now + DoubtGraceMicros) };
     }
 
     private void Pump()
     {
-        while (_usable && _queued.Count > 0 && _inFlight.Count < settings.ForwardsInFlightMax)
+        if (IsDraining && _inFlight.Count == 0) EndStream();
+        while (_usable && CanTakeQueued && _inFlight.Count < settings.ForwardsInFlightMax)
         {
             var batch = _queued.PopFront();
             long number = _nextNumber++;
@@ -239,14 +280,14 @@ internal sealed class ForwardSender(int shard, Guid self, IShardPeers peers, Sha
         if (reply.Outcome is ForwardOutcome.Refused or ForwardOutcome.Moving)
             while (_inFlight.Count > 0 && _inFlight[_inFlight.Count - 1].Number >= reply.Number)
                 _queued.PushFront(_inFlight.PopBack().Batch);
-        EndStream();
-        if (reply.Outcome == ForwardOutcome.Moving)
+        if (reply.Outcome == ForwardOutcome.Moving && !IsDraining) BeginDrain();
+        if (IsDraining)
         {
-            // Only it can say that it goes on.
-            _usable = false;
+            if (reply.Outcome == ForwardOutcome.Stale) EndStream();
             return;
         }
 
+        EndStream();
         if (reply.Term == _term && reply.Leader == from)
         {
             // It does lead, only the stream was broken. If it remembers a later one of ours, the clock that gave our first number went back.
@@ -268,17 +309,20 @@ internal sealed class ForwardSender(int shard, Guid self, IShardPeers peers, Sha
             if (last.Batch.HasStamp)
             {
                 last.Batch.MayBeAppended = true;
-                if (last.Batch.EarlierTerm == 0) last.Batch.EarlierTerm = _term;
+                if (last.Batch.EarlierTerm == 0) last.Batch.EarlierTerm = StreamTerm;
                 _queued.PushFront(last.Batch);
                 if (last.Batch.Owner is { } owner) (wrote ??= []).Add(owner.Lane);
             }
             else if (last.Batch.HasWrite || last.Batch.IsOvertaken || _doubts.HasLane(older, last.Batch.Owner?.Lane) || (last.Batch.Owner is { } reader && wrote?.Contains(reader.Lane) == true))
             {
-                _doubts.Add(last.Batch, _stream, last.Number, _term);
+                _doubts.Add(last.Batch, _stream, last.Number, StreamTerm);
             }
             else _queued.PushFront(last.Batch);
         }
 
+        // It has had its time to answer.
+        if (_drain is { } drain) _doubts.GiveUpOlderTerms(_term, drain.EndsAt);
+        _drain = null;
         _stream++;
         _nextNumber = 1;
         _sentThrough = 0;

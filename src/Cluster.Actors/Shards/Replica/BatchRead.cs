@@ -5,11 +5,13 @@ using Cluster.Storage;
 namespace Cluster.Actors.Shards;
 
 /// <summary>
-/// Reads the values of a batch that are not in memory. While it runs the batch is its own. Comes back to the shard as a message;
-/// if the shard has stopped meanwhile it answers the batch itself.
+/// Reads the values and scans of a batch that memory cannot answer, and comes back to the shard as a message. The worker never touches
+/// the batch itself. The shard calls either <see cref="Finish"/> or <see cref="Abandon"/>.
 /// </summary>
 internal sealed class BatchRead(ShardStore store, CommandBatch batch, ColdValue[] values, ReplyDependency dependency, Term term, IShardMailbox mailbox) : IBlockingWork, IDeadLetterSuppression
 {
+    private readonly CommandBatch _standIn = batch.LendReplies();
+    private Func<bool>? _scansMustEnd;
     private int _settled;
 
     public CommandBatch Batch => batch;
@@ -21,29 +23,61 @@ internal sealed class BatchRead(ShardStore store, CommandBatch batch, ColdValue[
 
     public Exception? Failure { get; private set; }
 
+    private bool IsAbandoned => Volatile.Read(ref _settled) != 0;
+
+    /// <summary>False if too much waits already. The commands that need the disk are refused then, and the read is over.</summary>
+    /// <param name="scansEndAt">Scans end then with the keys that they have, in monotonic µs.</param>
+    public bool TryStart(BlockingWorkers workers, MonotonicClock clock, long scansEndAt)
+    {
+        bool scans = Array.Exists(values, static value => value.Page is not null);
+        if (scans) _scansMustEnd = EndOfScans(clock, scansEndAt);
+        if (scans ? workers.TryRunScan(this) : workers.TryRun(this)) return true;
+        ColdValue.Release(values);
+        Refuse(scans ? ShardErrors.ScansBusy : ShardErrors.ReadersBusy);
+        Finish();
+        return false;
+    }
+
     public void Run()
     {
         try
         {
+            long steps = ScanReader.BatchStepsMax;
             foreach (var value in values)
-                if (!CommittedReader.CopyFromDisk(store, batch, value)) throw new ValueGoneException();
+            {
+                if (IsAbandoned) break;
+                if (value.Page is not null) ScanReader.Answer(store, _standIn, value, ref steps, _scansMustEnd!);
+                else if (!CommittedReader.CopyFromDisk(store, _standIn, value)) throw new ValueGoneException();
+            }
         }
-        catch (Exception e) when (e is StorageException or IOException or ObjectDisposedException or InvalidOperationException)
+        catch (Exception e) when (e is StorageException or IOException or ObjectDisposedException or InvalidOperationException or OutOfMemoryException)
         {
             Failure = e;
         }
 
         ColdValue.Release(values);
-        // Whoever comes second finds the batch's last word its own: the message, or the shard that gave up.
+        // Of the worker and a shard that gives up, the second releases the stand-in.
         if (Interlocked.Exchange(ref _settled, 1) == 0) mailbox.Post(this);
-        else GiveUp();
+        else _standIn.Release();
     }
 
-    /// <summary>The shard stops: no message will be taken any more.</summary>
+    /// <summary>Gives the batch its replies. After a failure the commands that needed the disk have an error.</summary>
+    public void Finish()
+    {
+        if (Failure is not null) Refuse(Failure is OutOfMemoryException ? ShardErrors.ReadersBusy : ShardErrors.Failed);
+        batch.ReclaimReplies(_standIn);
+    }
+
+    /// <summary>The batch goes on without any reply. The worker stops at the next value or key.</summary>
     public void Abandon()
     {
-        if (Interlocked.Exchange(ref _settled, 1) != 0) GiveUp();
+        if (Interlocked.Exchange(ref _settled, 1) != 0) _standIn.Release();
     }
 
-    private void GiveUp() => WaitingBatches.Fail(batch, batch.Shard, term, ShardErrors.Stopping);
+    private Func<bool> EndOfScans(MonotonicClock clock, long at) => () => IsAbandoned || clock.Now >= at;
+
+    private void Refuse(ReadOnlySpan<byte> error)
+    {
+        foreach (var value in values) _standIn.SetError(value.Command, error);
+    }
 }

@@ -35,7 +35,7 @@ internal sealed partial class ShardReplica
 
         MoveLargeWrites(now);
 
-        if (_queue.Count > 0 || (CanEvaluate && _forwards.QueuedCount > 0)) _mailbox.Post(Wake.Instance);
+        if (_queue.Count > 0 || (CanEvaluate && _forwards.CanTakeQueued)) _mailbox.Post(Wake.Instance);
         FlushBurst(now);
         Settle(now);
     }
@@ -46,7 +46,7 @@ internal sealed partial class ShardReplica
 
     private void Submit(CommandBatch batch)
     {
-        if (CanEvaluate) Evaluate(batch);
+        if (CanEvaluate && !_forwards.IsDraining) Evaluate(batch);
         else if (_forwards.QueuedCount >= _services.Settings.QueueBatchesMax) Refuse(batch, ShardErrors.NoLeader);
         else _forwards.Enqueue(batch);
     }
@@ -56,33 +56,11 @@ internal sealed partial class ShardReplica
     {
         long now = _clock.Now;
         FlushBurst(now);
-        // Of the replica before this one: it was answered when that one left.
+        // It was abandoned, and its batch has gone on without it.
         if (!_reads.Remove(read)) return;
-        var batch = read.Batch;
-        if (!read.Term.IsNone && (!_leading || _ledTerm != read.Term))
-        {
-            // Also if a value was cut meanwhile.
-            if (WaitingBatches.TryGiveBack(batch))
-            {
-            }
-            else if (batch.HasStamp) _forwards.Retry(batch, read.Term.Value);
-            else WaitingBatches.Fail(batch, _shard, read.Term, ShardErrors.LeaderChanged);
-        }
-        else if (read.Failure is { } failure)
-        {
-            _journal.Error(failure, "reading values from disk has failed");
-            WaitingBatches.Fail(batch, _shard, read.Term, ShardErrors.Failed);
-        }
-        else if (read.Dependency.IsNone)
-        {
-            batch.Complete();
-        }
-        else
-        {
-            batch.Progress.IsLate = true;
-            _waiting.Add(batch, read.Dependency);
-        }
-
+        if (read.Failure is { } failure) _journal.Error(failure, "reading values from disk has failed");
+        read.Finish();
+        AnswerWhen(read.Batch, read.Dependency);
         Settle(now);
     }
 
@@ -142,6 +120,7 @@ internal sealed partial class ShardReplica
 
     private void Evaluate(CommandBatch batch)
     {
+        batch.Progress.Order = ++_batchesTaken;
         if (batch.IsAdministrative)
         {
             Administer(batch);
@@ -182,7 +161,12 @@ internal sealed partial class ShardReplica
     private void Finish(CommandBatch batch, List<ColdValue> cold, in ReplyDependency dependency)
     {
         if (cold.Count > 0) ReadCold(batch, cold, dependency, _ledTerm);
-        else if (dependency.IsNone) batch.Complete();
+        else AnswerWhen(batch, dependency);
+    }
+
+    private void AnswerWhen(CommandBatch batch, in ReplyDependency dependency)
+    {
+        if (dependency.IsNone) batch.Complete();
         else _waiting.Add(batch, dependency);
     }
 
@@ -214,14 +198,11 @@ internal sealed partial class ShardReplica
     private void ReadCold(CommandBatch batch, List<ColdValue> values, ReplyDependency dependency, Term term)
     {
         var read = new BatchRead(_store, batch, values.ToArray(), dependency, term, _mailbox);
-        if (_services.Workers.TryRun(read))
-        {
-            _reads.Add(read);
-            return;
-        }
-
-        ColdValue.Release(values);
-        WaitingBatches.Fail(batch, _shard, term, ShardErrors.ReadersBusy);
+        batch.Progress.IsLate = true;
+        // Half of the time-out is left for the leadership round and the way back.
+        long scansEndAt = _clock.Now + (long)_services.Settings.WriteTimeout.TotalMicroseconds / 2;
+        if (read.TryStart(_services.Workers, _clock, scansEndAt)) _reads.Add(read);
+        else AnswerWhen(batch, dependency);
     }
 
     /// <summary>One notice to the core and one wake of the writer for everything that was appended since the last.</summary>

@@ -5,7 +5,7 @@ namespace Cluster.Actors.Shards;
 
 // A planned change of the leader, without an error or a long pause at clients.
 //
-// Order of things: 0. the core waits, while clients are served, until the next leader is close behind; 1. it stops appending; each sender of forwards is told the first number that was not accepted (Moving), and from
+// Order of things: 0. the core waits, while clients are served, until the next leader is close behind; 1. it stops accepting; each sender of forwards is told the first number that was not accepted (Moving), and from
 // then on keeps its batches, as this node keeps those of its own clients; 2. what was accepted before is answered: the core holds TimeoutNow back while
 // replies wait (for half of the transfer's time at most); 3. the target wins, its notice is the news that everybody who keeps batches waits for.
 // Invariant H1: between 1 and the end nothing is accepted, so a batch that comes in that time is appended by the next leader or, if the transfer
@@ -155,7 +155,7 @@ internal sealed partial class ShardReplica
     {
         get
         {
-            if (_waiting.Count > 0) return true;
+            if (_waiting.Count + _held.Count > 0) return true;
             foreach (var read in _reads)
                 if (!read.Term.IsNone) return true;
             return false;

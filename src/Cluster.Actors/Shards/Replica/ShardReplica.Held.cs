@@ -15,7 +15,9 @@ internal sealed partial class ShardReplica
     private const long FetchBytesMax = 512L << 20;
 
     private readonly HeldBatches _held = new();
-    private readonly List<HeldBatch> _dropped = [];
+
+    /// <summary>Held batches were accepted, so they go on during a hand-over as well.</summary>
+    private bool CanResume => _leading && _core.CanFinishAccepted && Fenced is null;
 
     public void ValuesFetched(ValueFetch fetch)
     {
@@ -32,7 +34,7 @@ internal sealed partial class ShardReplica
             else _held.SetFetch(held, null);
         }
 
-        if (CanEvaluate) ResumeLane(held.Lane);
+        if (CanResume) ResumeLane(held.Lane);
         FlushBurst(now);
         Settle(now);
     }
@@ -129,48 +131,6 @@ internal sealed partial class ShardReplica
     {
         long oldest = now - (long)_services.Settings.WriteTimeout.TotalMicroseconds;
         while (_held.FirstOlderThan(oldest) is { } held) RefuseHeld(held, WhyHeld);
-        if (CanEvaluate) ResumeHeld();
-    }
-
-    /// <summary>
-    /// Leadership is lost. Forwarded batches go back to their senders. Returns the lanes of which something was appended; what has a stamp or left no trace goes to
-    /// <see cref="_again"/>, of each lane the newest first.
-    /// </summary>
-    private HashSet<object>? DropHeld()
-    {
-        if (_held.Count == 0) return null;
-        HashSet<object>? overtaken = null;
-        _dropped.Clear();
-        _held.TakeAll(_dropped);
-        foreach (var held in _dropped)
-        {
-            var batch = held.Batch;
-            if (held.Cold is { } cold) ColdValue.Release(cold);
-            if (WaitingBatches.TryGiveBack(batch)) continue;
-            if (batch.HasStamp)
-            {
-                if (WaitingBatches.HasAppended(batch)) (overtaken ??= []).Add(held.Lane);
-                batch.Rewind(_ledTerm.Value);
-                _again.Add(batch);
-            }
-            else if (WaitingBatches.HasAppended(batch))
-            {
-                (overtaken ??= []).Add(held.Lane);
-                WaitingBatches.Fail(batch, _shard, _ledTerm, ShardErrors.LeaderChanged);
-            }
-            else if (batch.Owner is ForwardOrigin)
-            {
-                batch.ClearReplies();
-                Refuse(batch, ShardErrors.LeaderChanged);
-            }
-            else
-            {
-                batch.ClearReplies();
-                _again.Add(batch);
-            }
-        }
-
-        _dropped.Clear();
-        return overtaken;
+        if (CanResume) ResumeHeld();
     }
 }

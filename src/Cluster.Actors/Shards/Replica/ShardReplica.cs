@@ -34,7 +34,6 @@ internal sealed partial class ShardReplica
     private readonly LogCopies _logCopies;
     private readonly ReplicaRegistry _registry;
     private readonly ShardCell _cell;
-    private readonly List<CommandBatch> _again = [];
     private readonly List<ColdValue> _cold = [];
 
     /// <summary>Reads from disk under way.</summary>
@@ -204,6 +203,7 @@ internal sealed partial class ShardReplica
                 _source.Acknowledged(from, ack.Ack.Durable, _core, now);
                 break;
             case VoteRequestMessage vote:
+                _forwards.HandOverBegan(vote.Request.TransferFrom.Value);
                 _core.Receive(from, vote.Request, now);
                 break;
             case VoteReplyMessage vote:
@@ -213,6 +213,7 @@ internal sealed partial class ShardReplica
                 _core.Receive(from, notice.Notice, now);
                 break;
             case TimeoutNowMessage order:
+                _forwards.HandOverBegan(order.Order.Term.Value);
                 _core.Receive(from, order.Order, now);
                 break;
             case NotAMemberMessage removed:
@@ -224,6 +225,7 @@ internal sealed partial class ShardReplica
                 break;
             case ForwardReply reply:
                 _forwards.Receive(from, reply, now);
+                if (CanEvaluate && _forwards.CanTakeQueued) _mailbox.Post(Wake.Instance);
                 break;
             case ArgumentsAhead ahead:
                 if (_ahead.TryAdd(ahead.Stamp, ahead.Bytes, now)) Send(from, new ArgumentsHeld(ahead.Stamp));
@@ -368,8 +370,7 @@ internal sealed partial class ShardReplica
         LoseLeadership(LeadershipLoss.None);
         LeaveLargeWrites();
         if (interrupted is not null) WaitingBatches.Fail(interrupted, _shard, _ledTerm, ShardErrors.Failed);
-        foreach (var read in _reads) read.Abandon();
-        _reads.Clear();
+        RefuseLocalReads();
         EndTransfers();
         RefuseBookmarks(ShardErrors.Stopping);
         RefuseReaders();

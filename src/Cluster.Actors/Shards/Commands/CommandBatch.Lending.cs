@@ -1,0 +1,32 @@
+namespace Cluster.Actors.Shards;
+
+// A worker that reads from disk writes into a stand-in, so the batch itself can leave at any moment. No reply is copied.
+public sealed partial class CommandBatch
+{
+    /// <summary>Moves the replies to a new batch with the same commands. Only unanswered commands have their arguments there.</summary>
+    internal CommandBatch LendReplies()
+    {
+        var standIn = Rent();
+        for (int i = 0; i < Count; i++)
+        {
+            if (IsAnswered(i)) standIn.Add(_commands[i].Kind);
+            else standIn.Add(_commands[i].Kind, Key(i), Value(i), _commands[i].Flags);
+        }
+
+        SwapReplies(standIn);
+        return standIn;
+    }
+
+    /// <summary>Ends <see cref="LendReplies"/> and releases the stand-in.</summary>
+    internal void ReclaimReplies(CommandBatch standIn)
+    {
+        SwapReplies(standIn);
+        standIn.Release();
+    }
+
+    private void SwapReplies(CommandBatch other)
+    {
+        (_replies, other._replies) = (other._replies, _replies);
+        (_replyBytes, other._replyBytes) = (other._replyBytes, _replyBytes);
+    }
+}

@@ -1,0 +1,11 @@
+namespace Cluster.Storage.Keys;
+
+/// <summary>A key of a <see cref="ScanPage"/>.</summary>
+/// <param name="Position">Its place in the scan order. Several keys may share one.</param>
+public readonly record struct ScannedKey(uint Position, ValueLocation Location)
+{
+    /// <summary>The position after all keys.</summary>
+    internal const long EndPosition = 1L << 32;
+
+    internal static uint PositionOf(in KeyHash hash) => (uint)(KeyDirectory.Reverse(hash.Low) >> 32);
+}

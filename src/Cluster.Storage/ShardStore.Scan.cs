@@ -1,0 +1,29 @@
+using Cluster.Storage.Keys;
+
+namespace Cluster.Storage;
+
+public sealed partial class ShardStore
+{
+    /// <summary>Keys by which a page may exceed the count that was asked for. More than a bucket holds.</summary>
+    private const int ScanSurplusMax = 256;
+
+    /// <summary>
+    /// About <paramref name="count"/> keys from a position on. With pending records the page depends on <see cref="LastPendingLsn"/>
+    /// and costs a look at every pending operation. Owner only; never touches the disk.
+    /// </summary>
+    public ScanPage TakeScanPage(uint from, int count, bool withPending)
+    {
+        var keys = new List<ScannedKey>();
+        var pending = withPending ? _state.Overlay : null;
+        var end = pending is { WholeShardLsn.IsNone: false } ? ScannedKey.EndPosition : _state.Directory.ScanAsWriter(from, count, pending, keys);
+        pending?.CollectPuts(from, end, keys);
+        while (keys.Count - ScanSurplusMax > count && end - from > 1)
+        {
+            end -= (end - from) / 2;
+            keys.RemoveAll(key => key.Position >= end);
+            keys.TrimExcess();
+        }
+
+        return new ScanPage(_files, keys, end == ScannedKey.EndPosition ? 0 : (uint)end);
+    }
+}

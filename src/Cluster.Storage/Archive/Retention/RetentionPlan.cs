@@ -35,7 +35,7 @@ public sealed record RetentionPlan(IReadOnlyList<ArchiveObject> Deletions, IRead
 
     /// <param name="catalog">Of the archive.</param>
     /// <param name="policy">What is to stay.</param>
-    /// <param name="now">µs since 1970. It decides only when tails go whose records are in segments too.</param>
+    /// <param name="now">µs since 1970. Used for T3 alone, and only if the store has no modification times.</param>
     public static RetentionPlan Make(ArchiveCatalog catalog, RetentionPolicy policy, long now)
     {
         var objects = catalog.Objects.Where(catalog.IsUsable).ToList();
@@ -53,10 +53,12 @@ public sealed record RetentionPlan(IReadOnlyList<ArchiveObject> Deletions, IRead
         bool IsCovered(ArchiveRange range) => !chains[range.Shard].Times.IsDatedByUpload(range.Last)
             && spared[range.Shard].Any(chain => chain.StartMark.Lsn < range.Last)
             && spared[range.Shard].All(chain => chain.StartMark.Lsn >= range.Last || chain.End >= range.Last);
+        bool IsLeftOver(ArchiveObject tail) => (catalog.LastStoredAt - catalog.StoredAt(tail) ?? now - tail.CreatedAt) > TailAgeMicros;
+
         bool MayGo(ArchiveObject value) => value.Kind switch
         {
             ArchiveObjectKind.Snapshot => shards[value.Ranges[0].Shard].Oldest is { } oldest && value.Ranges[0].Last < oldest.Ranges[0].Last,
-            ArchiveObjectKind.Tail => value.Ranges.All(IsOld) || (now - value.CreatedAt > TailAgeMicros && value.Ranges.All(range => IsOld(range) || IsCovered(range))),
+            ArchiveObjectKind.Tail => value.Ranges.All(range => IsOld(range) || (IsLeftOver(value) && IsCovered(range))),
             _ => IsOld(value.Ranges[0]),
         };
 

@@ -29,8 +29,6 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
     /// <summary>How long the shards of this node may take to get other leaders. Each gives up by itself earlier.</summary>
     private static readonly TimeSpan HandOverTimeout = TimeSpan.FromSeconds(4);
 
-    private const double RenewalSpreadSeconds = 30;
-
     private static readonly TimeSpan LeaderPoll = TimeSpan.FromMilliseconds(5);
 
     private readonly LoadedSettings _loaded;
@@ -45,6 +43,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
     /// <summary>Of everything that shards measure.</summary>
     private readonly TimeProvider _time = BootClock.Instance ?? TimeProvider.System;
     private readonly FeatureRange _levels = FeatureRange.OfThisProcess();
+    private readonly CancellationTokenSource _stopRenewing = new();
     private volatile IActorRef? _guardian;
     private NodeStorage? _storage;
     private RespServices? _resp;
@@ -55,6 +54,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
     private NodeContext? _node;
     private ClockKeeper? _clockKeeper;
     private Task _becomingReady = Task.CompletedTask;
+    private Task _renewing = Task.CompletedTask;
     private volatile bool _stopping;
     private int _started;
 
@@ -95,7 +95,6 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         if (_settings.Tls.AreGiven)
         {
             _certificate = new NodeCertificate(_settings.Tls, _log);
-            _certificate.Renewed += () => _ = ShowRenewedCertificateAsync();
             _health.Certificate = _certificate;
         }
 
@@ -103,6 +102,9 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         if (_settings.SecretFile.Length > 0) _secretFile = new WatchedFile(TakeUpSecrets, _settings.SecretFile);
         _actors = new ActorSystemRunner(_settings, _loaded.AkkaConfig, _certificate, _logs, Populate);
         _actors.Start();
+        if (_certificate is null) return;
+        var renewal = new CertificateRenewal(_node!, _actors, HandOverAsync, _settings.WriteTimeout, _log);
+        _renewing = renewal.RunAsync(_certificate, _stopRenewing.Token);
     }
 
     /// <summary>A node that must not run says so before it listens to anybody.</summary>
@@ -126,18 +128,6 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         {
             _log.LogError("the former shared secrets stay: {File}: {Cause}", _settings.SecretFile, e.Message);
         }
-    }
-
-    /// <summary>
-    /// An ActorSystem shows one certificate for life, so there has to be another one. Nodes whose certificates were renewed in one go take their turns, by chance,
-    /// and each gives away what it leads before.
-    /// </summary>
-    private async Task ShowRenewedCertificateAsync()
-    {
-        await Task.Delay(TimeSpan.FromSeconds(RenewalSpreadSeconds * Random.Shared.NextDouble())).ConfigureAwait(false);
-        if (_stopping || _actors is null) return;
-        await HandOverAsync().ConfigureAwait(false);
-        if (!_stopping) _actors.Rebuild("the certificate was renewed");
     }
 
     void INodeHost.Refused(string line) => _refused.TrySetResult(line);
@@ -241,6 +231,9 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         _secretFile?.Dispose();
         _certificate?.Dispose();
         _health.NotReadyBecause = "stopping";
+        await _stopRenewing.CancelAsync().ConfigureAwait(false);
+        await _renewing.ConfigureAwait(false);
+        _stopRenewing.Dispose();
         if (_listeners is not null) await _listeners.StopAcceptingClientsAsync().ConfigureAwait(false);
         await HandOverAsync().ConfigureAwait(false);
         if (_listeners is not null) await _listeners.DisposeAsync().ConfigureAwait(false);

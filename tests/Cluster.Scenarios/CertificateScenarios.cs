@@ -1,0 +1,110 @@
+using System.Globalization;
+using Cluster.Scenarios.Harness;
+using Xunit;
+using Xunit.Abstractions;
+
+namespace Cluster.Scenarios;
+
+/// <summary>What clients and the command line see of the nodes' certificates.</summary>
+public class CertificateScenarios(ITestOutputHelper output)
+{
+    [Theory]
+    [InlineData(1)]
+    [InlineData(3)]
+    public async Task Clients_see_no_error_while_every_node_takes_up_a_renewed_certificate(int count)
+    {
+        using var folder = new Folder();
+        Certificates.Issue(folder.Path, days: 90);
+        using var cluster = new EncryptedNodes(folder.Path, count);
+        try
+        {
+            await cluster.StartAsync();
+            await cluster.IsWholeAsync();
+            await cluster.AreMembersAsync();
+            await using var load = new CountingLoad([.. cluster.All.Select(node => node.RespPort)]);
+            for (int round = 1; round <= Scale.Rounds; round++)
+            {
+                await load.MoreAsync(100);
+                Certificates.Issue(folder.Path, days: 90 + round);
+                foreach (var node in cluster.All)
+                    await Poll.UntilAsync($"{node.Name} has a new ActorSystem", () => node.Log.Find(0, "in cluster ").Length > round);
+                await cluster.IsWholeUnderLoadAsync();
+                await cluster.AreMembersAsync();
+            }
+
+            await load.MoreAsync(100);
+            await load.StopAsync();
+            Assert.Equal(0, load.Closed);
+            output.WriteLine($"{load.Acknowledged} rounds without an error");
+            foreach (var node in cluster.All) output.WriteLine(string.Join('\n', node.Log.Find(0, "new ActorSystem", "after a pause")));
+        }
+        catch
+        {
+            output.WriteLine(cluster.Logs());
+            throw;
+        }
+    }
+
+    [Theory]
+    [InlineData("DNS:other.example", "other.example", "")]
+    [InlineData("DNS:cluster.internal", "", "mine.example")]
+    [InlineData("IP:127.0.0.1", "", "mine.example")]
+    public async Task The_command_line_speaks_only_to_a_certificate_with_the_expected_name(string name, string accepted, string refused)
+    {
+        using var folder = new Folder();
+        string at = folder.Path;
+        Certificates.Issue(at, days: 90);
+        Shell.Run(
+            "openssl", "req", "-x509", "-key", $"{at}/node.pem", "-subj", "/CN=node", "-addext", $"subjectAltName={name}",
+            "-CA", $"{at}/authority.pem", "-CAkey", $"{at}/authority.key", "-out", $"{at}/named.pem");
+        using var node = new Member(
+            "node", $"{at}/data", 0, $"cluster.tls.certificate={at}/named.pem", $"cluster.tls.key={at}/node.pem", "cluster.resp.tls=on");
+        await node.StartAsync();
+
+        Assert.Null(Ask(accepted));
+        Assert.Matches("code 2 .*the certificate of 127.0.0.1 is for", Ask(refused) ?? "accepted");
+
+        string? Ask(string expected) => Shell.Try(
+            "env", $"SSL_CERT_FILE={at}/authority.pem", $"CLUSTER_TLS_NAME={expected}",
+            NodeProcess.DefaultProgram, "level", "--at", $"tls://127.0.0.1:{node.RespPort}");
+    }
+
+    private sealed class EncryptedNodes : NodeGroup
+    {
+        public EncryptedNodes(string folder, int count)
+        {
+            int[] ports = [.. Enumerable.Range(0, count).Select(_ => Ports.Take())];
+
+            // A busy machine must cause neither an election nor a time-out: any error is the renewal's.
+            string[] common =
+            [
+                Certificates.SeedNodes(ports), $"cluster.bootstrap-expect={count}", $"cluster.secret-file={folder}/secret",
+                $"cluster.tls.certificate={folder}/node.pem", "cluster.election-timeout=2s", "cluster.write-timeout=15s",
+            ];
+            All = [.. ports.Select((port, i) => new Member($"node-{i + 1}", Path.Combine(folder, $"{i + 1}"), port, common))];
+            foreach (var node in All) node.Variables["SSL_CERT_FILE"] = Path.Combine(folder, "authority.pem");
+        }
+    }
+
+    /// <summary>Each connection increments a counter of its own and reads it, at the leader and at its node. It repeats nothing.</summary>
+    private sealed class CountingLoad : ClientLoad
+    {
+        private const int Connections = 9;
+
+        private readonly int[] _counts = new int[Connections];
+
+        public CountingLoad(int[] ports) : base(ports, TimeSpan.FromMilliseconds(10)) => Begin(Connections);
+
+        public Task StopAsync() => EndAsync();
+
+        protected override async Task RoundAsync(int connection, RespClient client)
+        {
+            string key = $"counter:{connection}", expected = (++_counts[connection]).ToString(CultureInfo.InvariantCulture);
+            await client.SendAsync([["INCR", key], ["GET", key], ["READONLY"], ["GET", key], ["READWRITE"]]);
+            var replies = await client.ReceiveAsync(5);
+            Assert.All(replies, reply => Assert.False(reply.Kind == ReplyKind.Error, reply.Text));
+            Assert.Equal((expected, expected), (replies[0].Text, replies[1].Text));
+            NoteAcknowledged();
+        }
+    }
+}

@@ -114,6 +114,9 @@ public sealed record ClusterSettings
 
     public required Endpoint Http { get; init; }
 
+    /// <summary>Further names under which browsers may reach HTTP.</summary>
+    public required IReadOnlyList<string> HttpAllowedHosts { get; init; }
+
     public required Endpoint Remoting { get; init; }
 
     /// <summary>Full Akka addresses.</summary>

@@ -114,6 +114,7 @@ public static class SettingsLoader
             RespTls = reader.Switch("cluster.resp.tls"),
             RespAnnounced = new Endpoint(reader.Text("cluster.resp.announce-host"), reader.Port("cluster.resp.announce-port")),
             Http = new Endpoint(reader.Text("cluster.http.host"), reader.Port("cluster.http.port")),
+            HttpAllowedHosts = reader.TextList("cluster.http.allowed-hosts", "a list of host names"),
             Remoting = new Endpoint(reader.Text("akka.remote.dot-netty.tcp.hostname"), reader.Port("akka.remote.dot-netty.tcp.port")),
             SeedNodes = [.. seeds],
         };

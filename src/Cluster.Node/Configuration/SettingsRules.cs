@@ -26,6 +26,9 @@ internal static partial class SettingsRules
         foreach (string seed in settings.SeedNodes) CheckSeed(seed, settings.Name, settings.EnableSsl);
         CheckEndpoint("cluster.resp.host", settings.Resp.Host);
         CheckEndpoint("cluster.http.host", settings.Http.Host);
+        foreach (string host in settings.HttpAllowedHosts)
+            Require(Uri.CheckHostName(host) != UriHostNameType.Unknown,
+                $"cluster.http.allowed-hosts: expected host names without scheme, port or wildcard, got '{host}'");
         CheckEndpoint("akka.remote.dot-netty.tcp.hostname", settings.Remoting.Host);
         CheckPorts(settings);
         CheckExposure(settings, warnings);

@@ -72,7 +72,7 @@ internal sealed class Listeners : IAsyncDisposable
         var topology = new TopologyGatherer(resp.NodeId, resp.Topology, settings.Secret);
         var slots = new SlotsEndpoint(resp, settings.Secret);
         var archive = new ArchiveGatherer(resp, settings.Secret);
-        var guard = new HttpGuard(settings.Secret, !SettingsRules.IsLoopback(settings.Http.Host));
+        var guard = new HttpGuard(settings.Secret, !SettingsRules.IsLoopback(settings.Http.Host), new BrowserGuard(settings));
         application.Run(new HttpEndpoints(resp, health, topology, slots, archive, guard).HandleAsync);
         try
         {

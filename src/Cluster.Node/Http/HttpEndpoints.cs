@@ -26,6 +26,12 @@ internal sealed class HttpEndpoints(RespServices resp, NodeHealth health, Topolo
             return;
         }
 
+        if (guard.Forbids(context.Request) is { } reason)
+        {
+            await Answer(context, StatusCodes.Status403Forbidden, Plain, body, reason).ConfigureAwait(false);
+            return;
+        }
+
         if (path.StartsWithSegments(SlotsEndpoint.Path, StringComparison.Ordinal))
         {
             await Answer(context, await slots.HandleAsync(context, body).ConfigureAwait(false), Json, body, null).ConfigureAwait(false);

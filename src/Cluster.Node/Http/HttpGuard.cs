@@ -9,10 +9,14 @@ namespace Cluster.Node.Http;
 /// Who may ask over HTTP: where it listens on more than loopback, whoever shows the shared secret, as a bearer token or as a password. Only the two answers about health are for
 /// everybody: they say nothing, and who asks for them (balancers, kubelets) has no secret.
 /// </summary>
-internal sealed class HttpGuard(SharedSecrets secrets, bool isExposed)
+internal sealed class HttpGuard(SharedSecrets secrets, bool isExposed, BrowserGuard browsers)
 {
     public bool Admits(HttpRequest request) =>
         !isExposed || !secrets.AreNeeded || request.Path.StartsWithSegments("/health", StringComparison.Ordinal) || HasSecret(request.Headers.Authorization.ToString());
+
+    /// <summary>Why a request that may be a foreign page's is refused, with or without the secret; null if it is not.</summary>
+    public string? Forbids(HttpRequest request) =>
+        browsers.Refusal(request, secrets.AreNeeded && HasSecret(request.Headers.Authorization.ToString()));
 
     public static void Refuse(HttpResponse response) => response.Headers.WWWAuthenticate = new[] { "Bearer", "Basic realm=\"cluster\"" };
 

@@ -43,6 +43,9 @@ public sealed class ClockScenarios(ITestOutputHelper output) : IDisposable
         RunAsync(new ThreeNodes(Settings), async (cluster, clocks, promises) =>
         {
             await Task.WhenAll(cluster.All.Select(node => node.KillAsync()));
+
+            // The machine has not rebooted, so these files would tell the time without any wall clock.
+            foreach (var node in cluster.All) File.Delete(Path.Combine(node.Folder, "clock.state"));
             clocks[0].Set(offset);
             await cluster.StartAsync();
             await promises.CheckAsync("while the clock is wrong");
@@ -88,7 +91,7 @@ public sealed class ClockScenarios(ITestOutputHelper output) : IDisposable
 
     private static async Task SetRightAndLeadAsync(Member node, WallClock clock)
     {
-        await Poll.UntilAsync("the node reports its clock", () => node.Log.Find(0, "clock of this node").Length > 0);
+        await Poll.UntilAsync("the node reports its clock", () => node.Log.Find(0, "clock of this node is wrong").Length > 0);
         int from = node.Log.Count;
         clock.Set(0);
         await Poll.UntilAsync("its clock agrees", () => node.Log.Find(from, "within the permitted skew of its peers").Length > 0);

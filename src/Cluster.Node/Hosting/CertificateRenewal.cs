@@ -17,7 +17,7 @@ internal sealed class CertificateRenewal(NodeContext node, ActorSystemRunner act
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(5);
 
-    /// <summary>Turns follow the time of day, so that no two nodes are away together, whenever each got its file.</summary>
+    /// <summary>Turns follow the agreed time of day, so that no two nodes are away together, whenever each got its file.</summary>
     public static TimeSpan UntilTurn(int place, int nodes, DateTimeOffset now)
     {
         if (nodes <= 1) return TimeSpan.Zero;
@@ -38,7 +38,8 @@ internal sealed class CertificateRenewal(NodeContext node, ActorSystemRunner act
                 if (ReferenceEquals(actors.ShownCertificate, certificate.Current)) continue;
                 var nodes = node.Topology?.Content.Nodes ?? [];
                 int place = nodes.Count(other => other.Id.CompareTo(node.Contact.Self.Id) < 0);
-                await Task.Delay(UntilTurn(place, nodes.Length, TimeProvider.System.GetUtcNow()), stopping).ConfigureAwait(false);
+                var now = TimeProvider.System.GetUtcNow().AddMicroseconds(-node.Clocks.WallError);
+                await Task.Delay(UntilTurn(place, nodes.Length, now), stopping).ConfigureAwait(false);
                 if (node.Shards is { } shards) await ReplaceWhileServingAsync(shards, stopping).ConfigureAwait(false);
                 else await ReplaceAsync(() => true, stopping).ConfigureAwait(false);
             }

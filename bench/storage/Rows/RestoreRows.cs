@@ -35,7 +35,14 @@ internal static class RestoreRows
         var store = FolderObjectStore.Open(Path.Combine(folder, "archive"));
         long bytes = 0;
         for (var shard = 0; shard < Shards; shard++)
-            bytes += Fill(store, shard, place.Options.Quick ? 1 : 4);
+            bytes += Fill(store, shard, place.Options.Quick ? 1 : 4, SegmentBytes);
+        Fill(store, shard: -1, segments: 1, segmentBytes: 4096);
+        var info = new ArchiveInfo
+        {
+            Sequence = 1, ClusterId = Cluster, Generation = 0, ShardCount = Shards, CreatedAt = 1, HashSlots = [],
+            Settings = new Dictionary<string, string>(),
+        };
+        store.PutAsync(Root.Path + info.Name, ObjectContent.FromBytes(info.Encode()), PutCondition.None).GetAwaiter().GetResult();
         place.Settle();
         var raw = RawDevice.WritesPerSecond(folder, 1 << 20, TimeSpan.FromSeconds(1)) * (1 << 20) / 1e6;
 
@@ -54,7 +61,7 @@ internal static class RestoreRows
     }
 
     /// <summary>Returns the bytes of the log.</summary>
-    private static long Fill(FolderObjectStore store, int shard, int segments)
+    private static long Fill(FolderObjectStore store, int shard, int segments, int segmentBytes)
     {
         var random = new Random(shard);
         var record = new byte[RecordFormat.HeaderBytes + (int)KeyOperationWriter.Length(16, ValueBytes, 0)];
@@ -63,11 +70,11 @@ internal static class RestoreRows
         long bytes = 0;
         for (var segment = 0; segment < segments; segment++)
         {
-            var plain = new MemoryStream(SegmentBytes + (1 << 20));
+            var plain = new MemoryStream(segmentBytes + (1 << 20));
             var first = lsn.Next;
             using (var writer = new RecordFileWriter(plain, new SegmentHeader(shard, (ulong)first.Value, first, digest, term, Cluster, 1)))
             {
-                while (writer.Bytes < SegmentBytes)
+                while (writer.Bytes < segmentBytes)
                 {
                     lsn = lsn.Next;
                     random.NextBytes(key);

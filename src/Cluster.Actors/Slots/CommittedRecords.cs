@@ -1,4 +1,4 @@
-using System.Buffers;
+using Cluster.Actors.Wire;
 using Cluster.Storage;
 
 namespace Cluster.Actors.Slots;
@@ -38,7 +38,7 @@ public sealed class CommittedRecords(int shard, ReadVerdict verdict, Lsn after, 
     public void Dispose()
     {
         if (Interlocked.Exchange(ref _bytes, null) is { } bytes)
-            ArrayPool<byte>.Shared.Return(bytes);
+            LargeArrays.Return(bytes);
     }
 
     internal void Add(in RecordView record, int bytesExpected)
@@ -46,10 +46,10 @@ public sealed class CommittedRecords(int shard, ReadVerdict verdict, Lsn after, 
         var bytes = record.Bytes;
         if (_bytes is null || _bytes.Length - _length < bytes.Length)
         {
-            var larger = ArrayPool<byte>.Shared.Rent(Math.Max(_length + bytes.Length, bytesExpected));
+            var larger = LargeArrays.Rent(Math.Max(_length + bytes.Length, bytesExpected));
             Bytes.Span.CopyTo(larger);
             if (_bytes is not null)
-                ArrayPool<byte>.Shared.Return(_bytes);
+                LargeArrays.Return(_bytes);
             _bytes = larger;
         }
 

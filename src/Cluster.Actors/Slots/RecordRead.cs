@@ -28,7 +28,7 @@ internal sealed class RecordRead(int shard, ShardStore store, ReadRecords reques
         {
             verdict = ReadVerdict.Released;
         }
-        catch (Exception e) when (e is StorageException or IOException or ObjectDisposedException or InvalidOperationException)
+        catch (Exception e) when (e is StorageException or IOException or InvalidOperationException or OutOfMemoryException)
         {
             // The shard's own actor hears of what is wrong with the storage, and says so.
         }

@@ -24,6 +24,7 @@ public sealed class SlotManager : ReceivePersistentActor, IWithTimers
     private readonly TimeProvider _time;
     private readonly SlotSweep _sweep;
     private readonly ILoggingAdapter _log = Context.GetLogger();
+    private readonly SetSlotLimits _configured;
     private SlotManagerState _state;
     private int _sinceSnapshot;
 
@@ -36,7 +37,8 @@ public sealed class SlotManager : ReceivePersistentActor, IWithTimers
         JournalPluginId = "cluster.persistence.journal";
         SnapshotPluginId = "cluster.persistence.snapshot-store";
         var configured = policies.Current.Others;
-        _state = new SlotManagerState(IsSet: false, new SetSlotLimits(configured.Records, configured.Bytes, configured.IdleMicros), []);
+        _configured = new SetSlotLimits(configured.Records, configured.Bytes, configured.IdleMicros);
+        _state = new SlotManagerState(IsSet: false, _configured, []);
         Recover<SnapshotOffer>(offer => TakeOver((SlotManagerState)offer.Snapshot));
         Recover<SetSlotLimits>(SetLimits);
         Recover<SlotEvent>(Remember);
@@ -69,6 +71,13 @@ public sealed class SlotManager : ReceivePersistentActor, IWithTimers
 
     protected override void OnReplaySuccess()
     {
+        if (_state.Limits != _configured)
+        {
+            _log.Warning(
+                "cluster.slots is overridden by `cluster slot limits`: max-bytes {0}, max-records {1}, max-idle {2} s are in force",
+                _state.Limits.MaxBytes, _state.Limits.MaxRecords, _state.Limits.MaxIdleMicros / 1_000_000);
+        }
+
         Apply();
         Timers.StartPeriodicTimer(Sweep.Instance, Sweep.Instance, SweepInterval);
     }

@@ -28,7 +28,8 @@ public static class LargeArrays
     /// <summary>At least that long, with any content; of the shared pool if it is small.</summary>
     public static byte[] Rent(int bytes)
     {
-        if (bytes < BytesMin) return ArrayPool<byte>.Shared.Rent(bytes);
+        // The shared pool rounds up to a power of two. An array of BytesMin from there would be returned here and never used again.
+        if (bytes <= BytesMin / 2) return ArrayPool<byte>.Shared.Rent(bytes);
         lock (Gate)
         {
             int best = -1;
@@ -56,7 +57,8 @@ public static class LargeArrays
 
         lock (Gate)
         {
-            if (s_keptBytes + array.Length > KeptBytesMax) return;
+            if (array.Length > KeptBytesMax) return;
+            while (s_keptBytes + array.Length > KeptBytesMax) RemoveAt(0);
             if (Free.Count == 0) Trimming.Change(Rest, Timeout.InfiniteTimeSpan);
             Free.Add((array, Environment.TickCount64));
             s_keptBytes += array.Length;

@@ -30,7 +30,7 @@ internal static class NodeVerb
 
     private static async Task<int> RunAsync(LoadedSettings loaded, bool withParent, TextWriter output)
     {
-        using var signals = new StopSignals();
+        using var signals = new StopSignals(withParent);
         if (withParent) ParentWatch.Start();
         await using var host = new NodeHost(loaded, output);
         await host.StartAsync().ConfigureAwait(false);

@@ -1,4 +1,5 @@
 using System.Net.Http.Headers;
+using System.Text;
 
 namespace Cluster.Node.CommandLine;
 
@@ -9,6 +10,9 @@ internal static class OperatorSecret
 
     public static void ShowTo(HttpClient client)
     {
-        if (Environment.GetEnvironmentVariable(Variable) is { Length: > 0 } secret) client.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue("Bearer", secret.Trim());
+        if (Environment.GetEnvironmentVariable(Variable) is not { Length: > 0 } secret) return;
+        // Basic carries any characters. A bearer token does not.
+        string credentials = Convert.ToBase64String(Encoding.UTF8.GetBytes(":" + secret.Trim()));
+        client.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue("Basic", credentials);
     }
 }

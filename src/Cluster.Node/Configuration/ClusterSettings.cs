@@ -107,6 +107,8 @@ public sealed record ClusterSettings
     /// <summary>Of clients.</summary>
     public required SharedSecrets RespPassword { get; init; }
 
+    public required ClientLimits ClientLimits { get; init; }
+
     public required bool RespTls { get; init; }
 
     /// <summary>Empty host, port 0: as <see cref="Resp"/>.</summary>

@@ -1,10 +1,14 @@
+using System.Text.RegularExpressions;
 using Akka.Configuration;
 
 namespace Cluster.Node.Configuration;
 
 /// <summary>One source of settings, and what to call it in a message: a file's name, or "-D key".</summary>
-internal sealed record ConfigLayer(string Origin, Config Config)
+internal sealed partial record ConfigLayer(string Origin, Config Config)
 {
+    /// <summary>Of a -D that sets a password or secret: its text, which HOCON never sees.</summary>
+    public string? Credential { get; init; }
+
     public static ConfigLayer FromFile(string path)
     {
         string text;
@@ -17,8 +21,13 @@ internal sealed record ConfigLayer(string Origin, Config Config)
             throw new SettingsException($"{path}: cannot be read: {e.Message}", e);
         }
 
+        // HOCON trims strings, and an empty password means none.
+        if (BlankCredential().IsMatch(text)) throw new SettingsException($"{path}: a password or secret of blanks would mean none");
         return new ConfigLayer(path, Parse(text, path));
     }
+
+    [GeneratedRegex("""^[^#/\n]*\b(password|secret)\s*[=:]\s*"[ \t]+["]""", RegexOptions.Multiline)]
+    private static partial Regex BlankCredential();
 
     public static Config Parse(string text, string origin)
     {

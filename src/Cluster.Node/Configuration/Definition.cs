@@ -8,6 +8,7 @@ namespace Cluster.Node.Configuration;
 /// <summary>
 /// A `-D key=value` of the command line. The value is HOCON if it is a number, a boolean, a list, an object or a quoted string;
 /// else it is taken as it stands, as text: paths, durations and addresses need no quotes.
+/// A password or secret is always text, unless it is a quoted string or, for clients, a list of quoted strings.
 /// </summary>
 internal static partial class Definition
 {
@@ -17,8 +18,16 @@ internal static partial class Definition
         if (equals < 0) throw new SettingsException($"-D {definition}: expected key=value");
         string key = definition[..equals].Trim();
         if (!KeyPattern().IsMatch(key)) throw new SettingsException($"-D {definition}: '{key}' is not a key");
-        return new ConfigLayer($"-D {key}", Of(key, definition[(equals + 1)..].Trim()));
+        string text = definition[(equals + 1)..];
+        string value = text.Trim();
+        bool isClients = key == ClientSettings.PasswordKey;
+        bool isQuoted = IsCompound(value) && (value[0] == '"' || (isClients && QuotedListPattern().IsMatch(value)));
+        if (isQuoted || !(isClients || IsCredential(key))) return new ConfigLayer($"-D {key}", Of(key, value));
+        return new ConfigLayer($"-D {key}", Of(key, "hidden")) { Credential = isClients ? text : value };
     }
+
+    private static bool IsCredential(string key) =>
+        key is "cluster.secret" or "cluster.tls.password" or "cluster.archive.access-key" or "cluster.archive.secret-key";
 
     public static Config Of(string key, string value)
     {
@@ -97,6 +106,9 @@ internal static partial class Definition
 
     [GeneratedRegex("""^([A-Za-z0-9_-]+|"[^"]+")(\.([A-Za-z0-9_-]+|"[^"]+"))*$""")]
     private static partial Regex KeyPattern();
+
+    [GeneratedRegex("""^\[\s*".*"\s*\]$""")]
+    private static partial Regex QuotedListPattern();
 
     [GeneratedRegex(@"^-?[0-9]+(\.[0-9]+)?([eE][+-]?[0-9]+)?$")]
     private static partial Regex NumberPattern();

@@ -19,7 +19,7 @@ public static class SettingsLoader
 {
     private const string SeedNodesKey = "akka.cluster.seed-nodes";
     private const string SecretKey = "cluster.secret";
-    private const string RespPasswordKey = "cluster.resp.password";
+    private const string RespPasswordKey = ClientSettings.PasswordKey;
     private const string TlsPasswordKey = "cluster.tls.password";
     private const string EnableSslKey = "akka.remote.dot-netty.tcp.enable-ssl";
 
@@ -48,8 +48,9 @@ public static class SettingsLoader
         foreach (var layer in layers) merged = merged.SafeWithFallback(layer.Config);
         merged = merged.SafeWithFallback(Reference);
 
-        var reader = new SettingsReader(merged, layers);
+        var reader = new SettingsReader(merged, layers) { Warnings = warnings };
         var settings = Read(reader);
+        PersistenceRules.Check(reader, settings.DataDir);
         keysRead = reader.KeysRead;
         SettingsRules.Check(settings, warnings);
         // Whoever prints the configuration of the ActorSystem does not print the secret.
@@ -59,8 +60,6 @@ public static class SettingsLoader
 
     private static ClusterSettings Read(SettingsReader reader)
     {
-        // Read by the plugins when they start.
-        reader.LeaveToOthers("cluster.persistence");
         var seeds = reader.TextList(SeedNodesKey, "a list of addresses, [\"akka.tcp://NAME@HOST:PORT\", …]");
         int expect = BootstrapExpect(reader, seeds.Count);
         return new ClusterSettings
@@ -110,7 +109,8 @@ public static class SettingsLoader
             EnableSsl = reader.Switch(EnableSslKey) | reader.Text("cluster.tls.certificate").Length > 0,
             AllowInsecure = reader.Switch("cluster.allow-insecure"),
             Resp = new Endpoint(reader.Text("cluster.resp.host"), reader.Port("cluster.resp.port")),
-            RespPassword = new SharedSecrets(reader.Text(RespPasswordKey), lengthMin: 1),
+            RespPassword = ClientSettings.Passwords(reader),
+            ClientLimits = ClientSettings.Limits(reader),
             RespTls = reader.Switch("cluster.resp.tls"),
             RespAnnounced = new Endpoint(reader.Text("cluster.resp.announce-host"), reader.Port("cluster.resp.announce-port")),
             Http = new Endpoint(reader.Text("cluster.http.host"), reader.Port("cluster.http.port")),
@@ -155,7 +155,12 @@ public static class SettingsLoader
         file = reader.Text(fileKey);
         try
         {
-            if (file.Length == 0) return new SharedSecrets(text);
+            if (file.Length == 0)
+            {
+                var given = new SharedSecrets(text);
+                return given.AreNeeded || text.Length == 0 ? given : throw new FormatException("it holds only comments or blanks");
+            }
+
             file = PathOf(file);
             if (text.Length > 0) throw new SettingsException($"{SecretKey} and {fileKey} are both set: one of them is enough");
             var secrets = new SharedSecrets(File.ReadAllText(file));

@@ -8,9 +8,17 @@ internal sealed class SettingsReader(Config merged, IReadOnlyList<ConfigLayer> l
 {
     public HashSet<string> KeysRead { get; } = new(StringComparer.Ordinal);
 
+    /// <summary>One line each, for the log.</summary>
+    public List<string> Warnings { get; init; } = [];
+
+    public bool IsList(string key) => merged.HasPath(key) && merged.GetValue(key) is { } value && !value.IsString() && !value.IsObject();
+
+    public bool HasSection(string path) => merged.HasPath(path) && merged.GetValue(path).IsObject();
+
     public string Text(string key)
     {
         KeysRead.Add(key);
+        if (layers.FirstOrDefault(layer => layer.Config.HasPath(key))?.Credential is { } credential) return credential;
         var value = merged.HasPath(key) ? merged.GetValue(key) : null;
         if (value is null || !value.IsString()) throw Wrong(key, "a text");
 
@@ -39,8 +47,11 @@ internal sealed class SettingsReader(Config merged, IReadOnlyList<ConfigLayer> l
         string expected = $"a duration from {Show(min)} to {Show(max)}, as 500ms or 5s";
         try
         {
-            Text(key);
+            bool isBare = double.TryParse(Text(key), CultureInfo.InvariantCulture, out double number) && number > 0;
             var value = merged.GetTimeSpan(key, null, allowInfinite: false);
+            if (isBare && BareDurations.IsMistake(key, value))
+                throw Wrong(key, "a duration with a unit, as 30s, 10m, 12h or 7d (a number alone means milliseconds)");
+            if (isBare) Warnings.Add($"{key} has no unit and is read as milliseconds: {Show(value)}");
             if (value >= min && value <= max) return value;
         }
         catch (Exception e) when (e is FormatException or ConfigurationException or OverflowException)
@@ -81,13 +92,6 @@ internal sealed class SettingsReader(Config merged, IReadOnlyList<ConfigLayer> l
         var value = merged.HasPath(key) ? merged.GetValue(key) : null;
         if (value is null || value.IsString() || value.IsObject()) throw Wrong(key, expected);
         return [.. value.GetStringList().Select(text => text ?? "")];
-    }
-
-    /// <summary>Keys that somebody else reads out of the same configuration.</summary>
-    public void LeaveToOthers(string section)
-    {
-        foreach (string path in KeyPaths.Of(merged))
-            if (path.StartsWith(section + ".", StringComparison.Ordinal)) KeysRead.Add(path);
     }
 
     public SettingsException Wrong(string key, string expected)

@@ -82,7 +82,12 @@ internal sealed class ActorSystemRunner(ClusterSettings settings, Config config,
             if (!await PauseAsync(pause).ConfigureAwait(false)) return;
             pause = pause * 2 < LongestPause ? pause * 2 : LongestPause;
             while (!TryCreate(out system!))
+            {
+                // A system that started without the node's actors holds the port that the next one needs.
+                if (system is not null)
+                    await Task.WhenAny(TerminateWithoutLeave(system), Task.Delay(TerminateTimeout)).ConfigureAwait(false);
                 if (!await PauseAsync(pause).ConfigureAwait(false)) return;
+            }
         }
     }
 

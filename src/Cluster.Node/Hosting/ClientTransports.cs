@@ -13,7 +13,7 @@ internal sealed class ClientEndPoint(IPEndPoint address) : IPEndPoint(address.Ad
 /// Kestrel's sockets, with one more ability: the port of clients can be closed long before the connections are. A node that leaves
 /// serves whom it has until its shards have other leaders, but nobody new. Kestrel closes both in one go.
 /// </summary>
-internal sealed class ClientTransports(ILoggerFactory logs) : IConnectionListenerFactory
+internal sealed class ClientTransports(ConnectionGate clients, ConnectionGate http, ILoggerFactory logs) : IConnectionListenerFactory
 {
     private readonly SocketTransportFactory _sockets = new(Options.Create(new SocketTransportOptions()), logs);
     private IConnectionListener? _clients;
@@ -22,7 +22,7 @@ internal sealed class ClientTransports(ILoggerFactory logs) : IConnectionListene
     {
         var listener = await _sockets.BindAsync(endpoint, cancellationToken).ConfigureAwait(false);
         if (endpoint is ClientEndPoint) _clients = listener;
-        return listener;
+        return (endpoint is ClientEndPoint ? clients : http).Limit(listener);
     }
 
     /// <summary>Kestrel finds its listener at its end, as after an unbinding of its own.</summary>

@@ -19,14 +19,14 @@ namespace Cluster.Node.Hosting;
 internal sealed class Listeners : IAsyncDisposable
 {
     private readonly WebApplication _application;
-    private readonly IDisposable[] _clients;
+    private readonly IDisposable[] _owned;
     private readonly ClientTransports _transports;
 
-    private Listeners(WebApplication application, ClientTransports transports, IDisposable[] clients, int respPort, int httpPort)
+    private Listeners(WebApplication application, ClientTransports transports, IDisposable[] owned, int respPort, int httpPort)
     {
         _application = application;
         _transports = transports;
-        _clients = clients;
+        _owned = owned;
         RespPort = respPort;
         HttpPort = httpPort;
     }
@@ -44,7 +44,8 @@ internal sealed class Listeners : IAsyncDisposable
         ListenOptions? httpOptions = null;
 
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
-        var transports = new ClientTransports(logs);
+        var (clientGate, httpGate) = LimitClients(settings, resp);
+        var transports = new ClientTransports(clientGate, httpGate, logs);
         builder.Services.AddSingleton<IConnectionListenerFactory>(transports);
         builder.Services.AddSingleton(logs);
         builder.Services.AddSingleton(resp);
@@ -57,6 +58,7 @@ internal sealed class Listeners : IAsyncDisposable
             kestrel.Listen(new ClientEndPoint(respAddress), listen =>
             {
                 respOptions = listen;
+                listen.Use(clientGate.Wrap);
                 // Whoever connects sees the certificate of the moment; those that are connected stay.
                 if (settings.RespTls) listen.UseHttps(new HttpsConnectionAdapterOptions { ServerCertificateSelector = (_, _) => health.Certificate!.Current });
                 listen.UseConnectionHandler<RespConnectionHandler>();
@@ -64,6 +66,7 @@ internal sealed class Listeners : IAsyncDisposable
             kestrel.Listen(httpAddress, listen =>
             {
                 httpOptions = listen;
+                listen.Use(httpGate.Wrap);
                 listen.Protocols = HttpProtocols.Http1;
             });
         });
@@ -84,7 +87,9 @@ internal sealed class Listeners : IAsyncDisposable
             throw Occupied(e, settings);
         }
 
-        return new Listeners(application, transports, [topology, slots, archive], respOptions!.IPEndPoint!.Port, httpOptions!.IPEndPoint!.Port);
+        var ticks = new Timer(_ => resp.Guard.Tick(), null, ClientGuard.TickInterval, ClientGuard.TickInterval);
+        IDisposable[] owned = [topology, slots, archive, ticks];
+        return new Listeners(application, transports, owned, respOptions!.IPEndPoint!.Port, httpOptions!.IPEndPoint!.Port);
     }
 
     /// <summary>Those that are connected stay.</summary>
@@ -95,7 +100,17 @@ internal sealed class Listeners : IAsyncDisposable
         using var soon = new CancellationTokenSource(TimeSpan.FromSeconds(1));
         await _application.StopAsync(soon.Token).ConfigureAwait(false);
         await _application.DisposeAsync().ConfigureAwait(false);
-        foreach (var client in _clients) client.Dispose();
+        foreach (var owned in _owned) owned.Dispose();
+    }
+
+    private static (ConnectionGate Clients, ConnectionGate Http) LimitClients(ClusterSettings settings, RespServices resp)
+    {
+        long descriptors = ConnectionCapacity.DescriptorsOfProcess();
+        var capacity = ConnectionCapacity.Of(settings.ClientLimits.ConnectionsMax, settings.Shards, descriptors);
+        resp.Guard = new ClientGuard(settings.ClientLimits with { ConnectionsMax = capacity.Clients });
+        byte[] toClient = settings.RespTls ? [] : [.. "-ERR max number of clients reached\r\n"u8];
+        byte[] toHttp = [.. "HTTP/1.1 503 Too Many Connections\r\nConnection: close\r\nContent-Length: 0\r\n\r\n"u8];
+        return (new ConnectionGate(capacity.Clients, toClient, resp.Metrics), new ConnectionGate(capacity.Http, toHttp, resp.Metrics));
     }
 
     private static SettingsException Occupied(Exception e, ClusterSettings settings)

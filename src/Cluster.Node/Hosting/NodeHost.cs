@@ -102,6 +102,8 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         if (_settings.SecretFile.Length > 0) _secretFile = new WatchedFile(TakeUpSecrets, _settings.SecretFile);
         _actors = new ActorSystemRunner(_settings, _loaded.AkkaConfig, _certificate, _logs, Populate);
         _actors.Start();
+        if (_resp.Guard.Limits.ConnectionsMax is var clients && clients < _settings.ClientLimits.ConnectionsMax)
+            _log.LogWarning("cluster.resp.max-clients is lowered to {Clients}: raise the limit of open files (ulimit -n)", clients);
         if (_certificate is null) return;
         var renewal = new CertificateRenewal(_node!, _actors, HandOverAsync, _settings.WriteTimeout, _log);
         _renewing = renewal.RunAsync(_certificate, _stopRenewing.Token);

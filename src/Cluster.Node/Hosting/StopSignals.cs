@@ -7,9 +7,15 @@ internal sealed class StopSignals : IDisposable
 {
     private readonly TaskCompletionSource _asked = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly PosixSignalRegistration[] _registrations;
+    private readonly bool _hasParent;
 
-    public StopSignals()
+    /// <param name="hasParent">
+    /// Under `cluster local` one Ctrl-C arrives twice, from the terminal and from the parent. So no signal ends such a node at once.
+    /// A second Ctrl-C ends the parent, and the node with it.
+    /// </param>
+    public StopSignals(bool hasParent = false)
     {
+        _hasParent = hasParent;
         _registrations =
         [
             PosixSignalRegistration.Create(PosixSignal.SIGTERM, Handle),
@@ -27,6 +33,7 @@ internal sealed class StopSignals : IDisposable
 
     private void Handle(PosixSignalContext context)
     {
-        context.Cancel = _asked.TrySetResult();
+        // A closing terminal sends SIGHUP twice: through the shell and through the kernel.
+        context.Cancel = _asked.TrySetResult() || _hasParent || context.Signal == PosixSignal.SIGHUP;
     }
 }

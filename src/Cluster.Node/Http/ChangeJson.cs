@@ -12,7 +12,11 @@ internal static class ChangeJson
 {
     private static readonly JsonWriterOptions Options = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
-    public static void Write(ArrayBufferWriter<byte> to, in Change change, long valueMax)
+    /// <summary>Of a key or value. Escaping makes it up to six times as long.</summary>
+    private const int SegmentBytes = 24 << 10;
+
+    /// <param name="drain">Empties <paramref name="to"/> within a long line, so that the line is never in memory whole.</param>
+    public static async ValueTask WriteAsync(ArrayBufferWriter<byte> to, Change change, long valueMax, Func<Task> drain)
     {
         using (var json = new Utf8JsonWriter(to, Options))
         {
@@ -22,8 +26,9 @@ internal static class ChangeJson
             json.WriteNumber("term", change.Term.Value);
             json.WriteNumber("time", change.Time);
             json.WriteString("op", change.Kind switch { ChangeKind.Put => "put", ChangeKind.Delete => "delete", _ => "flush" });
-            if (change.Kind != ChangeKind.Flush) Text(json, "key", "keyBase64", change.Key.Span);
-            if (change.Kind == ChangeKind.Put && change.Value.Length <= valueMax) Text(json, "value", "valueBase64", change.Value.Span);
+            if (change.Kind != ChangeKind.Flush) await TextAsync(json, "key", "keyBase64", change.Key, drain).ConfigureAwait(false);
+            if (change.Kind == ChangeKind.Put && change.Value.Length <= valueMax)
+                await TextAsync(json, "value", "valueBase64", change.Value, drain).ConfigureAwait(false);
             else if (change.Kind == ChangeKind.Put) json.WriteNumber("valueBytes", change.Value.Length);
             if (change.ExpiresAt != 0) json.WriteNumber("expiresAt", change.ExpiresAt);
             if (!change.EndsRecord) json.WriteBoolean("more", true);
@@ -60,9 +65,19 @@ internal static class ChangeJson
     }
 
     /// <summary>As text if the bytes are some.</summary>
-    private static void Text(Utf8JsonWriter json, string field, string encoded, ReadOnlySpan<byte> bytes)
+    private static async ValueTask TextAsync(Utf8JsonWriter json, string field, string base64, ReadOnlyMemory<byte> bytes, Func<Task> drain)
     {
-        if (Utf8.IsValid(bytes)) json.WriteString(field, bytes);
-        else json.WriteBase64String(encoded, bytes);
+        bool isText = Utf8.IsValid(bytes.Span);
+        json.WritePropertyName(isText ? field : base64);
+        for (; ; bytes = bytes[SegmentBytes..])
+        {
+            bool isLast = bytes.Length <= SegmentBytes;
+            var segment = isLast ? bytes : bytes[..SegmentBytes];
+            if (isText) json.WriteStringValueSegment(segment.Span, isLast);
+            else json.WriteBase64StringSegment(segment.Span, isLast);
+            if (isLast) return;
+            await json.FlushAsync().ConfigureAwait(false);
+            await drain().ConfigureAwait(false);
+        }
     }
 }

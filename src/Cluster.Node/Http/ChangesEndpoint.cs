@@ -1,6 +1,6 @@
 using System.Buffers;
 using System.Globalization;
-using System.Text.Json;
+using Cluster.Actors.Slots;
 using Cluster.Actors.Slots.Changes;
 using Cluster.Node.Resp;
 using Cluster.Storage;
@@ -21,8 +21,8 @@ internal sealed class ChangesEndpoint(RespServices resp)
 
     private const int FlushBytes = 64 << 10;
 
-    /// <summary>A writer that a large value has made larger is not kept: readers stay for long.</summary>
-    private const int KeptBytesMax = 1 << 20;
+    /// <summary>How long a reader may stall in a large record while other readers wait for their turn.</summary>
+    private static readonly TimeSpan ContendedStall = TimeSpan.FromSeconds(2);
 
     public async Task HandleAsync(HttpContext context)
     {
@@ -49,10 +49,12 @@ internal sealed class ChangesEndpoint(RespServices resp)
         await StreamAsync(context, feed, (int)shard, slot, new Lsn(after), valueMax).ConfigureAwait(false);
     }
 
-    private static async Task StreamAsync(HttpContext context, ChangeFeed feed, int shard, string slot, Lsn after, long valueMax)
+    private async Task StreamAsync(HttpContext context, ChangeFeed feed, int shard, string slot, Lsn after, long valueMax)
     {
         var response = context.Response;
         var lines = new ArrayBufferWriter<byte>(FlushBytes);
+        CommittedRecords? piece = null;
+        Func<Task> send = () => SendAsync(context, lines, feed, piece!);
         try
         {
             await foreach (var records in feed.ReadPiecesAsync(shard, slot, after, context.RequestAborted).ConfigureAwait(false))
@@ -63,16 +65,17 @@ internal sealed class ChangesEndpoint(RespServices resp)
                     response.Headers.CacheControl = "no-store";
                 }
 
+                piece = records;
                 var reader = new ChangeReader(records);
                 while (reader.TryNext(out var change))
                 {
-                    ChangeJson.Write(lines, change, valueMax);
-                    if (lines.WrittenCount >= FlushBytes) lines = await Send(response, lines).ConfigureAwait(false);
+                    await ChangeJson.WriteAsync(lines, change, valueMax, send).ConfigureAwait(false);
+                    if (lines.WrittenCount >= FlushBytes) await send().ConfigureAwait(false);
                 }
 
                 // So that a reader of a quiet shard knows that he has everything, and can confirm records that changed no key.
                 ChangeJson.WriteUpTo(lines, shard, records.Last);
-                lines = await Send(response, lines).ConfigureAwait(false);
+                await send().ConfigureAwait(false);
             }
         }
         catch (ChangeFeedException e)
@@ -85,7 +88,7 @@ internal sealed class ChangesEndpoint(RespServices resp)
 
             lines.ResetWrittenCount();
             ChangeJson.WriteError(lines, e.Message);
-            await Send(response, lines).ConfigureAwait(false);
+            await response.Body.WriteAsync(lines.WrittenMemory, context.RequestAborted).ConfigureAwait(false);
         }
         catch (Exception e) when (e is OperationCanceledException or IOException)
         {
@@ -93,14 +96,25 @@ internal sealed class ChangesEndpoint(RespServices resp)
         }
     }
 
-    /// <returns>The writer for what follows.</returns>
-    private static async Task<ArrayBufferWriter<byte>> Send(HttpResponse response, ArrayBufferWriter<byte> lines)
+    /// <exception cref="OperationCanceledException">The reader has left, or has stalled and was disconnected.</exception>
+    private async Task SendAsync(HttpContext context, ArrayBufferWriter<byte> lines, ChangeFeed feed, CommittedRecords piece)
     {
-        await response.Body.WriteAsync(lines.WrittenMemory, response.HttpContext.RequestAborted).ConfigureAwait(false);
-        await response.Body.FlushAsync(response.HttpContext.RequestAborted).ConfigureAwait(false);
-        if (lines.Capacity > KeptBytesMax) return new ArrayBufferWriter<byte>(FlushBytes);
+        var writing = context.Response.Body.WriteAsync(lines.WrittenMemory, context.RequestAborted).AsTask();
+        var timeout = resp.Guard.Limits.StallTimeout;
+        for (var stalled = TimeSpan.Zero; !writing.IsCompleted; stalled += ContendedStall)
+        {
+            if (stalled > TimeSpan.Zero && (feed.IsWaitedFor(piece) || (timeout > TimeSpan.Zero && stalled >= timeout)))
+            {
+                resp.Metrics.ClientEvicted();
+                context.Abort();
+                break;
+            }
+
+            await writing.WaitAsync(ContendedStall).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        await writing.ConfigureAwait(false);
         lines.ResetWrittenCount();
-        return lines;
     }
 
     /// <summary>Of a node that has a replica.</summary>

@@ -28,9 +28,10 @@ internal sealed class HttpGuard(SharedSecrets secrets, bool isExposed, BrowserGu
 
     private bool HasSecret(string authorization)
     {
-        if (!AuthenticationHeaderValue.TryParse(authorization, out var header) || header.Parameter is not { Length: > 0 } shown) return false;
-        if (header.Scheme.Equals("Bearer", StringComparison.OrdinalIgnoreCase)) return secrets.Contain(Encoding.UTF8.GetBytes(shown)) || IsToken(shown);
-        if (!header.Scheme.Equals("Basic", StringComparison.OrdinalIgnoreCase)) return false;
+        // Not by the header's grammar: a secret may hold commas and quotes.
+        if (authorization.Split(' ', 2, StringSplitOptions.TrimEntries) is not [var scheme, { Length: > 0 } shown]) return false;
+        if (scheme.Equals("Bearer", StringComparison.OrdinalIgnoreCase)) return secrets.Contain(Encoding.UTF8.GetBytes(shown)) || IsToken(shown);
+        if (!scheme.Equals("Basic", StringComparison.OrdinalIgnoreCase)) return false;
         var bytes = new byte[shown.Length];
         if (!Convert.TryFromBase64String(shown, bytes, out int length)) return false;
         int colon = bytes.AsSpan(0, length).IndexOf((byte)':');

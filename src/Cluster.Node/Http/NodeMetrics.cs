@@ -35,6 +35,9 @@ internal static class NodeMetrics
         to.Counter("cluster_resp_commands_total", "Commands since the start.").Sample(metrics.Commands);
         to.Counter("cluster_resp_rounds_total", "Reads of connections that held at least one command.").Sample(metrics.Rounds);
         to.Counter("cluster_resp_protocol_errors_total", "Connections closed because their bytes were no RESP.").Sample(metrics.ProtocolErrors);
+        to.Counter("cluster_connections_rejected_total", "Connections refused at a port's limit.").Sample(metrics.RejectedConnections);
+        to.Counter("cluster_clients_evicted_total", "Clients closed for stalling or for their memory.").Sample(metrics.EvictedClients);
+        to.Gauge("cluster_resp_memory_bytes", "Commands and replies that are held for clients.").Sample(resp.Guard.Bytes);
         to.Counter("cluster_resp_refused_batches_total", "Batches that no shard took (its queue was full, or nobody served it).").Sample(metrics.RefusedBatches);
         to.Counter("cluster_resp_received_bytes_total", "Bytes from clients.").Sample(metrics.BytesIn);
         to.Counter("cluster_resp_sent_bytes_total", "Bytes to clients.").Sample(metrics.BytesOut);

@@ -17,6 +17,8 @@ internal sealed class ReceiveBuffer
 
     public int Length => _end - _start;
 
+    public int Capacity => _bytes.Length;
+
     public Span<byte> Unread => _bytes.AsSpan(_start, _end - _start);
 
     public void Append(in ReadOnlySequence<byte> sequence)

@@ -12,6 +12,7 @@ internal sealed partial class ReplyRound
 
     private readonly List<ReplyRound> _nested = [];
     private readonly List<WatchedKey> _watches = [];
+    private long _nestedLocalBytes;
 
     /// <summary>The connection takes no further command before this round, and all before it, is answered.</summary>
     public bool WaitsForAnswers { get; private set; }
@@ -19,7 +20,7 @@ internal sealed partial class ReplyRound
     /// <summary>A round that is never submitted: its batch, if it has one, is only written into another one.</summary>
     public static ReplyRound RentNested(int protocol)
     {
-        if (!NestedPool.TryDequeue(out var round)) round = new ReplyRound(new AsyncSignal());
+        if (!NestedPool.TryDequeue(out var round)) round = new ReplyRound(new ConnectionLane(guard: null));
         round.Begin(protocol);
         return round;
     }
@@ -45,12 +46,15 @@ internal sealed partial class ReplyRound
     public void AddNested(ReplyRound commands)
     {
         _nested.Add(commands);
+        _nestedLocalBytes += commands.LocalLength;
         _plans.Add(new Plan(PlanKind.Nested, -1, _nested.Count - 1));
     }
 
     public void AddTransaction(int batch, int index, ReplyRound commands)
     {
         _nested.Add(commands);
+        _nestedLocalBytes += commands.LocalLength;
+        ArgumentBytes += commands.ArgumentBytes;
         _parts.Add(new Part(batch, index));
         _plans.Add(new Plan(PlanKind.Nested, _parts.Count - 1, _nested.Count - 1));
     }
@@ -71,7 +75,8 @@ internal sealed partial class ReplyRound
         output.Ok();
     }
 
-    private void WriteNested(ref RespOutput output, Plan plan)
+    /// <summary>Writes the head of the reply to EXEC. Returns the round whose replies follow; null if that was all.</summary>
+    private ReplyRound? BeginNested(ref RespOutput output, Plan plan)
     {
         var commands = _nested[plan.Count];
         if (plan.From >= 0)
@@ -82,26 +87,27 @@ internal sealed partial class ReplyRound
             if (kind == ReplyKind.Nil)
             {
                 output.NilArray();
-                return;
+                return null;
             }
 
             if (kind != ReplyKind.Array)
             {
                 WriteOne(ref output, batch, part.Index);
-                return;
+                return null;
             }
 
             if (commands.Batches > 0) commands.Batch(0).ReadReplies(batch.ReplyBytes(part.Index));
         }
 
         output.ArrayHeader(commands.Commands);
-        commands.WriteAll(ref output);
+        return commands;
     }
 
     private void DropNested()
     {
         foreach (var round in _nested) round.ReturnNested();
         _nested.Clear();
+        _nestedLocalBytes = 0;
         _watches.Clear();
     }
 }

@@ -8,10 +8,10 @@ namespace Cluster.Node.Resp;
 /// The commands of one read of a connection: which batches they went into, and how the reply to each is put together, in order.
 /// Filled by the connection's reader, completed by shards, written by the connection's writer; then used again.
 /// Invariants:
-/// I1 after <see cref="Submit"/> only the pending count is touched until <see cref="IsComplete"/>.
+/// I1 after <see cref="Submit"/> only the counters are touched until <see cref="IsComplete"/>.
 /// I2 every batch of the round is released in <see cref="Write"/> or <see cref="Drop"/>, exactly one of which is called.
 /// </summary>
-internal sealed partial class ReplyRound(AsyncSignal completed) : IBatchOwner
+internal sealed partial class ReplyRound(ConnectionLane lane) : IBatchOwner
 {
     private enum PlanKind : byte
     {
@@ -32,10 +32,15 @@ internal sealed partial class ReplyRound(AsyncSignal completed) : IBatchOwner
 
     private readonly record struct Part(int Batch, int Index);
 
-    /// <summary>The rounds of one connection share its signal: they are one lane.</summary>
-    object IBatchOwner.Lane => completed;
+    object IBatchOwner.Lane => lane;
 
     private const int LocalKeepBytesMax = 64 * 1024;
+    private const int KeptEntriesMax = 2048;
+
+    /// <summary>Reply bytes that the batches of a round share among them.</summary>
+    private const int AllowanceBytes = 8 << 20;
+
+    private static ReadOnlySpan<byte> QueueFull => "TRYAGAIN the shard takes no more commands right now"u8;
 
     private readonly List<Plan> _plans = [];
     private readonly List<Part> _parts = [];
@@ -44,6 +49,8 @@ internal sealed partial class ReplyRound(AsyncSignal completed) : IBatchOwner
     private ArrayBufferWriter<byte> _local = new(256);
     private int _pending;
     private int _partsFrom;
+    private long _heldBytes;
+    private ShardRouter? _router;
 
     public int Commands => _plans.Count;
 
@@ -54,6 +61,12 @@ internal sealed partial class ReplyRound(AsyncSignal completed) : IBatchOwner
 
     /// <summary>Bytes of arguments that went into batches.</summary>
     public long ArgumentBytes { get; set; }
+
+    /// <summary>Memory of a submitted round: its commands and the replies that have come.</summary>
+    public long HeldBytes => Volatile.Read(ref _heldBytes);
+
+    /// <summary>Of a complete round, before it is written.</summary>
+    public long ReplyBytes => HeldBytes - ArgumentBytes;
 
     public bool IsComplete => Volatile.Read(ref _pending) == 0;
 
@@ -93,6 +106,9 @@ internal sealed partial class ReplyRound(AsyncSignal completed) : IBatchOwner
 
     public int LocalLength => _local.WrittenCount;
 
+    /// <summary>Memory of the round before it is submitted.</summary>
+    public long FilledBytes => ArgumentBytes + LocalLength + _nestedLocalBytes;
+
     public void EndLocal(int from) => _plans.Add(new Plan(PlanKind.Local, from, _local.WrittenCount - from));
 
     public void AddSingle(int batch, int index) => _plans.Add(new Plan(PlanKind.Single, batch, index));
@@ -116,25 +132,48 @@ internal sealed partial class ReplyRound(AsyncSignal completed) : IBatchOwner
     private void EndParts(PlanKind kind) => _plans.Add(new Plan(kind, _partsFrom, _parts.Count - _partsFrom));
 
     /// <summary>Hands the batches to their shards. The round may be complete before this returns.</summary>
-    public void Submit(ShardRouter? router, RespMetrics metrics)
+    public void Submit(ShardRouter? router, RespMetrics metrics, int chain)
     {
         metrics.RoundTaken(_plans.Count);
+        _router = router;
+        Charge(FilledBytes);
         _pending += _batches.Count;
+        var allowance = ReplyAllowance.Of(chain, AllowanceBytes / Math.Max(1, _batches.Count));
         for (int i = 0; i < _batches.Count; i++)
         {
             var batch = _batches[i];
+            if (!batch.IsExplicit && !batch.IsAdministrative) batch.Allowance = allowance;
             if (router is not null && router.Submit(_shards[i], batch)) continue;
-            batch.RefuseUnanswered("TRYAGAIN the shard takes no more commands right now"u8);
             metrics.BatchRefused();
-            Completed(batch);
+            Refuse(batch, QueueFull);
         }
 
-        Completed(null!);
+        CountDown();
     }
 
     public void Completed(CommandBatch batch)
     {
-        if (Interlocked.Decrement(ref _pending) == 0) completed.Set();
+        if (batch.EndsChain) lane.HasChainEnded = true;
+        Charge(batch.ReplyLength);
+        CountDown();
+    }
+
+    private void Refuse(CommandBatch batch, ReadOnlySpan<byte> error)
+    {
+        batch.RefuseUnanswered(error);
+        Completed(batch);
+    }
+
+    private void CountDown()
+    {
+        if (Interlocked.Decrement(ref _pending) == 0) lane.Completed.Set();
+    }
+
+    private void Charge(long bytes)
+    {
+        if (bytes == 0) return;
+        Interlocked.Add(ref _heldBytes, bytes);
+        lane.Charge(bytes);
     }
 
     public void Write(IBufferWriter<byte> to)
@@ -148,35 +187,36 @@ internal sealed partial class ReplyRound(AsyncSignal completed) : IBatchOwner
     private void WriteAll(ref RespOutput output)
     {
         int watch = 0;
-        var local = _local.WrittenSpan;
-        foreach (ref readonly var plan in System.Runtime.InteropServices.CollectionsMarshal.AsSpan(_plans))
+        foreach (var plan in _plans) WritePlan(ref output, plan, ref watch);
+    }
+
+    private void WritePlan(ref RespOutput output, Plan plan, ref int watch)
+    {
+        switch (plan.Kind)
         {
-            switch (plan.Kind)
-            {
-                case PlanKind.Local:
-                    output.Raw(local.Slice(plan.From, plan.Count));
-                    break;
-                case PlanKind.Single:
-                    WriteOne(ref output, _batches[plan.From], plan.Count);
-                    break;
-                case PlanKind.OkAsInteger:
-                    var kind = _batches[plan.From].ReplyTo(plan.Count).Kind;
-                    if (kind is ReplyKind.Ok or ReplyKind.Nil) output.Integer(kind == ReplyKind.Ok ? 1 : 0);
-                    else WriteOne(ref output, _batches[plan.From], plan.Count);
-                    break;
-                case PlanKind.Watches:
-                    WriteWatches(ref output, plan, ref watch);
-                    break;
-                case PlanKind.Scan:
-                    WriteScan(ref output, plan);
-                    break;
-                case PlanKind.Nested:
-                    WriteNested(ref output, plan);
-                    break;
-                default:
-                    WriteParts(ref output, plan);
-                    break;
-            }
+            case PlanKind.Local:
+                output.Raw(_local.WrittenSpan.Slice(plan.From, plan.Count));
+                break;
+            case PlanKind.Single:
+                WriteOne(ref output, _batches[plan.From], plan.Count);
+                break;
+            case PlanKind.OkAsInteger:
+                var kind = _batches[plan.From].ReplyTo(plan.Count).Kind;
+                if (kind is ReplyKind.Ok or ReplyKind.Nil) output.Integer(kind == ReplyKind.Ok ? 1 : 0);
+                else WriteOne(ref output, _batches[plan.From], plan.Count);
+                break;
+            case PlanKind.Watches:
+                WriteWatches(ref output, plan, ref watch);
+                break;
+            case PlanKind.Scan:
+                WriteScan(ref output, plan);
+                break;
+            case PlanKind.Nested:
+                BeginNested(ref output, plan)?.WriteAll(ref output);
+                break;
+            default:
+                WriteParts(ref output, plan);
+                break;
         }
     }
 
@@ -188,6 +228,9 @@ internal sealed partial class ReplyRound(AsyncSignal completed) : IBatchOwner
         _shards.Clear();
         _plans.Clear();
         _parts.Clear();
+        if (_parts.Capacity > KeptEntriesMax) _parts.Capacity = _batches.Capacity = _shards.Capacity = 0;
+        if (_plans.Capacity > KeptEntriesMax) _plans.Capacity = 0;
+        Charge(-HeldBytes);
         DropNested();
         if (_local.Capacity > LocalKeepBytesMax) _local = new ArrayBufferWriter<byte>(256);
         else _local.ResetWrittenCount();

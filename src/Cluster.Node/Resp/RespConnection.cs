@@ -1,4 +1,5 @@
 using System.IO.Pipelines;
+using Cluster.Actors.Shards;
 
 namespace Cluster.Node.Resp;
 
@@ -9,32 +10,46 @@ namespace Cluster.Node.Resp;
 /// Invariants:
 /// I1 the reader fills ring[tail] only while fewer than the limit are outstanding; the writer empties ring[head].
 /// I2 the connection ends only after every submitted batch came back.
+/// I3 once a chain has ended, no round is submitted until the ring is empty. Only the writer submits then: deferred commands, in order.
 /// </summary>
-internal sealed class RespConnection(RespServices services, ClientSession session, IDuplexPipe transport)
+internal sealed partial class RespConnection(RespServices services, ClientSession session, IDuplexPipe transport)
 {
     /// <summary>Rounds that may wait for their replies: enough to keep a pipelining client and the log's group commit busy.</summary>
     private const int RoundsMax = 8;
 
     private const int RoundCommandsMax = 1024;
-    private const int RoundArgumentBytesMax = 1024 * 1024;
+    private const int RoundBytesMax = 1024 * 1024;
 
-    /// <summary>Replies that may be in memory for one client, judged by the size of its last ones.</summary>
+    /// <summary>Replies of one round, judged by the size of the last ones. A good guess saves shards from deferring commands.</summary>
     private const long RoundReplyBytesAim = 4 * 1024 * 1024;
+
+    /// <summary>No round begins while those in the ring hold this much.</summary>
+    private const long RingBytesMax = 64L << 20;
+
+    /// <summary>
+    /// Many clients send a whole pipeline before they read a reply. While one does not read, this much of its input is buffered.
+    /// Otherwise each side would wait for the other.
+    /// </summary>
+    private const int ReadAheadBytesMax = RespLimits.CommandBytesMax;
 
     private readonly RespParser _parser = new();
     private readonly ReceiveBuffer _received = new();
     private readonly CommandRouter _commands = new(services, session);
     private readonly ReplyRound?[] _ring = new ReplyRound?[RoundsMax];
-    private readonly AsyncSignal _roundCompleted = new();
+    private readonly ConnectionLane _lane = new(services.Guard);
+    private readonly ReplySink _sink = new(transport.Output, services.Metrics);
     private readonly AsyncSignal _roomAvailable = new();
+    private readonly Lock _submitting = new();
 
     private long _tail;
     private long _head;
     private long _replyBytesEach;
+    private long _inputBytes;
+    private int _chain = ReplyAllowance.NewChain();
+    private int _readsAhead;
     private bool _waitsForAnswers;
+    private bool _hasParsedCommand;
     private volatile bool _readerDone;
-    private volatile bool _broken;
-    private Exception? _failure;
 
     /// <param name="closed">The client is gone.</param>
     /// <param name="stopping">The node stops: what was read is still answered.</param>
@@ -42,60 +57,91 @@ internal sealed class RespConnection(RespServices services, ClientSession sessio
     {
         using var registration = closed.UnsafeRegister(static state => ((RespConnection)state!).Abandon(), this);
         using var drain = stopping.UnsafeRegister(static state => ((RespConnection)state!).CancelRead(), this);
+        services.Guard.Add(this);
         var writing = WriteAsync();
         try
         {
-            await ReadAsync().ConfigureAwait(false);
+            await ReadAsync(stopping).ConfigureAwait(false);
         }
         finally
         {
-            _readerDone = true;
-            _roundCompleted.Set();
-            await writing.ConfigureAwait(false); // I2
             _received.Release();
+            _lane.Charge(-_inputBytes);
+            _readerDone = true;
+            _lane.Completed.Set();
+            await writing.ConfigureAwait(false); // I2
+            services.Guard.Remove(this);
         }
+
+        if (_failure is not null) throw new InvalidOperationException("a reply could not be written", _failure);
     }
 
     private void Abandon()
     {
-        _broken = true;
-        transport.Input.CancelPendingRead();
-        transport.Output.CancelPendingFlush();
+        _sink.Close();
+        CancelRead();
         _roomAvailable.Set();
     }
 
     private void CancelRead() => transport.Input.CancelPendingRead();
 
-    private async Task ReadAsync()
+    private async Task ReadAsync(CancellationToken stopping)
     {
         var input = transport.Input;
-        while (!session.Closing && !_broken)
+        bool hasEnded = false;
+        while (!session.Closing && !_sink.IsClosed && EvictedBecause is null)
         {
-            var result = await input.ReadAsync().ConfigureAwait(false);
-            if (_broken) return;
+            bool lacksRoom;
+            lock (_submitting)
+            {
+                lacksRoom = _received.Length > 0 && !HasRoom();
+                if (!lacksRoom && _received.Length > 0 && TakeRound()) continue;
+            }
+
+            _received.ReleaseIfEmpty();
+            ChargeInput();
+            if (lacksRoom && (hasEnded || !TryReadAhead()))
+            {
+                await _roomAvailable.WaitAsync().ConfigureAwait(false);
+                continue;
+            }
+
+            if (hasEnded || session.Closing) return;
+            _isInputDue = !lacksRoom && (_received.Length > 0 || !session.IsKnown);
+            var result = await input.ReadAsync(CancellationToken.None).ConfigureAwait(false);
+            _isInputDue = false;
+            _reads++;
             var buffer = result.Buffer;
             services.Metrics.Received(buffer.Length);
             _received.Append(buffer);
             input.AdvanceTo(buffer.End);
-            while (_received.Length > 0 && !session.Closing)
-            {
-                while (Volatile.Read(ref _tail) - Volatile.Read(ref _head) >= Outstanding())
-                {
-                    if (_broken) return;
-                    await _roomAvailable.WaitAsync().ConfigureAwait(false);
-                }
-
-                if (!TakeRound()) break;
-            }
-
-            _received.ReleaseIfEmpty();
             // Asked to end: what had arrived is still answered.
-            if (result.IsCompleted || result.IsCanceled) return;
+            hasEnded = result.IsCompleted || stopping.IsCancellationRequested;
         }
     }
 
-    /// <summary>One means: none. The next round begins once everything before it is answered.</summary>
-    private int Outstanding() => _waitsForAnswers ? 1 : Volatile.Read(ref _replyBytesEach) > RoundReplyBytesAim / RoundsMax ? 1 : RoundsMax;
+    /// <summary>True if the reader may wait for input instead of room. The writer cancels that wait when there is room.</summary>
+    private bool TryReadAhead()
+    {
+        if (!IsOutputStalled || !session.IsKnown || _received.Length >= ReadAheadBytesMax) return false;
+        Interlocked.Exchange(ref _readsAhead, 1);
+        return !HasRoom();
+    }
+
+    private void ChargeInput()
+    {
+        long bytes = _received.Capacity + _parser.HeldBytes + (_commands.Transaction?.HeldBytes ?? 0);
+        _lane.Charge(bytes - _inputBytes);
+        _inputBytes = bytes;
+    }
+
+    private bool HasRoom()
+    {
+        long outstanding = _tail - Volatile.Read(ref _head);
+        if (outstanding == 0) return true;
+        if (outstanding >= RoundsMax || _waitsForAnswers || _lane.HasChainEnded) return false; // I1, I3
+        return Volatile.Read(ref _replyBytesEach) <= RoundReplyBytesAim / RoundsMax && _lane.HeldBytes - _inputBytes < RingBytesMax;
+    }
 
     private int CommandsAtMost() =>
         (int)Math.Clamp(RoundReplyBytesAim / Math.Max(Volatile.Read(ref _replyBytesEach), 1), 1, RoundCommandsMax);
@@ -103,104 +149,52 @@ internal sealed class RespConnection(RespServices services, ClientSession sessio
     /// <summary>Parses one round and submits it; false if not even one command was complete.</summary>
     private bool TakeRound()
     {
+        if (_tail == Volatile.Read(ref _head))
+        {
+            if (_lane.HasChainEnded) _chain = ReplyAllowance.NewChain();
+            _lane.HasChainEnded = false;
+            _commands.AllAnswered();
+        }
+
         ref var slot = ref _ring[_tail % RoundsMax];
-        var round = slot ??= new ReplyRound(_roundCompleted);
+        var round = slot ??= new ReplyRound(_lane);
         round.Begin(session.Protocol);
         _commands.Begin(round);
         int most = CommandsAtMost();
-        while (round.Commands < most && round.ArgumentBytes < RoundArgumentBytesMax && !round.Sealed && !session.Closing)
+        while (round.Commands < most && round.FilledBytes < RoundBytesMax && !round.Sealed && !session.Closing && TryParse())
         {
-            var status = _parser.Parse(_received.Unread);
-            bool isTooLong = status == ParseStatus.Incomplete && !session.IsKnown && _parser.BytesNeeded > RespLimits.UnknownCommandBytesMax;
-            if (status == ParseStatus.Incomplete && !isTooLong) break;
-            if (status != ParseStatus.Command)
+            var arguments = new CommandArguments(_received.Unread, _parser.Arguments);
+            if (arguments.Count > 0 && _commands.MustWait(arguments))
             {
-                services.Metrics.ProtocolError();
-                _commands.Fail("ERR " + (isTooLong ? "Protocol error: unauthenticated bulk length" : _parser.Error));
-                session.Closing = true;
+                round.SealUntilAnswered();
                 break;
             }
 
-            if (_parser.Arguments.Length > 0) _commands.Execute(new CommandArguments(_received.Unread, _parser.Arguments));
+            if (arguments.Count > 0) _commands.Execute(arguments);
             _received.Consume(_parser.Consumed);
             _parser.Next();
+            _hasParsedCommand = false;
         }
 
         _commands.End();
-        if (round.Commands == 0) return false;
         _waitsForAnswers = round.WaitsForAnswers;
+        if (round.Commands == 0) return _hasParsedCommand;
         Volatile.Write(ref _tail, _tail + 1);
-        round.Submit(_commands.Backend?.Router, services.Metrics);
+        round.Submit(_commands.Backend?.Router, services.Metrics, _chain);
         return true;
     }
 
-    private async Task WriteAsync()
+    /// <summary>False if the next command is incomplete, or is no RESP and ends the connection.</summary>
+    private bool TryParse()
     {
-        var output = transport.Output;
-        while (true)
-        {
-            bool written = false;
-            while (_head < Volatile.Read(ref _tail) && _ring[_head % RoundsMax]!.IsComplete && output.UnflushedBytes < RoundReplyBytesAim)
-            {
-                var round = _ring[_head % RoundsMax]!;
-                Answer(round, output);
-                written = true;
-                Volatile.Write(ref _head, _head + 1);
-            }
-
-            if (written)
-            {
-                long bytes = output.UnflushedBytes;
-                services.Metrics.Sent(bytes);
-                if (!_broken && !await FlushAsync(output).ConfigureAwait(false)) Abandon();
-                _roomAvailable.Set();
-                continue;
-            }
-
-            if (_readerDone && _head == Volatile.Read(ref _tail)) break;
-            await _roundCompleted.WaitAsync().ConfigureAwait(false);
-        }
-
-        if (_failure is not null) throw new InvalidOperationException("a reply could not be written", _failure);
-    }
-
-    /// <summary>False if the client will not read any more.</summary>
-    private static async ValueTask<bool> FlushAsync(PipeWriter output)
-    {
-        try
-        {
-            var result = await output.FlushAsync().ConfigureAwait(false);
-            return !result.IsCompleted && !result.IsCanceled;
-        }
-        catch (IOException)
-        {
-            return false;
-        }
-    }
-
-    private void Answer(ReplyRound round, PipeWriter output)
-    {
-        if (_broken)
-        {
-            round.Drop();
-            return;
-        }
-
-        int commands = round.Commands;
-        long before = output.UnflushedBytes;
-        try
-        {
-            round.Write(output);
-        }
-        catch (Exception e)
-        {
-            // Half a reply may be in the pipe: nothing more can be said on this connection.
-            _failure = e;
-            round.Drop();
-            Abandon();
-            return;
-        }
-
-        Volatile.Write(ref _replyBytesEach, (output.UnflushedBytes - before) / commands);
+        if (_hasParsedCommand) return true;
+        var status = _parser.Parse(_received.Unread);
+        if (status == ParseStatus.Command) return _hasParsedCommand = true;
+        bool isTooLong = status == ParseStatus.Incomplete && !session.IsKnown && _parser.BytesNeeded > RespLimits.UnknownCommandBytesMax;
+        if (status == ParseStatus.Incomplete && !isTooLong) return false;
+        services.Metrics.ProtocolError();
+        _commands.Fail("ERR " + (isTooLong ? "Protocol error: unauthenticated bulk length" : _parser.Error));
+        session.Closing = true;
+        return false;
     }
 }

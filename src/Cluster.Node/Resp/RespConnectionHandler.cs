@@ -1,11 +1,14 @@
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
+using Microsoft.Extensions.Logging;
 
 namespace Cluster.Node.Resp;
 
 /// <summary>Kestrel's entry into the Redis protocol.</summary>
-internal sealed class RespConnectionHandler(RespServices services) : ConnectionHandler
+internal sealed class RespConnectionHandler(RespServices services, ILoggerFactory logs) : ConnectionHandler
 {
+    private readonly ILogger _log = logs.CreateLogger("clients");
+
     public override async Task OnConnectedAsync(ConnectionContext connection)
     {
         var session = services.NewSession(connection.RemoteEndPoint, connection.LocalEndPoint);
@@ -14,7 +17,11 @@ internal sealed class RespConnectionHandler(RespServices services) : ConnectionH
         try
         {
             var stopping = connection.Features.Get<IConnectionLifetimeNotificationFeature>()?.ConnectionClosedRequested ?? CancellationToken.None;
-            await new RespConnection(services, session, connection.Transport).RunAsync(connection.ConnectionClosed, stopping).ConfigureAwait(false);
+            var client = new RespConnection(services, session, connection.Transport);
+            await client.RunAsync(connection.ConnectionClosed, stopping).ConfigureAwait(false);
+            if (client.EvictedBecause is not { } reason) return;
+            _log.LogWarning("closed the connection of {Client}: {Reason}", session.Remote, reason);
+            if (client.IsAbandoned) connection.Abort();
         }
         catch (ConnectionResetException)
         {

@@ -18,6 +18,9 @@ public static class RespLimits
     /// <summary>One whole command of a client that still has to say a password: nobody may fill the memory without one. AUTH and HELLO are far below.</summary>
     public const int UnknownCommandBytesMax = 16 * 1024;
 
+    /// <summary>What one key of a command counts for beside its bytes: its entries in the round and in a batch.</summary>
+    public const int KeyOverheadBytes = 64;
+
     /// <summary>A header line is a sign and at most ten digits that make sense; anything longer is not one.</summary>
     public const int HeaderBytesMax = 32;
 }

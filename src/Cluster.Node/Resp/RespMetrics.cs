@@ -8,6 +8,8 @@ public sealed class RespMetrics
     private long _rounds;
     private long _protocolErrors;
     private long _refusedBatches;
+    private long _rejectedConnections;
+    private long _evictedClients;
     private long _bytesIn;
     private long _bytesOut;
 
@@ -22,6 +24,10 @@ public sealed class RespMetrics
     /// <summary>Batches that a shard's full queue, or a shard without actor, did not take.</summary>
     public long RefusedBatches => Volatile.Read(ref _refusedBatches);
 
+    public long RejectedConnections => Volatile.Read(ref _rejectedConnections);
+
+    public long EvictedClients => Volatile.Read(ref _evictedClients);
+
     public long BytesIn => Volatile.Read(ref _bytesIn);
 
     public long BytesOut => Volatile.Read(ref _bytesOut);
@@ -33,6 +39,10 @@ public sealed class RespMetrics
         Interlocked.Increment(ref _rounds);
         Interlocked.Add(ref _commands, commands);
     }
+
+    internal void ConnectionRejected() => Interlocked.Increment(ref _rejectedConnections);
+
+    internal void ClientEvicted() => Interlocked.Increment(ref _evictedClients);
 
     internal void ProtocolError() => Interlocked.Increment(ref _protocolErrors);
 

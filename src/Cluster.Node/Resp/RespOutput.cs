@@ -65,6 +65,8 @@ internal ref struct RespOutput
 
     public void Integer(long value) => Number((byte)':', value);
 
+    public void BulkHeader(int length) => Number((byte)'$', length);
+
     public void ArrayHeader(int count) => Number((byte)'*', count);
 
     /// <summary>A map of that many pairs; in RESP2 an array of twice as many elements.</summary>

@@ -34,6 +34,9 @@ public sealed class RespParser
 
     public ReadOnlySpan<ArgumentRange> Arguments => _arguments.AsSpan(0, _count);
 
+    /// <summary>Memory of the argument list.</summary>
+    public long HeldBytes => _arguments.Length * 2L * sizeof(int);
+
     /// <summary>After Command: the length of the command in bytes.</summary>
     public int Consumed => _position;
 

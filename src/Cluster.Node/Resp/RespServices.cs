@@ -71,6 +71,9 @@ public sealed class RespServices(Guid nodeId, string nodeName, string version, R
 
     public ClientRegistry Clients { get; } = new();
 
+    /// <summary>Replaced before the first client connects.</summary>
+    internal ClientGuard Guard { get; set; } = new(ClientLimits.None);
+
     /// <summary>Null while the shards are not known or not open; commands that need one are answered with <see cref="Loading"/>.</summary>
     public RespBackend? Backend { get => _backend; set => _backend = value; }
 

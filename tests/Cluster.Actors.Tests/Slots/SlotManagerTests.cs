@@ -22,7 +22,7 @@ public sealed class SlotManagerTests : IDisposable
     public void Dispose() => _folder.Dispose();
 
     [Fact]
-    public void Limits_and_history_end_with_the_process()
+    public void Limits_and_history_survive_a_restart_which_warns_of_the_override()
     {
         var events = ImmutableArray<SlotEvent>.Empty;
         InSystem((kit, policies) =>
@@ -47,7 +47,10 @@ public sealed class SlotManagerTests : IDisposable
         });
         InSystem((kit, policies) =>
         {
+            var warnings = kit.CreateTestProbe();
+            kit.Sys.EventStream.Subscribe(warnings.Ref, typeof(Akka.Event.Warning));
             var settings = Ask(kit, Manager(kit, policies), GetSlotSettings.Instance);
+            warnings.FishForMessage<Akka.Event.Warning>(warning => $"{warning.Message}".Contains("cluster.slots is overridden"), Patience);
             Assert.Equal(new SetSlotLimits(7, 5000, 60_000_000), settings.Limits);
             Assert.Equal(new ReplicationSlotLimits(7, 5000, 60_000_000), policies.Current.Others);
             Assert.Equal(events.ToArray(), settings.History.ToArray());

@@ -51,7 +51,7 @@ public class ListenersTests
     [Fact]
     public async Task Anybody_on_the_network_sees_the_insides_of_a_cluster_with_a_secret()
     {
-        const string Secret = "0123456789abcdef";
+        const string Secret = "#0123456789,\"abcdef";
         await using var listeners = await StartAsync("cluster.resp.port=0", "cluster.http.port=0", "cluster.http.host=0.0.0.0", $"cluster.secret={Secret}");
         using var client = new HttpClient { BaseAddress = new Uri($"http://127.0.0.1:{listeners.HttpPort}") };
         var refused = await client.GetAsync("/metrics");
@@ -78,7 +78,7 @@ public class ListenersTests
     [Fact]
     public async Task A_client_that_has_not_said_a_password_gets_an_answer()
     {
-        var services = new RespServices(Guid.NewGuid(), "node-1", "1.2.3", Routing.Forward, new FixedTopology(), new RespMetrics()) { Passwords = new SharedSecrets("next former", lengthMin: 1) };
+        var services = new RespServices(Guid.NewGuid(), "node-1", "1.2.3", Routing.Forward, new FixedTopology(), new RespMetrics()) { Passwords = SharedSecrets.OfPasswords(["next", "former"]) };
         await using var listeners = await Listeners.StartAsync(SettingsLoader.Load([], ["cluster.resp.port=0", "cluster.http.port=0"], null).Settings, services, _health, NullLoggerFactory.Instance);
         (string Command, string Reply)[] talk =
         [
@@ -101,7 +101,7 @@ public class ListenersTests
     [InlineData("GET ", "and a line without an end ")]
     public async Task Clients_without_a_password_fill_the_memory_with_a_command_that_never_ends(string begin, string more = "")
     {
-        var services = new RespServices(Guid.NewGuid(), "node-1", "1.2.3", Routing.Forward, new FixedTopology(), new RespMetrics()) { Passwords = new SharedSecrets("secret", lengthMin: 1) };
+        var services = new RespServices(Guid.NewGuid(), "node-1", "1.2.3", Routing.Forward, new FixedTopology(), new RespMetrics()) { Passwords = SharedSecrets.OfPasswords(["secret"]) };
         await using var listeners = await Listeners.StartAsync(SettingsLoader.Load([], ["cluster.resp.port=0", "cluster.http.port=0"], null).Settings, services, _health, NullLoggerFactory.Instance);
         using var socket = new TcpClient();
         await socket.ConnectAsync(IPAddress.Loopback, listeners.RespPort);

@@ -39,7 +39,12 @@ internal sealed partial class NodeProcess : IDisposable
         }
     }
 
-    public static NodeProcess Start(params string[] arguments)
+    public static NodeProcess Start(params string[] arguments) => Start(arguments, heapBytes: 0);
+
+    /// <summary>A node whose allocations fail above that many bytes, as in a container.</summary>
+    public static NodeProcess StartSmallNode(string folder, long heapBytes) => Start(["node", "--data", folder, .. FreePorts], heapBytes);
+
+    private static NodeProcess Start(string[] arguments, long heapBytes)
     {
         var start = new ProcessStartInfo(Path.Combine(AppContext.BaseDirectory, "Cluster.Node"))
         {
@@ -47,6 +52,7 @@ internal sealed partial class NodeProcess : IDisposable
             RedirectStandardError = true,
             UseShellExecute = false,
         };
+        if (heapBytes > 0) start.Environment["DOTNET_GCHeapHardLimit"] = $"{heapBytes:X}";
         foreach (string argument in arguments) start.ArgumentList.Add(argument);
         return new NodeProcess(Process.Start(start)!);
     }
@@ -88,7 +94,7 @@ internal sealed partial class NodeProcess : IDisposable
     }
 
     [LibraryImport("libc", EntryPoint = "kill")]
-    private static partial int Signal(int process, int signal);
+    public static partial int Signal(int process, int signal);
 }
 
 /// <summary>`ready name=… resp=… http=… remoting=…`</summary>

@@ -119,6 +119,22 @@ public class OneNodeTests
         Assert.Contains("node-1 | ", cluster.Errors);
     }
 
+    [Fact]
+    public async Task A_node_of_a_local_cluster_stops_cleanly_when_terminal_and_parent_both_signal()
+    {
+        using var folder = new TemporaryFolder();
+        using var cluster = NodeProcess.Start(
+            "local", "--nodes", "1", "--data", folder.Path, "-D", "cluster.resp.port=0", "-D", "cluster.http.port=0",
+            "-D", $"akka.remote.dot-netty.tcp.port={FreePort()}");
+        await cluster.ReadyAsync();
+        string pidFile = Path.Combine(folder.Path, "node-1", "node.pid");
+        // SIGTERM stands in for SIGINT, which a test run in the background ignores.
+        Assert.Equal(0, NodeProcess.Signal(int.Parse(File.ReadAllText(pidFile)), 15));
+        cluster.Terminate();
+        Assert.Equal(0, await cluster.ExitCodeAsync());
+        Assert.False(File.Exists(pidFile));
+    }
+
     /// <summary>Free a moment ago; `local` needs the number beforehand.</summary>
     private static int FreePort()
     {

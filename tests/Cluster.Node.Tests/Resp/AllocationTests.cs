@@ -18,7 +18,7 @@ public class AllocationTests
         for (int shard = 0; shard < 4; shard++) shards.Hold(shard);
         var session = new ClientSession(1, null, null);
         var router = new CommandRouter(services, session);
-        var round = new ReplyRound(new AsyncSignal());
+        var round = new ReplyRound(new ConnectionLane(services.Guard));
         var parser = new RespParser();
         var output = new ArrayBufferWriter<byte>(4096);
         byte[] commands = Encoding.ASCII.GetBytes(string.Concat(Enumerable.Range(0, 50).Select(i => RespClient.Encode("SET", $"key{i}", "value") + RespClient.Encode("GET", $"key{i}"))));

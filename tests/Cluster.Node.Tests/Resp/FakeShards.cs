@@ -55,6 +55,13 @@ internal sealed class FakeShards
         if (_held[shard].TryDequeue(out var batch)) Answer(shard, batch);
     }
 
+    public void DeferOldest(int shard)
+    {
+        if (!_held[shard].TryDequeue(out var batch)) throw new InvalidOperationException("nothing is held");
+        batch.DeferFrom(0);
+        batch.Complete();
+    }
+
     public void LetGo(int shard)
     {
         _holding[shard] = false;

@@ -64,6 +64,8 @@ internal sealed class LiveShards : IAsyncDisposable
 
     public RespBackend Backend => new(_services.Router, _services.Directory);
 
+    public ReplyMemory ReplyMemory => _services.ReplyMemory;
+
     public Guid NodeId => _services.NodeId;
 
     public RespClient Connect() => new(Backend);

@@ -45,8 +45,17 @@ internal sealed class RespClient : IAsyncDisposable
     }
 
     private RespClient(RespBackend backend, ITopologyView topology, Guid nodeId, Routing routing, WritePolicy? defaultPolicy = null)
+        : this(new RespServices(nodeId, "node-1", "1.2.3", routing, topology, new RespMetrics())
+        {
+            Backend = backend,
+            DefaultPolicy = defaultPolicy ?? WritePolicy.Quorum,
+        })
     {
-        Services = new RespServices(nodeId, "node-1", "1.2.3", routing, topology, new RespMetrics()) { Backend = backend, DefaultPolicy = defaultPolicy ?? WritePolicy.Quorum };
+    }
+
+    public RespClient(RespServices services)
+    {
+        Services = services;
         var session = Services.NewSession(null, null);
         Services.Clients.Add(session);
         var connection = new RespConnection(Services, session, new Duplex(_toServer.Reader, _toClient.Writer));

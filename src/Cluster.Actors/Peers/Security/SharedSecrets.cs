@@ -15,7 +15,6 @@ public sealed class SharedSecrets
 
     public const int ProofBytes = HMACSHA256.HashSizeInBytes;
 
-    private readonly int _lengthMin = LengthMin;
     private volatile byte[][] _keys = [];
 
     /// <summary>None: nothing is proven, nothing asked for.</summary>
@@ -25,29 +24,32 @@ public sealed class SharedSecrets
 
     public SharedSecrets(string text) => Replace(text);
 
-    /// <param name="lengthMin">Shorter than <see cref="LengthMin"/> only for what no proof is ever made of.</param>
-    public SharedSecrets(string text, int lengthMin)
+    /// <summary>Clients' passwords, exactly as given. They may be short, because no proof is made of them.</summary>
+    public static SharedSecrets OfPasswords(IEnumerable<string> passwords) =>
+        new() { _keys = [.. passwords.Select(Encoding.UTF8.GetBytes)] };
+
+    /// <summary>Splits at white space. In a text of several lines, those that begin with # are comments.</summary>
+    public static string[] WordsOf(string text)
     {
-        _lengthMin = lengthMin;
-        Replace(text);
+        string[] lines = text.Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
+        var content = lines.Where(line => lines.Length == 1 || !line.StartsWith('#'));
+        return [.. content.SelectMany(line => line.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries))];
     }
 
     /// <summary>Whether the other side has to prove itself.</summary>
     public bool AreNeeded => _keys.Length > 0;
 
-    /// <param name="text">Secrets separated by white space; lines that begin with # are left out.</param>
+    /// <param name="text">Secrets as <see cref="WordsOf"/> splits them. One line of short words is one secret, a passphrase.</param>
     /// <exception cref="FormatException">One is too short.</exception>
     public void Replace(string text)
     {
-        var keys = new List<byte[]>();
-        foreach (string line in text.Split('\n'))
-        {
-            if (line.TrimStart().StartsWith('#')) continue;
-            foreach (string word in line.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries))
-                keys.Add(word.Length >= _lengthMin ? Encoding.UTF8.GetBytes(word) : throw new FormatException($"a secret has at least {_lengthMin} characters, as `openssl rand -hex 32` makes it"));
-        }
-
-        _keys = [.. keys];
+        text = text.Trim();
+        string[] secrets = WordsOf(text);
+        if (secrets is ["#", ..]) secrets = []; // only a comment
+        else if (secrets.Length > 1 && !text.Contains('\n') && secrets.All(word => word.Length < LengthMin)) secrets = [text];
+        if (secrets.Any(secret => secret.Length < LengthMin))
+            throw new FormatException($"a secret has at least {LengthMin} characters, as `openssl rand -hex 32` makes it");
+        _keys = [.. secrets.Select(Encoding.UTF8.GetBytes)];
     }
 
     /// <summary>HMAC-SHA256 under the first secret.</summary>

@@ -18,8 +18,11 @@ public sealed partial class CommandBatch
         return reply.Kind is ReplyKind.Bulk or ReplyKind.Error or ReplyKind.Array ? _replyBytes.Slice(reply.Offset, reply.Length) : default;
     }
 
+    /// <summary>The bytes of a bulk, valid until the replies change.</summary>
+    public ReadOnlyMemory<byte> BulkMemory(int index) => _replyBytes.Memory.Slice(ReplyAt(index).Offset, ReplyAt(index).Length);
+
     /// <summary>Bytes of all replies so far.</summary>
-    internal int ReplyLength => _replyBytes.Length;
+    public int ReplyLength => _replyBytes.Length;
 
     public bool IsAnswered(int index) => ReplyAt(index).Kind != ReplyKind.None;
 
@@ -51,6 +54,8 @@ public sealed partial class CommandBatch
         ReplyAt(index) = new Reply { Kind = ReplyKind.Error, Offset = _replyBytes.Length, Length = text.Length };
         _replyBytes.Append(text);
     }
+
+    internal void SetNoMemory(int index) => SetError(index, "TRYAGAIN the node has no memory for the reply right now"u8);
 
     /// <summary>An error that says something about data that was looked at: without proof of what it looked at it may not leave.</summary>
     internal void SetDataError(int index, ReadOnlySpan<byte> text)
@@ -100,11 +105,13 @@ public sealed partial class CommandBatch
         var owner = Owner ?? throw new InvalidOperationException("a batch without owner cannot complete");
         if (HasStamp) Session?.NoteAnswered(Shard, Stamp.Sequence);
         Progress.TakenFrom?.NoteAnswered();
+        // Replies for another node count until the link has sent them.
+        if (_account is not null && owner is not ForwardOrigin) ChargeTo(null);
         owner.Completed(this);
     }
 
-    /// <summary>Takes all replies away again, for an evaluation from the start.</summary>
-    internal void ClearReplies() => ResetReplies();
+    /// <summary>Takes all replies away: they are written, or the evaluation starts again.</summary>
+    public void ClearReplies() => ResetReplies();
 
     internal ref Reply ReplyAt(int index)
     {
@@ -118,5 +125,7 @@ public sealed partial class CommandBatch
         Array.Clear(_replies);
         if (_replies.Length > 1024) _replies = new Reply[4];
         _replyBytes.Reset();
+        ColdBytes = 0;
+        if (_account is not null) ChargeTo(null);
     }
 }

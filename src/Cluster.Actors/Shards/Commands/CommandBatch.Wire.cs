@@ -8,7 +8,8 @@ namespace Cluster.Actors.Shards;
 /// <summary>
 /// The bytes of a batch between two nodes, little-endian.
 /// Commands: u8 flags (bit 0: read only, bit 1: a stamp follows the count, bit 2: an earlier attempt may have appended it, bit 3: a client named the write itself), u8 policy, u16 its number, i32 count, then per command
-/// `u8 kind, u8 flags, u16 0, i32 key length, i32 value length`, then all arguments back to back (key, value, key, …).
+/// `u8 kind, u8 flags, u16 allowance, i32 key length, i32 value length`, then all arguments back to back (key, value, key, …).
+/// The <see cref="ReplyAllowance"/> stands in the first command and is 0 in the others. A node that does not know it defers nothing.
 /// Replies: i32 count, then per reply `u8 kind, u8 0, u16 0, i32 length, i64 integer`, then the reply bytes in that order.
 /// </summary>
 public sealed partial class CommandBatch
@@ -69,6 +70,7 @@ public sealed partial class CommandBatch
             to[..CommandBytes].Clear();
             to[0] = (byte)command.Kind;
             to[1] = (byte)command.Flags;
+            if (i == 0) BinaryPrimitives.WriteUInt16LittleEndian(to[2..], Allowance.Bits);
             BinaryPrimitives.WriteInt32LittleEndian(to[4..], command.KeyLength);
             BinaryPrimitives.WriteInt32LittleEndian(to[8..], command.ValueLength);
             to = to[CommandBytes..];
@@ -123,6 +125,7 @@ public sealed partial class CommandBatch
         if (flags > 15 || (!HasStamp && flags > ReadOnlyFlag)) throw new CommandFormatException($"a batch has unknown flags {flags}");
         if (count < 0 || (long)count * CommandBytes > from.Length) throw new CommandFormatException($"a batch of {count} commands does not fit into {from.Length} bytes");
         var arguments = from[(count * CommandBytes)..];
+        if (count > 0) Allowance = new ReplyAllowance(BinaryPrimitives.ReadUInt16LittleEndian(from[2..]));
         long offset = 0;
         for (int i = 0; i < count; i++)
         {
@@ -235,12 +238,13 @@ public sealed partial class CommandBatch
         if (count != Count || (long)count * ReplyHeaderBytes > from.Length) throw new CommandFormatException($"{count} replies came for {Count} commands");
         var bytes = from[(count * ReplyHeaderBytes)..];
         long total = 0;
+        byte lastKind = (byte)(Allowance.IsPresent ? ReplyKind.Deferred : ReplyKind.Array);
         for (int i = 0; i < count; i++)
         {
             var header = from.Slice(i * ReplyHeaderBytes, ReplyHeaderBytes);
             int length = BinaryPrimitives.ReadInt32LittleEndian(header[4..]);
             total += length;
-            if (header[0] is 0 or > (byte)ReplyKind.Array || length < 0 || total > bytes.Length) throw new CommandFormatException("a reply does not have the documented shape");
+            if (header[0] == 0 || header[0] > lastKind || length < 0 || total > bytes.Length) throw new CommandFormatException("a reply does not have the documented shape");
         }
         if (total != bytes.Length) throw new CommandFormatException("replies have bytes behind the last one");
         ResetReplies();

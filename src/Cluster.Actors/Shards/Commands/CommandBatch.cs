@@ -197,6 +197,7 @@ public sealed partial class CommandBatch
         MaxStalenessMicros = 0;
         HasWrite = false;
         Policy = default;
+        Allowance = default;
         Owner = null;
         OwnerTag = 0;
         Shard = 0;

@@ -159,6 +159,9 @@ public enum CommandFlags : byte
 
     /// <summary>Of Transaction: no command of it is a write.</summary>
     ReadsOnly = 1,
+
+    /// <summary>Of Get: it belongs to the same MGET as the command before it.</summary>
+    Joined = 128,
 }
 
 /// <summary>When a write is answered (DESIGN R10). Values travel between nodes: append only.</summary>

@@ -9,6 +9,9 @@ internal sealed class PooledBytes : IBufferWriter<byte>
     /// <summary>An idle buffer keeps at most this much, so that one huge value does not stay in memory for ever.</summary>
     private const int KeepBytesMax = 16 * 1024;
 
+    /// <summary>Room after a large value, so that a few errors after it do not double the buffer.</summary>
+    private const int SlackBytes = 32 * 1024;
+
     private byte[] _bytes = [];
     private int _start;
 
@@ -83,7 +86,8 @@ internal sealed class PooledBytes : IBufferWriter<byte>
     private void Grow(int count)
     {
         if (_bytes.Length - _start - Length >= count) return;
-        int wanted = (int)Math.Min(Array.MaxLength, Math.Max((long)Length + count, _bytes.Length * 2L));
+        long needed = (long)Length + count + (count >= LargeArrays.BytesMin ? SlackBytes : 0);
+        int wanted = (int)Math.Min(Array.MaxLength, Math.Max(needed, _bytes.Length * 2L));
         if (wanted - Length < count) throw new CommandFormatException("a batch is larger than 2 GiB");
         var larger = LargeArrays.Rent(Math.Max(wanted, 256));
         Written.CopyTo(larger);

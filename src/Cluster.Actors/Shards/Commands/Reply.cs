@@ -17,6 +17,9 @@ public enum ReplyKind : byte
 
     /// <summary>Replies to the commands of a transaction: bytes for <see cref="CommandBatch.ReadReplies"/>, from <see cref="CommandBatch.ReplyBytes"/>.</summary>
     Array = 6,
+
+    /// <summary>Not evaluated: the connection submits it again. Only in a batch with a <see cref="ReplyAllowance"/>.</summary>
+    Deferred = 7,
 }
 
 /// <summary>One reply. <see cref="Offset"/> and <see cref="Length"/> point into the batch's reply bytes.</summary>

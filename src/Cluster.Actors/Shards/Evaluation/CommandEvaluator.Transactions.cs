@@ -10,6 +10,12 @@ internal sealed partial class CommandEvaluator
     /// <summary>Bytes of all replies of one transaction.</summary>
     private const int TransactionReplyBytesMax = 192 << 20;
 
+    /// <summary>The same through another node: the reply has to fit one message, beside the replies before it.</summary>
+    private const int ForwardedReplyBytesMax = Peers.PeerItem.BytesMax - (64 << 10);
+
+    /// <summary>Bytes of values that one transaction copies. The shard serves nobody else meanwhile.</summary>
+    private const long TransactionReadBytesMax = 1L << 30;
+
     private readonly StagedWrites _staged = new(store);
     private readonly WatchedKeys _watched = new();
     private Term _watchedTerm;
@@ -49,6 +55,12 @@ internal sealed partial class CommandEvaluator
         catch (CommandFormatException)
         {
             batch.SetError(index, "ERR the transaction is malformed"u8);
+            return ReplyDependency.None;
+        }
+        catch (OutOfMemoryException) when (!batch[index].IsWrite)
+        {
+            TakeWanted()?.Release();
+            batch.SetNoMemory(index);
             return ReplyDependency.None;
         }
         finally
@@ -92,11 +104,16 @@ internal sealed partial class CommandEvaluator
             return dependency;
         }
 
+        long replyBytesMax = batch.Owner is ForwardOrigin
+            ? ForwardedReplyBytesMax - batch.ExpectedReplyBytes - CommandBatch.RepliesHeadBytes(commands.Count)
+            : TransactionReplyBytesMax;
+        _readBytes = 0;
         for (int i = 0; i < commands.Count; i++)
         {
             dependency = dependency.And(EvaluateOne(commands, i));
             if (_wanted is not null) return WantAll(batch, index, commands);
-            if (!_staged.IsTooLarge && commands.ReplyLength <= TransactionReplyBytesMax) continue;
+            if (!Limiter.HasRoom(batch, index, commands.ReplyLength)) return ReplyDependency.None;
+            if (!_staged.IsTooLarge && commands.ReplyLength <= replyBytesMax && _readBytes <= TransactionReadBytesMax) continue;
             batch.SetError(index, "ERR the transaction is too large"u8);
             return ReplyDependency.None;
         }

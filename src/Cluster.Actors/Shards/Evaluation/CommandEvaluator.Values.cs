@@ -12,6 +12,9 @@ internal sealed partial class CommandEvaluator
     private ValueFetch? _fetched;
     private ValueFetch? _wanted;
 
+    /// <summary>Bytes of values copied since the last transaction began.</summary>
+    private long _readBytes;
+
     /// <summary>What stopped the last evaluation, and what the commands behind it will need; null if nothing did. It is the caller's from now on.</summary>
     public ValueFetch? TakeWanted()
     {
@@ -51,6 +54,7 @@ internal sealed partial class CommandEvaluator
     {
         _value.Reset();
         int length = lookup.ValueLength(key.Length);
+        _readBytes += length;
         var outcome = ValueReadOutcome.AnotherKey;
         if (StagedWrites.Holds(lookup.Location))
         {

@@ -37,6 +37,8 @@ internal sealed partial class CommandEvaluator(ShardStore store, HybridClock clo
     private Term _term;
     private WritePolicy _policy;
 
+    public ReplyLimiter Limiter { get; init; } = new(store, new ReplyMemory(TimeProvider.System));
+
     /// <summary>The values of the last evaluation that are still to be read; their commands have no reply yet.</summary>
     public List<ColdValue> Cold { get; } = [];
 
@@ -73,12 +75,13 @@ internal sealed partial class CommandEvaluator(ShardStore store, HybridClock clo
             if (from == 0) from = Resume(batch, ref dependency);
         }
 
+        if (from == 0) Limiter.Begin(batch);
         if (Impossible is not null) RefuseImpossible(batch, from);
 
         for (int i = from; i < batch.Count; i++)
         {
             // What the owner has refused beforehand has its reply.
-            if (batch.IsAnswered(i)) continue;
+            if (batch.IsAnswered(i) || !Limiter.Admits(batch, i)) continue;
             var own = EvaluateOne(batch, i);
             if (_wanted is not null)
             {
@@ -89,6 +92,7 @@ internal sealed partial class CommandEvaluator(ShardStore store, HybridClock clo
             dependency = dependency.And(own);
         }
 
+        Limiter.End(batch);
         if (batch.IsExplicit) dependency = dependency.And(RecordAnswers(batch));
         return batch.Count;
     }

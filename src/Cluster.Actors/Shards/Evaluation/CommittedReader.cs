@@ -11,19 +11,21 @@ internal static class CommittedReader
     /// <summary>The value, or the part of it that was asked for. False if it has to be read from disk; the command has no reply then.</summary>
     public static bool TryCopyFromMemory(ShardStore store, CommandBatch batch, int index, ValueLocation location)
     {
-        var to = Reserve(batch, index, location, out int offset);
+        if (!TryReserve(batch, index, location, out var to, out int offset)) return true;
         var key = batch.Key(index);
         var outcome = batch[index].Kind == CommandKind.GetRange
             ? store.ReadRangeFromMemory(location, key, offset, to, out _)
             : store.ReadFromMemory(location, key, to);
-        return Finish(batch, index, outcome);
+        if (Finish(batch, index, outcome)) return true;
+        batch.ColdBytes += to.Length;
+        return false;
     }
 
     /// <summary>Blocks. False if the value was not committed, and its record is cut.</summary>
     public static bool CopyFromDisk(ShardStore store, CommandBatch batch, in ColdValue cold)
     {
         var (index, location, pin, _, _) = cold;
-        var to = Reserve(batch, index, location, out int offset);
+        if (!TryReserve(batch, index, location, out var to, out int offset)) return true;
         var key = batch.Key(index);
         var outcome = batch[index].Kind == CommandKind.GetRange
             ? store.ReadRangeFromDisk(location, key, offset, to, out _, pin: pin)
@@ -42,11 +44,13 @@ internal static class CommittedReader
     /// Answers what memory can answer; the rest goes to <paramref name="cold"/>. Keys past their time at <paramref name="now"/> (cluster time) are hidden, not
     /// deleted: only their leader does that. They are counted until then. Writes do not belong here.
     /// </summary>
-    public static void Evaluate(ShardStore store, CommandBatch batch, List<ColdValue> cold, long now, HybridClock clock)
+    public static void Evaluate(ShardStore store, ReplyLimiter limiter, CommandBatch batch, List<ColdValue> cold, long now, HybridClock clock)
     {
         cold.Clear();
+        limiter.Begin(batch);
         for (int i = 0; i < batch.Count; i++)
         {
+            if (batch.IsDeferred(i) || !limiter.Admits(batch, i)) continue;
             switch (batch[i].Kind)
             {
                 case CommandKind.Get or CommandKind.GetRange:
@@ -85,15 +89,28 @@ internal static class CommittedReader
                     break;
             }
         }
+
+        limiter.End(batch);
     }
 
-    private static Span<byte> Reserve(CommandBatch batch, int index, ValueLocation location, out int offset)
+    /// <summary>False if there is no memory. The command has its error then.</summary>
+    private static bool TryReserve(CommandBatch batch, int index, ValueLocation location, out Span<byte> to, out int offset)
     {
         // Another key of the same hash may give a length that makes no sense for this one.
         int length = Math.Max(0, location.ValueLength(batch[index].KeyLength));
         offset = 0;
         if (batch[index].Kind == CommandKind.GetRange) (offset, length) = RangeOf(batch.Value(index), length);
-        return batch.SetBulk(index, length);
+        try
+        {
+            to = batch.SetBulk(index, length);
+            return true;
+        }
+        catch (OutOfMemoryException)
+        {
+            batch.SetNoMemory(index);
+            to = default;
+            return false;
+        }
     }
 
     /// <summary>First and last byte as Redis counts them, negative from the end, within a value of that length.</summary>

@@ -64,7 +64,7 @@ internal sealed class ValueFetch(ShardStore store) : IBlockingWork, IDeadLetterS
                 _entries[location] = entry with { ValueOffset = offset, Outcome = outcome };
             }
         }
-        catch (Exception e) when (e is StorageException or IOException or ObjectDisposedException or InvalidOperationException)
+        catch (Exception e) when (e is StorageException or IOException or InvalidOperationException or OutOfMemoryException)
         {
             Failure = e;
         }

@@ -106,7 +106,7 @@ internal sealed class ExpiryRead(ShardStore store, List<ValueLocation> places, T
                 if (outcome == ValueReadOutcome.Copied) Keys.Add(key.AsSpan(0, length).ToArray());
             }
         }
-        catch (Exception e) when (e is StorageException or IOException or ObjectDisposedException or InvalidOperationException)
+        catch (Exception e) when (e is StorageException or IOException or InvalidOperationException or OutOfMemoryException)
         {
             // A key that cannot be read stays; whoever asks for it is told why.
         }

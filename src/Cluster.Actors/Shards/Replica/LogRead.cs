@@ -27,7 +27,7 @@ internal sealed class LogRead(ShardStore store, Guid to, PullAnswer answer, int 
             Outcome = store.Log.ReadFromDisk(answer.After, maxBytes, out var slice);
             Slice = slice;
         }
-        catch (Exception e) when (e is StorageException or IOException or ObjectDisposedException or InvalidOperationException)
+        catch (Exception e) when (e is StorageException or IOException or InvalidOperationException or OutOfMemoryException)
         {
             Failure = e;
         }

@@ -189,7 +189,7 @@ internal sealed partial class ShardReplica
         if (RefuseStale(batch)) return;
         _evaluating = batch;
         _commands += batch.Count;
-        CommittedReader.Evaluate(_store, batch, _cold, ReadOnlyTime, _services.Hybrid);
+        CommittedReader.Evaluate(_store, _evaluator.Limiter, batch, _cold, ReadOnlyTime, _services.Hybrid);
         _evaluating = null;
         if (_cold.Count > 0) ReadCold(batch, _cold, ReplyDependency.None, Term.None);
         else batch.Complete();

@@ -65,7 +65,10 @@ internal sealed partial class ShardReplica
         _mailbox = mailbox;
         _journal = journal;
         _clock = new MonotonicClock(services.Time);
-        _evaluator = new CommandEvaluator(_store, services.Hybrid, services.Settings.CommitPolicy);
+        _evaluator = new CommandEvaluator(_store, services.Hybrid, services.Settings.CommitPolicy)
+        {
+            Limiter = new ReplyLimiter(_store, services.ReplyMemory),
+        };
         _large = new LargeWrites(local.Shard, services.NodeId, services.Peers);
         _sweep = new ExpirySweep(_store, services.Hybrid, _evaluator.Watched, services.Workers, mailbox);
         _waiting = new WaitingBatches(_shard, services.Settings);

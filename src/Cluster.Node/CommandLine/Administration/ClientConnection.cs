@@ -32,7 +32,7 @@ internal static class ClientConnection
             await client.ConnectAsync(host, port, cancellation).ConfigureAwait(false);
             stream = client.GetStream();
             if (place != address) stream = await ClientTls.SecureAsync(stream, host, cancellation).ConfigureAwait(false);
-            await IntroduceAsync(stream, Environment.GetEnvironmentVariable(PasswordVariable)?.Trim(), cancellation).ConfigureAwait(false);
+            await IntroduceAsync(stream, Environment.GetEnvironmentVariable(PasswordVariable), cancellation).ConfigureAwait(false);
             return stream;
         }
         catch (Exception e)
@@ -59,7 +59,10 @@ internal static class ClientConnection
 
         // Whatever else it says: one that wants none does not mind to hear one, and one that is just opening its shards listens.
         string answer = line.ToString().TrimStart('-');
-        if (answer.StartsWith("NOAUTH", StringComparison.Ordinal) || answer.StartsWith("WRONGPASS", StringComparison.Ordinal))
+        // White space around it may be part of the password, or the line end of the file that it came from.
+        if (answer.StartsWith("WRONGPASS", StringComparison.Ordinal) && password?.Trim() is { } trimmed && trimmed != password)
+            await IntroduceAsync(stream, trimmed, cancellation).ConfigureAwait(false);
+        else if (answer.StartsWith("NOAUTH", StringComparison.Ordinal) || answer.StartsWith("WRONGPASS", StringComparison.Ordinal))
             throw new NodeRefusedException($"{answer} The environment variable {PasswordVariable} has to hold the password (cluster.resp.password)");
     }
 }

@@ -5,6 +5,9 @@ namespace Cluster.Node.Resp;
 /// <summary>CLIENT and its subcommands.</summary>
 internal static class ClientCommands
 {
+    /// <summary>CLIENT LIST repeats the names of all connections in one reply.</summary>
+    private const int NameBytesMax = 4096;
+
     public static void Client(CommandRouter router, CommandArguments arguments)
     {
         var session = router.Session;
@@ -18,10 +21,11 @@ internal static class ClientCommands
         else router.Fail($"ERR unknown subcommand or wrong number of arguments for '{arguments.Text(1)}' of CLIENT");
     }
 
-    /// <summary>False if the name holds blanks, line ends or other unprintable bytes: it would break CLIENT LIST.</summary>
+    /// <summary>False if the name is too long or holds blanks, line ends or other unprintable bytes: it would break CLIENT LIST.</summary>
     public static bool TryName(ReadOnlySpan<byte> bytes, out string? name)
     {
         name = null;
+        if (bytes.Length > NameBytesMax) return false;
         foreach (byte b in bytes)
             if (b is < (byte)'!' or > (byte)'~') return false;
         name = Encoding.ASCII.GetString(bytes);
@@ -35,12 +39,14 @@ internal static class ClientCommands
             router.Session.Name = name!;
             router.Ok();
         }
+        else if (arguments[2].Length > NameBytesMax) router.Fail($"ERR a client name has at most {NameBytesMax} bytes");
         else router.Fail("ERR Client names cannot contain spaces, newlines or special characters.");
     }
 
     private static void SetInfo(CommandRouter router, CommandArguments arguments)
     {
-        if (!TryName(arguments[3], out string? value)) router.Fail("ERR Client information cannot contain spaces, newlines or special characters.");
+        if (arguments[3].Length > NameBytesMax) router.Fail($"ERR client information has at most {NameBytesMax} bytes");
+        else if (!TryName(arguments[3], out string? value)) router.Fail("ERR Client information cannot contain spaces, newlines or special characters.");
         else if (arguments.Is(2, "LIB-NAME"u8))
         {
             router.Session.LibraryName = value!;

@@ -16,15 +16,23 @@ internal sealed class WatchedKey(byte[] key)
 /// <summary>What a connection has said since MULTI and WATCH. Touched by the connection's reader only, but for the tokens.</summary>
 internal sealed class ClientTransaction
 {
-    /// <summary>Bytes of the commands between MULTI and EXEC.</summary>
-    private const int BytesMax = RespLimits.CommandBytesMax;
+    /// <summary>Bytes of the commands between MULTI and EXEC, with the watched keys.</summary>
+    public const int BytesMax = RespLimits.CommandBytesMax;
 
     private const int CommandsMax = 64 * 1024;
     private const int WatchesMax = 1024;
 
+    /// <summary>Of all commands together. An argument costs memory at EXEC even if it is empty.</summary>
+    private const int ArgumentsMax = RespLimits.ArgumentsMax;
+
+    private const int KeptEntriesMax = 1024;
+    private const int RangeBytes = 8;
+    private const int QueuedBytes = 24;
+
     private readonly List<Queued> _commands = [];
     private readonly List<ArgumentRange> _ranges = [];
     private ArrayBufferWriter<byte> _bytes = new(256);
+    private long _watchedBytes;
 
     private readonly record struct Queued(CommandSpec Spec, int Bytes, int Length, int Ranges, int Arguments);
 
@@ -38,14 +46,33 @@ internal sealed class ClientTransaction
 
     public int Count => _commands.Count;
 
-    public bool MayWatch(int more) => Watches.Count + more <= WatchesMax;
+    /// <summary>A WATCH was refused before it reached a shard. The next EXEC must not run unguarded, so it answers nil.</summary>
+    public bool HasFailedWatch { get; set; }
+
+    public long HeldBytes => _watchedBytes + _bytes.Capacity + _ranges.Capacity * RangeBytes + _commands.Capacity * QueuedBytes;
+
+    public bool MayWatch(CommandArguments watch) =>
+        Watches.Count + watch.Count - 1 <= WatchesMax && _watchedBytes + BytesOf(watch) <= BytesMax;
+
+    public void Watch(WatchedKey watched)
+    {
+        Watches.Add(watched);
+        _watchedBytes += watched.Key.Length;
+    }
+
+    public void Unwatch()
+    {
+        Watches.Clear();
+        _watchedBytes = 0;
+        HasFailedWatch = false;
+    }
 
     /// <summary>False if it would become too large.</summary>
     public bool TryQueue(CommandSpec spec, CommandArguments arguments)
     {
-        int length = 0;
-        for (int i = 0; i < arguments.Count; i++) length += arguments[i].Length;
-        if (_commands.Count >= CommandsMax || (long)_bytes.WrittenCount + length > BytesMax) return false;
+        int length = BytesOf(arguments);
+        if (_commands.Count >= CommandsMax || _ranges.Count + arguments.Count > ArgumentsMax) return false;
+        if (_watchedBytes + _bytes.WrittenCount + length > BytesMax) return false;
         _commands.Add(new Queued(spec, _bytes.WrittenCount, length, _ranges.Count, arguments.Count));
         int offset = 0;
         for (int i = 0; i < arguments.Count; i++)
@@ -73,8 +100,16 @@ internal sealed class ClientTransaction
         IsOpen = IsBroken = false;
         _commands.Clear();
         _ranges.Clear();
-        Watches.Clear();
+        if (_ranges.Capacity > KeptEntriesMax) _ranges.Capacity = _commands.Capacity = 0;
+        Unwatch();
         if (_bytes.Capacity > 16 * 1024) _bytes = new ArrayBufferWriter<byte>(256);
         else _bytes.ResetWrittenCount();
+    }
+
+    private static int BytesOf(CommandArguments arguments)
+    {
+        int length = 0;
+        for (int i = 0; i < arguments.Count; i++) length += arguments[i].Length;
+        return length;
     }
 }

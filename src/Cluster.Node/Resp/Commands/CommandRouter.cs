@@ -61,11 +61,13 @@ internal sealed partial class CommandRouter(RespServices services, ClientSession
         if (spec is null) Unknown(arguments);
         else if (!session.IsKnown && (spec.Traits & CommandTraits.NoAuth) == 0) Fail("NOAUTH Authentication required."u8);
         else if (!spec.Accepts(arguments.Count)) Fail($"ERR wrong number of arguments for '{spec.Name}' command");
-        else if (Backend is null && (spec.Traits & CommandTraits.Loading) == 0) Fail(services.Loading);
+        else if (Backend is null && (spec.Traits & CommandTraits.Loading) == 0) FailLoading(spec);
         else if (open is null || (spec.Traits & CommandTraits.EndsQueueing) != 0)
         {
             if (session.NextWrite.IsPresent && (spec.Traits & CommandTraits.Write) != 0) ExecuteNamed(spec, arguments);
             else spec.Handler(this, arguments);
+            // A named write is never deferred, so it would pass a deferred read before it.
+            if (session.NextWrite.IsPresent && _round.Batches > 0) _round.SealUntilAnswered();
             return;
         }
         else if (TryQueue(open, spec, arguments)) return;
@@ -84,7 +86,8 @@ internal sealed partial class CommandRouter(RespServices services, ClientSession
         _collectedMore = false;
         try
         {
-            for (int i = 0; i < transaction.Count; i++) transaction.SpecOf(i).Handler(this, transaction.ArgumentsOf(i));
+            for (int i = 0; i < transaction.Count && commands.LocalLength <= ClientTransaction.BytesMax; i++)
+                transaction.SpecOf(i).Handler(this, transaction.ArgumentsOf(i));
         }
         finally
         {
@@ -223,8 +226,22 @@ internal sealed partial class CommandRouter(RespServices services, ClientSession
         return true;
     }
 
+    private void FailLoading(CommandSpec spec)
+    {
+        if (spec.Name == "watch") (Transaction ??= new ClientTransaction()).HasFailedWatch = true;
+        Fail(services.Loading);
+    }
+
     private void Unknown(CommandArguments arguments)
     {
+        // A web page can make a browser send a request to this port. The lines of its body must not run as commands.
+        if (arguments.Is(0, "POST"u8) || (arguments[0].Length >= 5 && Ascii.EqualsIgnoreCase(arguments[0][..5], "HOST:"u8)))
+        {
+            services.Metrics.ProtocolError();
+            session.Closing = true;
+            return;
+        }
+
         var text = new StringBuilder($"ERR unknown command '{arguments.Text(0)}', with args beginning with: ");
         for (int i = 1; i < arguments.Count && text.Length < 256; i++) text.Append('\'').Append(arguments.Text(i)).Append("' ");
         Fail(text.ToString());

@@ -129,6 +129,7 @@ internal static class InfoCommand
                 break;
             case "clients":
                 Line("connected_clients", services.Clients.Count);
+                Line("maxclients", services.Guard.Limits.ConnectionsMax);
                 break;
             case "memory":
                 Line("used_memory", GC.GetTotalMemory(false));
@@ -140,6 +141,8 @@ internal static class InfoCommand
                 break;
             case "stats":
                 Line("total_connections_received", services.Metrics.Connections);
+                Line("rejected_connections", services.Metrics.RejectedConnections);
+                Line("evicted_clients", services.Metrics.EvictedClients);
                 Line("total_commands_processed", services.Metrics.Commands);
                 Line("total_net_input_bytes", services.Metrics.BytesIn);
                 Line("total_net_output_bytes", services.Metrics.BytesOut);

@@ -82,8 +82,12 @@ internal static class KeyCommands
         {
             var key = arguments[i];
             int batch = router.BatchFor(router.ShardOf(key), read);
-            round.ArgumentBytes += key.Length;
-            round.AddPart(batch, round.Batch(batch).Add(kind, key));
+            round.ArgumentBytes += key.Length + RespLimits.KeyOverheadBytes;
+            // The tag names the client's command that added a key to the batch last.
+            var target = round.Batch(batch);
+            bool isJoined = kind == CommandKind.Get && target.OwnerTag == round.Commands + 1;
+            target.OwnerTag = round.Commands + 1;
+            round.AddPart(batch, target.Add(kind, key, flags: isJoined ? CommandFlags.Joined : CommandFlags.None));
         }
 
         return true;
@@ -96,6 +100,7 @@ internal static class KeyCommands
         for (int shard = 0; shard < router.Backend!.Router.Shards; shard++)
         {
             int batch = router.BatchFor(shard, read);
+            round.ArgumentBytes += RespLimits.KeyOverheadBytes;
             round.AddPart(batch, round.Batch(batch).Add(kind));
         }
     }

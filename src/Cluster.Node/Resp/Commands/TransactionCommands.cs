@@ -38,7 +38,7 @@ internal static class TransactionCommands
     public static void Unwatch(CommandRouter router, CommandArguments arguments)
     {
         // Inside a transaction the watches are dropped by its EXEC anyway.
-        if (router.Transaction is { IsOpen: false } transaction) transaction.Watches.Clear();
+        if (router.Transaction is { IsOpen: false } transaction) transaction.Unwatch();
         router.Ok();
     }
 
@@ -52,8 +52,9 @@ internal static class TransactionCommands
             return;
         }
 
-        if (!transaction.MayWatch(arguments.Count - 1))
+        if (!transaction.MayWatch(arguments))
         {
+            transaction.HasFailedWatch = true;
             router.Fail("ERR too many watched keys"u8);
             return;
         }
@@ -66,7 +67,7 @@ internal static class TransactionCommands
         for (int i = 1; i < arguments.Count; i++)
         {
             var watched = new WatchedKey(arguments[i].ToArray());
-            transaction.Watches.Add(watched);
+            transaction.Watch(watched);
             int batch = router.BatchFor(router.ShardOf(watched.Key), read: false);
             round.ArgumentBytes += watched.Key.Length;
             round.AddPart(batch, round.Batch(batch).Add(CommandKind.Watch, watched.Key));
@@ -87,6 +88,7 @@ internal static class TransactionCommands
 
         router.BeginNamed();
         if (transaction.IsBroken) router.Fail("EXECABORT Transaction discarded because of previous errors."u8);
+        else if (transaction.HasFailedWatch) router.Local(router.Round.Protocol == 3 ? "_\r\n"u8 : "*-1\r\n"u8);
         else Run(router, transaction);
         router.EndNamed();
         transaction.Reset();
@@ -96,6 +98,13 @@ internal static class TransactionCommands
     {
         var commands = ReplyRound.RentNested(router.Round.Protocol);
         bool isOneShard = router.Collect(transaction, commands, out int shard);
+        if (commands.LocalLength > ClientTransaction.BytesMax)
+        {
+            commands.ReturnNested();
+            router.Fail("ERR the transaction is too large"u8);
+            return;
+        }
+
         foreach (var watched in transaction.Watches)
         {
             int other = router.ShardOf(watched.Key);

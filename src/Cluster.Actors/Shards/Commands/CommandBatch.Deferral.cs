@@ -1,0 +1,65 @@
+namespace Cluster.Actors.Shards;
+
+// A batch with large replies is answered in parts (DESIGN.md, "Large replies"). Deferred commands are always a suffix of the batch.
+public sealed partial class CommandBatch
+{
+    private ReplyMemory.Account? _account;
+    private long _chargedBytes;
+
+    public ReplyAllowance Allowance { get; set; }
+
+    public bool HasDeferred => IsDeferred(Count - 1);
+
+    /// <summary>Of a completed batch: its shard defers whatever follows in the same chain.</summary>
+    public bool EndsChain => Allowance.IsPresent && (HasDeferred || ReplyLength >= Allowance.Bytes);
+
+    /// <summary>Reply bytes that the evaluation has left to a read from disk.</summary>
+    internal long ColdBytes { get; set; }
+
+    /// <summary>During the evaluation: the size that the replies so far will have.</summary>
+    internal long ExpectedReplyBytes => ReplyLength + ColdBytes;
+
+    public bool IsDeferred(int index) => ReplyAt(index).Kind == ReplyKind.Deferred;
+
+    public void DeferFrom(int index)
+    {
+        for (int i = index; i < Count; i++) ReplyAt(i) = new Reply { Kind = ReplyKind.Deferred };
+    }
+
+    public void RefuseDeferred(ReadOnlySpan<byte> error)
+    {
+        for (int i = 0; i < Count; i++)
+            if (IsDeferred(i)) SetError(i, error);
+    }
+
+    /// <summary>A new batch of the deferred commands, in a chain of its own. The caller releases it.</summary>
+    public CommandBatch CopyDeferred()
+    {
+        var rest = Rent();
+        rest.ReadOnly = ReadOnly;
+        rest.MaxStalenessMicros = MaxStalenessMicros;
+        rest.Policy = Policy;
+        rest.Session = Session;
+        rest.Allowance = ReplyAllowance.Of(ReplyAllowance.NewChain(), ReplyAllowance.BytesMax);
+        for (int i = 0; i < Count; i++)
+            if (IsDeferred(i)) rest.Add(_commands[i].Kind, Key(i), Value(i), _commands[i].Flags);
+        return rest;
+    }
+
+    /// <summary>Takes the replies of a batch from <see cref="CopyDeferred"/>. The replies before them are dropped.</summary>
+    public void AdoptReplies(CommandBatch rest)
+    {
+        ResetReplies();
+        (_replyBytes, rest._replyBytes) = (rest._replyBytes, _replyBytes);
+        for (int i = 0; i < rest.Count; i++) ReplyAt(Count - rest.Count + i) = rest.ReplyAt(i);
+    }
+
+    /// <summary>Moves the expected reply bytes to that account; null ends the charge.</summary>
+    internal void ChargeTo(ReplyMemory.Account? account)
+    {
+        _account?.Add(-_chargedBytes);
+        _account = account;
+        _chargedBytes = ExpectedReplyBytes;
+        account?.Add(_chargedBytes);
+    }
+}

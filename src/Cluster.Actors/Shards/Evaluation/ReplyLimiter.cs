@@ -1,0 +1,108 @@
+using Cluster.Storage;
+using Cluster.Storage.Keys;
+
+namespace Cluster.Actors.Shards;
+
+/// <summary>Decides where a batch stops for the size of its replies (DESIGN.md, "Large replies"). Owned by the shard's actor.</summary>
+internal sealed class ReplyLimiter(ShardStore store, ReplyMemory memory)
+{
+    /// <summary>Up to this size the keys of one MGET in a batch are read at one point.</summary>
+    private const int JoinedBytesMax = KeyOperationFormat.ValueBytesMax;
+
+    /// <summary>Of a batch without an allowance. It fits one message between nodes.</summary>
+    private const int BatchBytesMax = JoinedBytesMax + KeyOperationFormat.ValueBytesMax;
+
+    /// <summary>What a scan counts for: its size is unknown until it has run.</summary>
+    private const int ScanBytes = 60 << 10;
+
+    /// <summary>An ended chain matters only while its batches are in flight.</summary>
+    private const int EndedMax = 512;
+
+    private readonly HashSet<Chain> _ended = [];
+    private readonly Queue<Chain> _endedInOrder = new();
+
+    private readonly record struct Chain(object? Lane, int Number, bool ReadOnly);
+
+    /// <summary>Before the first command of a batch.</summary>
+    public void Begin(CommandBatch batch)
+    {
+        if (_ended.Count > 0 && batch.Allowance.IsPresent && _ended.Contains(ChainOf(batch))) batch.DeferFrom(0);
+    }
+
+    /// <summary>False if the command must not be evaluated. It is deferred or refused then.</summary>
+    public bool Admits(CommandBatch batch, int index)
+    {
+        ref readonly var command = ref batch[index];
+        if (!ReturnsBytes(command)) return true;
+        long expected = batch.ExpectedReplyBytes;
+        if (!batch.Allowance.IsPresent)
+        {
+            if (expected <= JoinedBytesMax || expected + SizeOf(batch, index) <= BatchBytesMax) return true;
+            batch.SetError(index, "TRYAGAIN the replies of the pipeline are too large: send fewer commands at once"u8);
+            return false;
+        }
+
+        bool isJoined = index > 0 && IsJoined(command);
+        if (expected >= (isJoined ? JoinedBytesMax : batch.Allowance.Bytes))
+        {
+            Defer(batch, index);
+            return false;
+        }
+
+        if (command.Kind == CommandKind.Scan) batch.ColdBytes += ScanBytes;
+        if (isJoined || !memory.IsShort) return true;
+        long bytes = SizeOf(batch, index);
+        for (int i = index + 1; i < batch.Count && IsJoined(batch[i]); i++) bytes += SizeOf(batch, i);
+        return HasRoom(batch, index, bytes);
+    }
+
+    /// <summary>False if the node holds too many replies of that size. The command is deferred then.</summary>
+    public bool HasRoom(CommandBatch batch, int index, long bytes)
+    {
+        if (!batch.Allowance.IsPresent || memory.AccountFor(batch.ExpectedReplyBytes + bytes) is not { IsFull: true }) return true;
+        Defer(batch, index);
+        return false;
+    }
+
+    /// <summary>After the last command of a batch.</summary>
+    public void End(CommandBatch batch)
+    {
+        long expected = batch.ExpectedReplyBytes;
+        if (memory.AccountFor(expected) is { } account) batch.ChargeTo(account);
+        if (batch.Allowance.IsPresent && expected >= batch.Allowance.Bytes) EndChain(batch);
+    }
+
+    private void Defer(CommandBatch batch, int from)
+    {
+        batch.DeferFrom(from);
+        EndChain(batch);
+    }
+
+    private void EndChain(CommandBatch batch)
+    {
+        if (!_ended.Add(ChainOf(batch))) return;
+        _endedInOrder.Enqueue(ChainOf(batch));
+        if (_ended.Count > EndedMax) _ended.Remove(_endedInOrder.Dequeue());
+    }
+
+    private int SizeOf(CommandBatch batch, int index)
+    {
+        if (batch[index].Kind is CommandKind.Scan or CommandKind.Transaction) return 0;
+        var key = batch.Key(index);
+        var lookup = batch.ReadOnly ? store.FindCommitted(key) : store.Find(key);
+        int length = lookup.Found ? Math.Max(0, lookup.ValueLength(key.Length)) : 0;
+        return batch[index].Kind == CommandKind.GetRange ? CommittedReader.RangeOf(batch.Value(index), length).Length : length;
+    }
+
+    private static Chain ChainOf(CommandBatch batch) => new(batch.Owner?.Lane, batch.Allowance.Chain, batch.ReadOnly);
+
+    private static bool IsJoined(in Command command) => command.Kind == CommandKind.Get && (command.Flags & CommandFlags.Joined) != 0;
+
+    private static bool ReturnsBytes(in Command command) => command.Kind switch
+    {
+        CommandKind.Get or CommandKind.GetRange or CommandKind.GetDelete or CommandKind.GetExpire => true,
+        CommandKind.Scan or CommandKind.Transaction => true,
+        CommandKind.Set => (command.Flags & CommandFlags.ReturnOld) != 0,
+        _ => false,
+    };
+}

@@ -1,0 +1,44 @@
+using Cluster.Actors.Peers.Security;
+using Cluster.Node.Resp;
+
+namespace Cluster.Node.Configuration;
+
+/// <summary>Reads the passwords and limits of cluster.resp.</summary>
+internal static class ClientSettings
+{
+    public const string PasswordKey = "cluster.resp.password";
+
+    /// <summary>Room for one command of the largest size.</summary>
+    private const long AutoMemoryBytesMin = 512L << 20;
+
+    private const long AutoMemoryBytesMax = 2L << 30;
+
+    /// <summary>Only the empty text means that no password is needed.</summary>
+    public static SharedSecrets Passwords(SettingsReader reader)
+    {
+        if (reader.IsList(PasswordKey))
+        {
+            const string expected = "a text in quotes, or a list of passwords that are not empty";
+            var list = reader.TextList(PasswordKey, expected);
+            return list.Count > 0 && !list.Contains("") ? SharedSecrets.OfPasswords(list) : throw reader.Wrong(PasswordKey, expected);
+        }
+
+        string text = reader.Text(PasswordKey);
+        string[] words = SharedSecrets.WordsOf(text);
+        if (words.Length > 1)
+            reader.Warnings.Add($"{PasswordKey} has blanks, so each word is a password; write [\"one password\"] if it is meant as one");
+        return SharedSecrets.OfPasswords(text.Length == 0 ? [] : words.Append(text).Distinct());
+    }
+
+    public static ClientLimits Limits(SettingsReader reader)
+    {
+        const string memoryKey = "cluster.resp.max-memory";
+        long memory = reader.Text(memoryKey) == "auto"
+            ? Math.Clamp(GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 8, AutoMemoryBytesMin, AutoMemoryBytesMax)
+            : reader.Size(memoryKey, 16 << 20, 1L << 50);
+        const string stallKey = "cluster.resp.stall-timeout";
+        var stall = reader.Duration(stallKey, TimeSpan.Zero, TimeSpan.FromDays(1));
+        if (stall > TimeSpan.Zero && stall < TimeSpan.FromSeconds(1)) throw reader.Wrong(stallKey, "0, or a duration of at least 1s");
+        return new ClientLimits(reader.Integer("cluster.resp.max-clients", 1, 1_000_000), memory, stall);
+    }
+}

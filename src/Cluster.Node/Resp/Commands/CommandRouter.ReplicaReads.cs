@@ -1,0 +1,52 @@
+using System.Collections;
+
+namespace Cluster.Node.Resp;
+
+// READONLY reads and writes go to different replicas, so no shard keeps their order. A deferred read could see a later write of its own
+// connection. That write therefore waits until the read is answered.
+internal sealed partial class CommandRouter
+{
+    private const int ReadKeyBits = 1 << 14;
+
+    /// <summary>Hashes of the keys of unanswered READONLY reads. A collision only makes a write wait.</summary>
+    private BitArray? _readKeys;
+
+    private bool _hasReplicaReads;
+
+    /// <summary>No command of the connection is in flight.</summary>
+    public void AllAnswered()
+    {
+        if (_hasReplicaReads) _readKeys!.SetAll(false);
+        _hasReplicaReads = false;
+    }
+
+    /// <summary>Called before each command. True if it may run only after everything before it is answered.</summary>
+    public bool MustWait(CommandArguments arguments)
+    {
+        if (!session.ReadOnly && !_hasReplicaReads) return false;
+        if (CommandTable.Find(arguments[0]) is not { } spec || !spec.Accepts(arguments.Count)) return false;
+        bool writes = (spec.Traits & CommandTraits.Write) != 0;
+        bool reads = (spec.Traits & CommandTraits.ReadOnly) != 0 && session.ReadOnly && Transaction is not { IsOpen: true };
+        if (writes ? !_hasReplicaReads : !reads) return false;
+        _readKeys ??= new BitArray(ReadKeyBits);
+        _hasReplicaReads = true;
+        if (spec.FirstKey == 0)
+        {
+            // SCAN, DBSIZE and FLUSHALL concern every key.
+            if (reads) _readKeys.SetAll(true);
+            return writes;
+        }
+
+        int last = spec.LastKey < 0 ? arguments.Count + spec.LastKey : spec.LastKey;
+        for (int i = spec.FirstKey; i <= last; i += spec.KeyStep)
+        {
+            var hash = default(HashCode);
+            hash.AddBytes(arguments[i]);
+            int bit = hash.ToHashCode() & (ReadKeyBits - 1);
+            if (reads) _readKeys[bit] = true;
+            else if (_readKeys[bit]) return true;
+        }
+
+        return false;
+    }
+}

@@ -1,0 +1,45 @@
+namespace Cluster.Node.Resp;
+
+// What the ClientGuard sees of a connection, and how it ends one.
+internal sealed partial class RespConnection
+{
+    /// <summary>The reader waits for the rest of a command, or for a password.</summary>
+    private volatile bool _isInputDue;
+
+    private string? _evictedBecause;
+    private int _reads;
+    private int _readsAtTick;
+    private int _flushesAtTick;
+    private long _stalledTicks;
+
+    public string? EvictedBecause => Volatile.Read(ref _evictedBecause);
+
+    /// <summary>Replies were dropped or the client is gone, so nothing is left to deliver.</summary>
+    public bool IsAbandoned => _sink.IsClosed;
+
+    public long HeldBytes => _lane.HeldBytes;
+
+    /// <summary>The flush that was waiting at the last tick still waits.</summary>
+    private bool IsOutputStalled => _sink.IsFlushing && _sink.Flushes == Volatile.Read(ref _flushesAtTick);
+
+    /// <summary>Once per tick. Returns for how many ticks the node has waited for this client without progress.</summary>
+    public long CountStall()
+    {
+        int reads = Volatile.Read(ref _reads), flushes = _sink.Flushes;
+        bool isStalled = (_isInputDue || _sink.IsFlushing) && reads == _readsAtTick && flushes == _flushesAtTick;
+        _readsAtTick = reads;
+        Volatile.Write(ref _flushesAtTick, flushes);
+        if (_sink.IsFlushing) _roomAvailable.Set(); // the reader may read ahead now
+        if (EvictedBecause is not null && isStalled) Abandon();
+        return _stalledTicks = isStalled ? _stalledTicks + 1 : 0;
+    }
+
+    /// <summary>Any thread. A client that is owed no reply gets the reason. Otherwise its replies are dropped.</summary>
+    public void Evict(string reason)
+    {
+        if (Interlocked.CompareExchange(ref _evictedBecause, reason, null) is not null) return;
+        services.Metrics.ClientEvicted();
+        if (_sink.IsFlushing || Volatile.Read(ref _head) < Volatile.Read(ref _tail)) Abandon();
+        else CancelRead();
+    }
+}

@@ -1,0 +1,72 @@
+namespace Cluster.Node.Resp;
+
+// The writer: answers the rounds in order.
+internal sealed partial class RespConnection
+{
+    private Exception? _failure;
+
+    /// <summary>The rounds before this one have passed <see cref="OrderDeferredAsync"/>.</summary>
+    private long _orderedUntil;
+
+    private bool IsHeadComplete => _head < Volatile.Read(ref _tail) && _ring[_head % RoundsMax]!.IsComplete;
+
+    private async Task WriteAsync()
+    {
+        while (!_readerDone || _head < Volatile.Read(ref _tail))
+        {
+            if (!IsHeadComplete)
+            {
+                await _lane.Completed.WaitAsync().ConfigureAwait(false);
+                continue;
+            }
+
+            var round = _ring[_head % RoundsMax]!;
+            Volatile.Write(ref _replyBytesEach, round.ReplyBytes / round.Commands);
+            try
+            {
+                if (_sink.IsClosed) round.Drop();
+                else if (_lane.HasChainEnded || round.ReplyBytes > ReplySink.SliceBytes) await StreamAsync(round).ConfigureAwait(false);
+                else round.Write(_sink.Buffer);
+            }
+            catch (Exception e)
+            {
+                // Half a reply may be in the pipe: nothing more can be said on this connection.
+                _failure = e;
+                round.Drop();
+                Abandon();
+            }
+
+            Volatile.Write(ref _head, _head + 1);
+            if (IsHeadComplete && !_sink.IsFull) continue;
+            await _sink.FlushAsync().ConfigureAwait(false);
+            if (Interlocked.Exchange(ref _readsAhead, 0) == 1 || _sink.IsClosed) CancelRead();
+            _roomAvailable.Set();
+        }
+
+        if (EvictedBecause is not { } reason || _sink.IsClosed) return;
+        var output = new RespOutput(_sink.Buffer, session.Protocol);
+        output.Error("ERR closing the connection: " + reason);
+        output.Flush();
+        await _sink.FlushAsync().ConfigureAwait(false);
+    }
+
+    private async ValueTask StreamAsync(ReplyRound round)
+    {
+        if (_lane.HasChainEnded && _head >= _orderedUntil) await OrderDeferredAsync().ConfigureAwait(false);
+        await round.StreamAsync(_sink).ConfigureAwait(false);
+        round.Drop();
+    }
+
+    /// <summary>Waits for everything in flight: only then is it known whether a command has passed a deferred one.</summary>
+    private async ValueTask OrderDeferredAsync()
+    {
+        lock (_submitting) _orderedUntil = _tail; // I3
+        var order = new DeferralOrder();
+        for (long at = _head; at < _orderedUntil; at++)
+        {
+            var round = _ring[at % RoundsMax]!;
+            while (!round.IsComplete) await _lane.Completed.WaitAsync().ConfigureAwait(false);
+            for (int i = 0; i < round.Batches; i++) order.Visit(round.Batch(i));
+        }
+    }
+}

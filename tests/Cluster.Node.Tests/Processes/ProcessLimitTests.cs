@@ -1,0 +1,70 @@
+using Cluster.Node.Hosting;
+using Xunit;
+
+namespace Cluster.Node.Tests.Processes;
+
+public class ProcessLimitTests
+{
+    [Fact]
+    public async Task A_connection_above_the_limit_is_refused_until_another_one_closes()
+    {
+        using var folder = new TemporaryFolder();
+        using var node = NodeProcess.StartNode(folder.Path, "cluster.resp.max-clients=1");
+        var ready = await node.ReadyAsync();
+        using var first = await LineClient.ConnectAsync(ready.Resp);
+        Assert.Equal("+PONG", await first.CallAsync("PING"));
+        using var second = await LineClient.ConnectAsync(ready.Resp);
+        Assert.Equal("-ERR max number of clients reached", await second.LineAsync());
+        Assert.Equal("+OK", await first.CallAsync("QUIT"));
+        using var patience = new CancellationTokenSource(TimeSpan.FromSeconds(30));
+        while (true)
+        {
+            using var next = await LineClient.ConnectAsync(ready.Resp);
+            if (await next.CallAsync("PING") == "+PONG") return;
+            patience.Token.ThrowIfCancellationRequested();
+        }
+    }
+
+    [Theory]
+    [InlineData(400, 8, 8)]
+    [InlineData(1024, 413, 58)]
+    [InlineData(65536, 10_000, 1024)]
+    public void Connections_leave_file_descriptors_for_storage(int descriptors, int clients, int http) =>
+        Assert.Equal(new ConnectionCapacity(clients, http), ConnectionCapacity.Of(10_000, shards: 3, descriptors));
+
+    [Fact]
+    public async Task A_read_without_memory_is_refused_and_the_shard_goes_on()
+    {
+        using var folder = new TemporaryFolder();
+        using (var roomy = NodeProcess.StartNode(folder.Path))
+        {
+            using var writer = await LineClient.ConnectAsync((await roomy.ReadyAsync()).Resp);
+            Assert.Equal(":4000000", await writer.CallAsync("SETRANGE k 3999999 x"));
+        }
+
+        using var node = NodeProcess.StartSmallNode(folder.Path, heapBytes: 96 << 20);
+        using var client = await LineClient.ConnectAsync((await node.ReadyAsync()).Resp);
+        Assert.StartsWith("-TRYAGAIN the node has no memory", await client.CallAsync("MGET" + string.Concat(Enumerable.Repeat(" k", 17))));
+        Assert.Equal(":4000000", await client.CallAsync("STRLEN k"));
+    }
+
+    [Fact]
+    public async Task Stalled_readers_of_large_changes_give_way_to_one_that_reads()
+    {
+        using var folder = new TemporaryFolder();
+        using var node = NodeProcess.StartNode(folder.Path, "cluster.shards=1");
+        var ready = await node.ReadyAsync();
+        using var http = new HttpClient { BaseAddress = new Uri($"http://{ready.Http}") };
+        using var client = await LineClient.ConnectAsync(ready.Resp);
+        (await http.PostAsync("/api/slots/feed", null)).EnsureSuccessStatusCode();
+        Assert.Equal(":4000000", await client.CallAsync("SETRANGE k 3999999 x"));
+        var streams = new List<Stream>();
+        for (int i = 0; i < 4; i++) streams.Add(await http.GetStreamAsync("/api/changes/feed?shard=0&maxValue=4000000"));
+        using var reader = new StreamReader(streams[^1]);
+        string? line;
+        do line = await reader.ReadLineAsync().WaitAsync(TimeSpan.FromSeconds(30));
+        while (line!.Contains("upTo", StringComparison.Ordinal));
+        Assert.EndsWith("\\u0000x\"}", line);
+        Assert.Matches("cluster_clients_evicted_total [1-3]", await http.GetStringAsync("/metrics"));
+    }
+}

@@ -1,0 +1,118 @@
+using Cluster.Node.Resp;
+using Xunit;
+
+namespace Cluster.Node.Tests.Resp;
+
+public class ClientLimitTests
+{
+    private readonly FakeShards _shards = new(1);
+
+    [Fact]
+    public async Task A_half_sent_command_times_out_and_an_idle_connection_stays()
+    {
+        var services = Services(ClientLimits.None with { StallTimeout = TimeSpan.FromSeconds(1) });
+        await using var idle = new RespClient(services);
+        await using var client = new RespClient(services);
+        await client.SendAsync("*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$100\r\nhalf");
+        TickUntil(services, () => services.Metrics.EvictedClients == 1);
+        Assert.Contains("cluster.resp.stall-timeout", await client.ReplyAsync());
+        await client.Ended;
+        for (int i = 0; i < 10; i++) services.Guard.Tick();
+        Assert.Equal("$-1", await idle.CallAsync("GET", "k"));
+    }
+
+    [Fact]
+    public async Task A_client_that_does_not_read_times_out_and_frees_its_memory()
+    {
+        var services = Services(ClientLimits.None with { StallTimeout = TimeSpan.FromSeconds(1) });
+        await using var client = new RespClient(services);
+        await client.CallAsync("SET", "k", new string('x', 1 << 20));
+        await client.SendAsync("GET k\r\n");
+        TickUntil(services, () => services.Metrics.EvictedClients == 1);
+        await client.Ended;
+        Assert.Equal(0, services.Guard.Bytes);
+    }
+
+    [Fact]
+    public async Task A_client_may_send_a_long_pipeline_before_it_reads()
+    {
+        var services = Services(ClientLimits.None);
+        await using var client = new RespClient(services);
+        string text = new('x', 100_000);
+        var sending = Task.Run(async () =>
+        {
+            for (int i = 0; i < 200; i++) await client.SendAsync(RespClient.Encode("ECHO", text));
+        });
+        TickUntil(services, () => sending.IsCompleted);
+        await sending;
+        for (int i = 0; i < 200; i++) Assert.Equal($"$100000|{text}", await client.ReplyAsync());
+    }
+
+    [Fact]
+    public async Task Above_the_memory_limit_only_the_largest_client_is_closed()
+    {
+        var services = Services(ClientLimits.None with { MemoryBytesMax = 512 << 10 });
+        await using var small = new RespClient(services);
+        await using var large = new RespClient(services);
+        await small.SendAsync("PI");
+        await large.SendAsync("*2\r\n$4\r\nECHO\r\n$9000000\r\n" + new string('x', 900_000));
+        Assert.Contains("cluster.resp.max-memory", await large.ReplyAsync());
+        await small.SendAsync("NG\r\n");
+        Assert.Equal("+PONG", await small.ReplyAsync());
+    }
+
+    [Fact]
+    public async Task Empty_arguments_count_towards_the_size_of_a_transaction()
+    {
+        await using var client = new RespClient(_shards);
+        string[] exists = ["EXISTS", .. Enumerable.Repeat("", 600_000)];
+        Assert.Equal("+OK", await client.CallAsync("MULTI"));
+        Assert.Equal("+QUEUED", await client.CallAsync(exists));
+        Assert.Equal("-ERR the transaction is too large", await client.CallAsync(exists));
+        Assert.StartsWith("-EXECABORT", await client.CallAsync("EXEC"));
+    }
+
+    [Theory]
+    [InlineData("MULTI", "SET a 1", "-EXECABORT")]
+    [InlineData("WATCH a", "MULTI", "*-1")]
+    public async Task A_transaction_that_met_LOADING_applies_nothing(string first, string second, string toExec)
+    {
+        await using var client = new RespClient(_shards);
+        var backend = client.Services.Backend;
+        client.Services.Backend = null;
+        foreach (string command in (string[])[first, second])
+            Assert.StartsWith(command == "MULTI" ? "+OK" : "-LOADING", await client.CallAsync(command.Split(' ')));
+        client.Services.Backend = backend;
+        Assert.Equal("+QUEUED", await client.CallAsync("SET", "b", "1"));
+        Assert.StartsWith(toExec, await client.CallAsync("EXEC"));
+        Assert.Empty(_shards.Batches);
+    }
+
+    [Theory]
+    [InlineData("POST / HTTP/1.1\r\n")]
+    [InlineData("PUT / HTTP/1.1\r\nHost: localhost\r\n")]
+    [InlineData("GET / HTTP/1.1\r\nhost:localhost\r\n")]
+    public async Task An_HTTP_request_closes_the_connection_before_its_body_runs(string head)
+    {
+        await using var client = new RespClient(_shards);
+        await client.SendAsync(head + "\r\nSET k v\r\n");
+        await client.Ended;
+        Assert.Empty(_shards.Batches);
+    }
+
+    private static void TickUntil(RespServices services, Func<bool> condition) => Assert.True(SpinWait.SpinUntil(
+        () =>
+        {
+            if (condition()) return true;
+            services.Guard.Tick();
+            return false;
+        },
+        TimeSpan.FromSeconds(30)));
+
+    private RespServices Services(ClientLimits limits) =>
+        new(Guid.NewGuid(), "node-1", "1", Routing.Forward, new FixedTopology(), new RespMetrics())
+        {
+            Backend = new RespBackend(_shards.Router, _shards.Directory),
+            Guard = new ClientGuard(limits),
+        };
+}

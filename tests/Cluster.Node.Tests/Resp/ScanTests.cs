@@ -6,7 +6,7 @@ namespace Cluster.Node.Tests.Resp;
 public class ScanTests
 {
     [Fact]
-    public async Task A_scan_misses_a_key_or_does_not_end()
+    public async Task A_scan_returns_every_key_that_stays_and_ends()
     {
         await using var live = new LiveShards(3, bufferBytes: 64 << 10);
         await using var client = live.Connect();
@@ -44,6 +44,21 @@ public class ScanTests
         }
         while (cursor != "0");
         Assert.Superset(expected, seen);
+    }
+
+    [Fact]
+    public async Task Replies_that_end_early_for_their_size_or_cost_miss_no_key()
+    {
+        await using var live = new LiveShards(1);
+        await using var client = live.Connect();
+        string[] keys = [.. Enumerable.Range(10, 40).Select(i => $"{new string('k', 50_000)}:{i}")];
+        foreach (string key in keys) Assert.Equal("+OK", await client.CallAsync("SET", key, "1"));
+
+        foreach (string pattern in (string[])["*", $"*{new string('?', 40)}:*"])
+        {
+            Assert.NotEqual("0", (await StepAsync(client, "0", "COUNT", "1000", "MATCH", pattern)).Cursor);
+            Assert.Equal(keys, (await ScanAsync(client, "COUNT", "1000", "MATCH", pattern)).Order(StringComparer.Ordinal));
+        }
     }
 
     [Theory]

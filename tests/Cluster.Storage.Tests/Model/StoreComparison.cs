@@ -25,6 +25,8 @@ internal static class StoreComparison
         Assert.Equal(pending, store.CountWithPending());
         Assert.Equal(model.LastPending, store.LastPendingLsn);
         Scan(store, model);
+        ScanPages(store, model, withPending: false);
+        ScanPages(store, model, withPending: true);
         Expiry(store, model);
         Control(model.NewestOf(RecordKind.Configuration, model.Last), store.LastConfiguration);
         Control(model.NewestOf(RecordKind.Configuration, model.Commit), store.CommittedConfiguration);
@@ -122,6 +124,27 @@ internal static class StoreComparison
 
         for (var key = 0; key < Keys; key++)
             Assert.True(found.Contains(key) == model.Find(key, model.Commit).Value is not null, $"the scan is wrong about key {key}");
+    }
+
+    private static void ScanPages(ShardStore store, LogModel model, bool withPending)
+    {
+        var name = new byte[64];
+        var found = new List<int>();
+        uint position = 0;
+        do
+        {
+            using var page = store.TakeScanPage(position, 3, withPending);
+            foreach (var key in page.InOrder())
+            {
+                Assert.Equal(ValueReadOutcome.Copied, page.ReadKey(key.Location, name, out var length, now: 0));
+                found.Add(length == 0 ? 0 : name[1]);
+            }
+
+            position = page.Next;
+        }
+        while (position != 0);
+        var through = withPending ? model.Last : model.Commit;
+        Assert.Equal(Enumerable.Range(0, Keys).Where(key => model.Find(key, through).Value is not null), found.Order());
     }
 
     /// <summary>Half of the keys that expire are due at a time between theirs.</summary>

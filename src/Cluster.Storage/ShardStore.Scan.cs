@@ -15,7 +15,9 @@ public sealed partial class ShardStore
     {
         var keys = new List<ScannedKey>();
         var pending = withPending ? _state.Overlay : null;
-        var end = pending is { WholeShardLsn.IsNone: false } ? ScannedKey.EndPosition : _state.Directory.ScanAsWriter(from, count, pending, keys);
+        var end = pending is { WholeShardLsn.IsNone: false }
+            ? ScannedKey.EndPosition
+            : _state.Directory.ScanAsWriter(from, count, pending, keys);
         pending?.CollectPuts(from, end, keys);
         while (keys.Count - ScanSurplusMax > count && end - from > 1)
         {

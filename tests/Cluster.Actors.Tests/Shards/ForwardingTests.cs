@@ -348,7 +348,8 @@ public sealed class ForwardingTests
         accepted.Batch.SetBulk(0, "first reply"u8);
         var replies = new byte[accepted.Batch.EncodedRepliesBytes];
         accepted.Batch.WriteReplies(replies);
-        _sender.Receive(Leader, new ForwardReply(accepted.Stream, accepted.Number, ForwardOutcome.Answered, 1, Leader, null, replies), now: 0);
+        var answer = new ForwardReply(accepted.Stream, accepted.Number, ForwardOutcome.Answered, 1, Leader, null, replies);
+        _sender.Receive(Leader, answer, now: 0);
         DeliverAll();
         Assert.Equal(["a=first reply", "b=OK"], _owner.Completed);
     }

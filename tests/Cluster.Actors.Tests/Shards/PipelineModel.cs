@@ -39,7 +39,8 @@ internal sealed partial class PipelineModel(TestClient client, int seed, bool ma
     }
 
     /// <summary>The keys in a reply to SCAN, sorted.</summary>
-    public static string KeysOf(string reply) => string.Concat(KeyName().Matches(reply).Select(m => m.Value).Order(StringComparer.Ordinal));
+    public static string KeysOf(string reply) =>
+        string.Concat(KeyName().Matches(reply).Select(m => m.Value).Order(StringComparer.Ordinal));
 
     [GeneratedRegex("<key[a-z0-9]+>")]
     private static partial Regex KeyName();
@@ -76,7 +77,7 @@ internal sealed partial class PipelineModel(TestClient client, int seed, bool ma
         if (isRefused && mayBeRefused) return;
         if (step.Kind == CommandKind.Scan && !isRefused) reply = KeysOf(reply);
         string expected = Execute(step);
-        Assert.True(expected == reply, $"reply {_checked}, {step.Kind} {step.Key}: {reply.TrimEnd('.')} instead of {expected.TrimEnd('.')}");
+        Assert.True(expected == reply, $"reply {_checked}, {step.Kind} {step.Key}: {reply.TrimEnd('.')}, not {expected.TrimEnd('.')}");
         Interlocked.Increment(ref _checked);
     }
 

@@ -34,7 +34,8 @@ public sealed class PipelineOrderTests : ShardTestKit
         var leader = await LeaderOf(shards);
         long before = leader.Cell.AppendedLsn;
         // The followers get the record, but never learn that it is committed.
-        shards.Network.Passes = (from, _, message) => !(from == leader.Id && message is PullAnswerMessage m && m.Answer.Commit.Value > before);
+        shards.Network.Passes = (from, _, message) =>
+            !(from == leader.Id && message is PullAnswerMessage m && m.Answer.Commit.Value > before);
         await leader.Client().SetUntilAcknowledged(0, "<key2>", "1");
         shards.Network.Isolate(leader.Id);
         // The next leader commits nothing until it has scanned.
@@ -45,7 +46,7 @@ public sealed class PipelineOrderTests : ShardTestKit
             batch.Add(CommandKind.Count);
         })));
         TestShardNode? heir = null;
-        await Until(() => (heir = shards.Nodes.FirstOrDefault(node => node != leader && node.Cell.State == ShardState.Leading)) is not null);
+        await Until(() => (heir = shards.Nodes.FirstOrDefault(n => n != leader && n.Cell.State == ShardState.Leading)) is not null);
         string committed = await new TestClient(heir!.Router) { ReadOnly = true }.One(0, batch => batch.AddScan(default, 1000, default));
         Assert.DoesNotContain("<key2>", PipelineModel.KeysOf(committed));
         shards.Network.Passes = null;

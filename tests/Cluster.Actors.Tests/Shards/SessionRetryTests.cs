@@ -183,7 +183,7 @@ public sealed class SessionRetryTests : ShardTestKit
     }
 
     [Fact]
-    public async Task A_write_that_waited_for_the_disk_is_applied_behind_a_later_one_of_its_connection()
+    public async Task A_write_that_waited_for_the_disk_keeps_its_place_across_a_failover()
     {
         using var shards = await WithColdValues();
         var leader = await LeaderOf(shards);

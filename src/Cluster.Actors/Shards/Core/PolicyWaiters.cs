@@ -14,7 +14,7 @@ namespace Cluster.Actors.Shards.Core;
 /// </code>
 /// Cost: O(log n) per waiter, O(lanes × voters) per progress; lanes are as many as there are different policies in use. No allocation per
 /// waiter once the arrays have grown. Not thread-safe: one owner.
-/// Invariant: an item is taken once. Advance precedes every take, so an item is never released by what an earlier configuration had reached.
+/// Invariant: an item is taken once. Advance precedes every take, so none is released by what an earlier configuration had reached.
 /// </summary>
 public sealed class PolicyWaiters<T>
 {

@@ -5,7 +5,7 @@ using Cluster.Storage.Keys;
 namespace Cluster.Actors.Shards;
 
 /// <summary>
-/// Carries out one <see cref="CommandKind.Scan"/>. The shard's actor fixes the keys when it evaluates the command; a worker reads their names.
+/// Carries out one <see cref="CommandKind.Scan"/>. Its evaluation fixes the keys; a worker reads their names.
 /// Command value: `u32 position, i32 epoch, i32 count, pattern`; an empty pattern matches all. Reply: a bulk of `u32 position (0: the shard is done),
 /// i32 epoch`, then per key `i32 length, key`. Little-endian.
 /// </summary>
@@ -13,7 +13,7 @@ internal static class ScanReader
 {
     public const int ArgumentBytes = 12;
 
-    /// <summary>Bytes that the scans of one batch may read and compare: about a tenth of a second.</summary>
+    /// <summary>Bytes that the scans of one batch may read and compare: ten times what 10,000 usual keys need.</summary>
     public const long BatchStepsMax = 1 << 25;
 
     /// <summary>Bytes of names after which a reply ends.</summary>

@@ -9,9 +9,9 @@ internal readonly partial record struct ConnectionCapacity(int Clients, int Http
     private const int ConnectionsMin = 8;
 
     /// <summary>For the runtime's assemblies, peers and the archive.</summary>
-    private const int ProcessDescriptors = 384;
+    private const int ProcessDescriptors = 256;
 
-    private const int ShardDescriptors = 4;
+    private const int ShardDescriptors = 2;
 
     public static ConnectionCapacity Of(int clientsMax, int shards, long descriptors)
     {

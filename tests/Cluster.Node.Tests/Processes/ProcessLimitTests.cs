@@ -26,8 +26,8 @@ public class ProcessLimitTests
     }
 
     [Theory]
-    [InlineData(400, 8, 8)]
-    [InlineData(1024, 413, 58)]
+    [InlineData(400, 90, 12)]
+    [InlineData(1024, 499, 71)]
     [InlineData(65536, 10_000, 1024)]
     public void Connections_leave_file_descriptors_for_storage(int descriptors, int clients, int http) =>
         Assert.Equal(new ConnectionCapacity(clients, http), ConnectionCapacity.Of(10_000, shards: 3, descriptors));

@@ -14,6 +14,9 @@ public sealed partial class ShardStore
     /// <summary>The timestamp of a record that is appended now: the time of day, as of the newest clock record.</summary>
     public long Stamp(HybridClock clock) => clock.Next() - ExpiryOffset;
 
+    /// <summary>Each of two leaders may be off by the skew, and its records may run ahead of it by as much. More is a wrong time.</summary>
+    public bool IsAheadOf(HybridClock clock, long now) => Log.LastTimestamp + ExpiryOffset - now > 4 * clock.SkewMax;
+
     /// <summary>The timestamp is written as given, even if it is below that of the record before.</summary>
     public Lsn AppendClock(Term term, long timestamp, ClockRecord clock)
     {

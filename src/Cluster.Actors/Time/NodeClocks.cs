@@ -20,6 +20,11 @@ public sealed class NodeClocks(HybridClock hybrid, long process)
     /// <summary>A leap or a verdict must last this long, so that every peer is heard in between.</summary>
     public const long HoldMicros = 1_500_000;
 
+    /// <summary>A node that starts waits this long for a majority of all nodes, and for quick round trips.</summary>
+    private const long PatienceMicros = 20_000_000;
+
+    private const long QuickMicros = 500_000;
+
     private readonly Lock _lock = new();
     private readonly Dictionary<Guid, PeerClock> _peers = [];
     private readonly ClockVote _vote = new(hybrid.SkewMax);
@@ -211,7 +216,7 @@ public sealed class NodeClocks(HybridClock hybrid, long process)
         bool waited = now - _begunAt >= HoldMicros;
         long? winner = Vote(_nodes, own, now);
         // Nodes that are gone but not forgotten must not keep the others from starting.
-        if (!_vote.HasQuorum && waited) winner = Vote(_metaVoters, own, now);
+        if (!_vote.HasQuorum && now - _begunAt >= PatienceMicros) winner = Vote(_metaVoters, own, now);
 
         var verdict = winner == own || !_vote.HasQuorum ? ClockVerdict.Trusted : winner is null ? ClockVerdict.Doubtful : ClockVerdict.Wrong;
         if (verdict != _seen.Verdict) _seen = (verdict, now);
@@ -219,8 +224,8 @@ public sealed class NodeClocks(HybridClock hybrid, long process)
         if (verdict == ClockVerdict.Trusted ? winner == own : now - _seen.Since >= HoldMicros || (!waited && winner is not null))
             _verdict = verdict;
 
-        if (Planted == PlantedBug.LeadsBeforeClocksAgree && !_agreed) Learn(own, now);
-        if (!_agreed) Learn(winner ?? (TrustsOwnClock && waited ? own : null), now);
+        if (Planted == PlantedBug.LeadsBeforeClocksAgree && !_agreed) Learn(own, own, now);
+        if (!_agreed) Learn(winner ?? (TrustsOwnClock && waited ? own : null), own, now);
         if (_agreed) Keep(winner, own, now);
         Volatile.Write(ref _wallError, own - hybrid.Offset - hybrid.Leaps.Sum);
     }
@@ -231,14 +236,18 @@ public sealed class NodeClocks(HybridClock hybrid, long process)
         foreach (var node in nodes)
         {
             if (node == _self) _vote.Add(new Interval(own, own), own);
-            else if (_peers.TryGetValue(node, out var peer) && peer.IsFresh(now)) _vote.Add(peer.Wall(now), peer.WallEstimate);
+            else if (_peers.TryGetValue(node, out var peer) && Counts(peer, now)) _vote.Add(peer.Wall(now), peer.WallEstimate);
         }
 
         return _vote.Winner(own);
     }
 
+    /// <summary>The first round trips of a process are slow, and would let a wrong clock pass for a right one.</summary>
+    private bool Counts(PeerClock peer, long now) =>
+        peer.IsFresh(now) && (_agreed || peer.IsOlderBuild || peer.Wall(now).Width <= QuickMicros || now - _begunAt >= PatienceMicros);
+
     /// <summary>K2.</summary>
-    private void Learn(long? timeOfDay, long now)
+    private void Learn(long? timeOfDay, long own, long now)
     {
         var leaps = hybrid.Leaps;
         long remembered = _remembered;
@@ -249,7 +258,9 @@ public sealed class NodeClocks(HybridClock hybrid, long process)
             if (reading.Leaps.IsNewerThan(leaps)) leaps = reading.Leaps;
             remembered = Math.Max(remembered, reading.Time);
             if (!reading.IsAgreed) continue;
-            hybrid.Set(peer.Time(now).Middle, leaps);
+            // The own wall clock is the better estimate, unless the measurement rules it out.
+            var measured = peer.Time(now);
+            hybrid.Set(measured.Distance(own - leaps.Sum) == 0 ? own - leaps.Sum : measured.Middle, leaps);
             _agreed = true;
             return;
         }
@@ -292,6 +303,8 @@ public sealed class NodeClocks(HybridClock hybrid, long process)
             return;
         }
 
+        // Late frames of older builds look like a leap.
+        if (winner != own && _peers.Values.Any(peer => peer.IsOlderBuild)) return;
         _unsupportedSince ??= now;
         if (_nodes.Length == 1 || now - _unsupportedSince >= HoldMicros) Follow(leaps.Add(step));
     }

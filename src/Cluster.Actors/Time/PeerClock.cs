@@ -30,10 +30,13 @@ internal sealed class PeerClock
 
     public bool IsMeasured => _steady is not null;
 
+    /// <summary>A build that sends no readings. Its delay is assumed, not measured.</summary>
+    public bool IsOlderBuild => Reading?.Process == 0;
+
     public long HeardAt { get; private set; }
 
     /// <summary>The best estimate of its wall clock. Only while it is fresh, like all that follows.</summary>
-    public long WallEstimate => (Reading!.Process == 0 ? _steady!.Value.Low : _steady!.Value.Middle) + Reading.Wall - Reading.Steady;
+    public long WallEstimate => (IsOlderBuild ? _steady!.Value.Low : _steady!.Value.Middle) + Reading!.Wall - Reading.Steady;
 
     public Interval Wall(long now) => Steady(now) + (Reading!.Wall - Reading.Steady);
 

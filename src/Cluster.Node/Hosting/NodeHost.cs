@@ -91,7 +91,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         _storage = NodeStorage.Open(_settings, _logs);
         RefuseUnfit(_storage);
         _clockKeeper = new ClockKeeper(_clocks, _storage, _logs.CreateLogger("clock"));
-        _resp = new RespServices(_storage.State.NodeId, _settings.NodeName, VersionVerb.Version, _settings.Routing, _topology, new RespMetrics()) { Clock = _clocks.Hybrid, DefaultPolicy = _settings.CommitPolicy, MaxStaleness = _settings.MaxStaleness, Passwords = _settings.RespPassword };
+        _resp = new RespServices(_storage.State.NodeId, _settings.NodeName, VersionVerb.Version, _settings.Routing, _topology, new RespMetrics()) { Sessions = new SessionIssuer(_clocks.Hybrid), DefaultPolicy = _settings.CommitPolicy, MaxStaleness = _settings.MaxStaleness, Passwords = _settings.RespPassword };
         if (_settings.Tls.AreGiven)
         {
             _certificate = new NodeCertificate(_settings.Tls, _log);

@@ -7,7 +7,6 @@ using Cluster.Actors.Shards.Core;
 using Cluster.Actors.Slots;
 using Cluster.Actors.Slots.Changes;
 using Cluster.Actors.Topology;
-using Cluster.Storage.Time;
 
 namespace Cluster.Node.Resp;
 
@@ -64,8 +63,7 @@ public sealed class RespServices(Guid nodeId, string nodeName, string version, R
 
     public RespMetrics Metrics { get; } = metrics;
 
-    /// <summary>Cluster time on this node.</summary>
-    public HybridClock Clock { get; init; } = new(TimeProvider.System);
+    public SessionIssuer Sessions { get; init; } = new();
 
     public DateTimeOffset StartedAt { get; } = TimeProvider.System.GetUtcNow();
 

@@ -150,6 +150,25 @@ public sealed class RepeatedEvaluationTests : IDisposable
         Assert.False(_store.Find("guarded"u8).Found);
     }
 
+    [Fact]
+    public void A_time_to_live_counts_from_a_log_in_the_future_until_its_first_clock_record()
+    {
+        const long Minute = 60_000_000;
+        long now = new HybridClock(_time).Now;
+        _store.AppendPut(Term, now + 60 * Minute, SessionStamp.None, "key"u8, "value"u8);
+        Assert.Equal(now + 61 * Minute, ExpireInAMinute());
+        _store.AppendClock(Term, now, default);
+        Assert.Equal(now + Minute, ExpireInAMinute());
+
+        long ExpireInAMinute()
+        {
+            var batch = CommandBatch.Rent();
+            batch.AddWithNumber(CommandKind.Expire, "key"u8, -Minute);
+            Evaluate(batch, 0);
+            return _store.Find("key"u8).ExpiresAt;
+        }
+    }
+
     public void Dispose()
     {
         _store.Dispose();

@@ -81,6 +81,58 @@ public sealed class NodeClocksTests
     }
 
     [Fact]
+    public void Two_wrong_meta_voters_that_boot_first_wait_for_the_other_nodes()
+    {
+        var nodes = Form(5);
+        nodes.ForEach(Stop);
+        nodes[..2].ForEach(node => node.Time.Leap(TimeSpan.FromHours(1)));
+        nodes[..2].ForEach(node => Start(node, reboot: true));
+        Run(15);
+        nodes[2..].ForEach(node => Start(node, reboot: true));
+        Run(3);
+        AssertTimes(0, 0);
+    }
+
+    [Fact]
+    public void A_majority_of_the_meta_voters_starts_if_the_other_nodes_stay_away()
+    {
+        var nodes = Form(5);
+        nodes.ForEach(Stop);
+        nodes[..2].ForEach(node => Start(node, reboot: true));
+        Run(21);
+        Assert.All(nodes[..2], node => Assert.True(node.Clocks!.IsAgreed));
+    }
+
+    [Fact]
+    public void Slow_first_round_trips_do_not_let_a_wrong_clock_set_the_time()
+    {
+        var nodes = Form(3);
+        nodes.ForEach(Stop);
+        nodes[0].Time.Leap(TimeSpan.FromSeconds(2));
+        _delay = 2 * Second;
+        nodes.ForEach(node => Start(node, reboot: true));
+        Run(6);
+        Assert.False(nodes[0].Clocks!.IsAgreed);
+        _delay = 0;
+        Run(5);
+        AssertTimes(0, 0);
+    }
+
+    [Fact]
+    public void Late_frames_of_older_builds_are_no_leap()
+    {
+        var nodes = Form(3);
+        nodes[1..].ForEach(Stop);
+        for (int i = 0; i < 10; i++)
+        {
+            nodes[1..].ForEach(older => nodes[0].Clocks!.HeardWall(older.Id, _true - 5 * Second));
+            Run(1);
+        }
+
+        Assert.Equal(ClockLeaps.None, nodes[0].Clocks!.Hybrid.Leaps);
+    }
+
+    [Fact]
     public void A_slow_line_raises_no_alarm_and_moves_no_time()
     {
         var nodes = Form(3);
@@ -165,7 +217,7 @@ public sealed class NodeClocksTests
         node.Clocks = new NodeClocks(new HybridClock(node.Time), ++_processes) { TrustsOwnClock = trusts };
         if (node.Saved is { } saved) node.Clocks.Restore(saved, node.Boot);
         ImmutableArray<Guid> all = [.. _machines.Select(machine => machine.Id)];
-        node.Clocks.SetNodes(node.Id, all, all, recordsAllowed: true);
+        node.Clocks.SetNodes(node.Id, all, [.. all.Take(3)], recordsAllowed: true);
     }
 
     private void Run(int seconds)

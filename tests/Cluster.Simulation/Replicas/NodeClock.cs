@@ -42,7 +42,7 @@ public sealed class NodeClock : TimeProvider
     /// <summary>It is further off than right clocks may be, or was within the last <see cref="PastMicros"/>.</summary>
     public bool WasWrongLately => IsWrong || _loop.Now < _forgottenAt;
 
-    private bool IsWrong => Math.Abs(_wallOffset) > 100_000;
+    private bool IsWrong => Math.Abs(_wallOffset) > 100_000 || Math.Abs(_loop.Now * _wallDrift) > 150_000;
 
     public void JumpTo(long wallOffset)
     {

@@ -110,6 +110,9 @@ internal sealed partial class CommandEvaluator
         long given = BinaryPrimitives.ReadInt64LittleEndian(value);
         if (given >= 0) return given == 0 ? 0 : clock.FromTimeOfDay(given);
         long now = clock.Now;
+        // Before the first clock record the next leader may be an older build. It judges expiry by the log's future time, and would
+        // delete the key at once. ExpiryRepair corrects this time with the others.
+        if (store.IsAheadOf(clock, now) && store.LastClock is null) now = store.Log.LastTimestamp;
         return given < now - long.MaxValue ? long.MaxValue : now - given;
     }
 }

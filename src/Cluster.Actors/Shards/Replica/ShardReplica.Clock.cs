@@ -68,9 +68,10 @@ internal sealed partial class ShardReplica
         var leaps = clock.Leaps;
         var last = _store.LastClock ?? default;
         long now = clock.Now;
-        // Each of two leaders may be off by the skew, and its records may run ahead of it by as much.
-        bool isAhead = LogTime - now > 4 * clock.SkewMax;
-        bool hasLeapt = leaps.Epoch >= last.Epoch && leaps.Sum != -last.ExpiryOffset;
+        bool isAhead = _store.IsAheadOf(clock, now);
+        // What remains of a leap and its return is no reason to raise the feature level.
+        long negligible = _services.Clocks is { RecordsAllowed: true } ? 0 : clock.SkewMax;
+        bool hasLeapt = leaps.Epoch >= last.Epoch && Math.Abs(leaps.Sum + last.ExpiryOffset) > negligible;
         if (!isAhead && !hasLeapt) return null;
         var record = hasLeapt
             ? last with { Epoch = leaps.Epoch, ExpiryOffset = -leaps.Sum, Leap = leaps.Sum + last.ExpiryOffset }

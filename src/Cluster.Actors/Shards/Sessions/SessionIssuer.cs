@@ -1,0 +1,17 @@
+using Cluster.Storage.Time;
+
+namespace Cluster.Actors.Shards;
+
+/// <summary>Issues and reads the ids of named sessions for the client protocol, which knows no clock of the storage.</summary>
+public sealed class SessionIssuer(HybridClock clock)
+{
+    /// <summary>On a clock of its own, for a server without a cluster.</summary>
+    public SessionIssuer()
+        : this(new HybridClock(TimeProvider.System))
+    {
+    }
+
+    public string NewId() => NamedWrite.NewId(clock);
+
+    public bool TryReadId(ReadOnlySpan<byte> text, out Guid session) => NamedWrite.TryReadId(text, clock, out session);
+}

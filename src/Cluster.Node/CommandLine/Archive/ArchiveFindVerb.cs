@@ -43,7 +43,7 @@ internal static class ArchiveFindVerb
                     static item => item.Kind is ArchiveFindingKind.Unreadable or ArchiveFindingKind.Unconfirmed)
                     .Select(static item => $"{item.Name}: {item.Text}").ToList();
                 var search = new ArchiveSearch(archive.Store, planning.Catalog, archive.Identities, archive.Retries)
-                    { From = from, Through = through };
+                    { From = from, Through = through, Ends = catalog.KnownEnds() };
                 byte[]? bytes = name is null ? null : Encoding.UTF8.GetBytes(name);
                 var changes = new List<ArchivedChange>();
                 foreach (int shard in ShardsOf(catalog, bytes))

@@ -47,7 +47,8 @@ internal sealed class ArchiveSource
             : archive.Root;
         if (root != archive.Root)
         {
-            string note = $"cluster: {request} is before that recovery: using generation {root.Generation}";
+            string note = $"cluster: {request} is before that recovery: using generation {root.Generation}; "
+                + $"--generation {archive.Root.Generation} reads the newest";
             await parsed.InvocationConfiguration.Error.WriteLineAsync(note).ConfigureAwait(false);
         }
 

@@ -40,6 +40,8 @@ internal static class ClockIncidents
         {
             var point = points[i];
             var bound = i == 0 || points[i - 1].NextEarliest == 0 ? 0 : points[i - 1].NextEarliest + SurelyPassed(points, i);
+            if (point.MayBeRight)
+                bound = Math.Min(bound, point.Reading);
             point.Earliest = point.IsExact ? point.Stamp : Math.Min(bound, point.Latest);
             var isDated = point is { IsRaised: true, IsSuspect: false, EndsUpload: true };
             point.NextEarliest = isDated ? Math.Max(point.Earliest, point.Reading - GatherMicros) : point.Earliest;
@@ -59,6 +61,8 @@ internal static class ClockIncidents
                 Suspect(ahead);
             if (!isAhead)
                 Suspect(behind);
+            if (behind.Duration > size)
+                points[back..behind.End].ForEach(static point => point.MayBeRight = true);
             return;
         }
 
@@ -85,8 +89,13 @@ internal static class ClockIncidents
     private static Stretch Search(List<TimePoint> points, int back, long size, int direction)
     {
         var (at, surplus, duration) = (back + direction, -size, 0L);
+
+        // If this leap is all that the cluster has followed, it takes a clock record to undo it. Other jumps are downtime.
+        var needsRecord = direction > 0 && points[back].ExpiryOffset + Passed(points, back) is >= 0 and <= TimeJump.StepMicrosMax;
         for (; at > 0 && at < points.Count; at += direction)
         {
+            if (needsRecord && points[at] is { Step: TimeStep.Jump, ExpiryOffset: null } && points[at].Lsn == points[at - 1].Lsn.Next)
+                continue;
             var passed = Passed(points, at);
             var mayHideIt = points[at] is { Step: TimeStep.Unknown, IsRaised: false } && passed >= -surplus;
             if (points[at].Step == TimeStep.Jump || mayHideIt)

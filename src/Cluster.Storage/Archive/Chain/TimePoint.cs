@@ -27,6 +27,12 @@ internal sealed class TimePoint(Lsn lsn, long stamp)
     /// <summary>The clock may have been wrong.</summary>
     public bool IsSuspect { get; set; }
 
+    /// <summary>It is suspect, but its bounds must include the reading: the jump back before it may have been a correction.</summary>
+    public bool MayBeRight { get; set; }
+
+    /// <summary>Set if it is a clock record: how far all leaps together have set the time of day back.</summary>
+    public long? ExpiryOffset { get; set; }
+
     public bool IsExact => !IsSuspect && !IsRaised;
 
     /// <summary>Lower bound of the record's true time; 0 if there is none.</summary>

@@ -54,6 +54,11 @@ internal static class TimePoints
         last.IsConfirmed |= Math.Abs(value.CreatedAt - range.LastTime) <= SkewMicros;
         if (isRaised && value.CreatedAt < last.Reading)
             (last.UploadedAt, last.EndsUpload) = (value.CreatedAt, value is { Kind: ArchiveObjectKind.Tail, PlainBytes: < FullTailBytes });
+        foreach (var change in value.Kind == ArchiveObjectKind.Snapshot ? [] : range.ExpiryOffsets)
+        {
+            if (points.TryGetValue(change.Lsn, out var point))
+                point.ExpiryOffset = change.Offset;
+        }
 
         void AddInner(Lsn lsn, long stamp)
         {

@@ -46,6 +46,9 @@ public sealed class ArchiveSearch(IObjectStore store, ArchiveCatalog catalog, IR
 
     public long Through { get; init; } = long.MaxValue;
 
+    /// <summary>The records that must be there. In an archive in use, take them from an earlier listing: leases run ahead.</summary>
+    public IReadOnlyDictionary<int, Lsn> Ends { get; init; } = catalog.KnownEnds();
+
     /// <param name="shard">Where to look.</param>
     /// <param name="key">Null: for records that empty the shard, and nothing else. Such records are told of a key too.</param>
     /// <param name="found">Gets each change, in the order of the log.</param>
@@ -55,7 +58,7 @@ public sealed class ArchiveSearch(IObjectStore store, ArchiveCatalog catalog, IR
         int shard, ReadOnlyMemory<byte>? key, Action<ArchivedChange> found, CancellationToken cancellation = default)
     {
         var chains = catalog.Chains(shard);
-        var end = catalog.KnownEnds().GetValueOrDefault(shard);
+        var end = Lsn.Max(Ends.GetValueOrDefault(shard), chains.Newest?.End ?? Lsn.None);
         if (chains.Chains.Count == 0)
             return [new(shard, Lsn.First, end)];
         var times = chains.Times;

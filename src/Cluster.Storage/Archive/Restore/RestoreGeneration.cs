@@ -1,3 +1,4 @@
+using Cluster.Storage.Archive.Layout;
 using Cluster.Storage.Archive.Stores;
 using Cluster.Storage.Archive.Verify;
 
@@ -16,10 +17,20 @@ public static class RestoreGeneration
         foreach (var root in generations.Skip(1).Reverse())
         {
             var catalog = await ArchiveCatalog.ReadAsync(store, root, retries, cancellation).ConfigureAwait(false);
-            if (catalog.Info?.CreatedAt <= time || catalog.Objects.Any(value => value.CreatedAt <= time))
+            if (HadBegun(catalog, time))
                 return root;
         }
 
         return generations[0];
+    }
+
+    /// <summary>The date of an upload is corrected by the error of the clock that stamped its last record.</summary>
+    private static bool HadBegun(ArchiveCatalog catalog, long time)
+    {
+        var times = catalog.Shards.ToDictionary(static shard => shard, shard => catalog.Chains(shard).Times);
+        if (!times.Values.Any(static shard => shard.Uncertain().Any()))
+            return catalog.Info?.CreatedAt <= time || catalog.Objects.Any(value => value.CreatedAt <= time);
+        return catalog.Objects.Any(value => value.Kind != ArchiveObjectKind.Gap && catalog.IsUsable(value) && value.Ranges.All(range =>
+            times[range.Shard].Of(range.Last, range.LastTime).Latest + Math.Max(0, value.CreatedAt - range.LastTime) <= time));
     }
 }

@@ -121,6 +121,10 @@ public static class RestorePlanner
         else if (time > times.CompleteThrough(newest.End))
             return OutOfRange(RestoreObstacle.TooLate, "behind");
 
+        // Stamps can lead to before the cluster's first record.
+        if (shard.Shard < 0 && target.IfUncertain == IfUncertain.Stamped && upper.Through.IsNone)
+            return OutOfRange(RestoreObstacle.TooEarly, "before");
+
         var first = target.IfUncertain == IfUncertain.Later ? upper : lower;
         var last = target.IfUncertain == IfUncertain.Earlier ? lower : upper;
         var chain = Last(shard, item => item.StartMark.Lsn <= first.After

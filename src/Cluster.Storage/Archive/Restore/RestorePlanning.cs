@@ -89,8 +89,21 @@ public sealed class RestorePlanning(IObjectStore store, ArchiveCatalog catalog, 
     }
 
     /// <summary>Whether stamps around that moment are wrong although no side object shows it (<see cref="FrozenStamps"/>).</summary>
-    public async Task<bool> HasFrozenStampsAsync(long time, CancellationToken cancellation) =>
-        await _resolver.FrozenAsync(Shards()[0], time, cancellation).ConfigureAwait(false) is not null;
+    public async Task<bool> HasFrozenStampsAsync(long time, CancellationToken cancellation)
+    {
+        while (true)
+        {
+            try
+            {
+                return await _resolver.FrozenAsync(Shards()[0], time, cancellation).ConfigureAwait(false) is not null;
+            }
+            catch (ArchiveException error)
+            {
+                if (!await LearnAsync(error, cancellation).ConfigureAwait(false))
+                    throw;
+            }
+        }
+    }
 
     private async Task RefreshAsync(CancellationToken cancellation)
     {

@@ -46,16 +46,18 @@ public sealed class RestoreResolver(IObjectStore store, ArchiveRoot root, IReadO
         return plan.IsPossible ? await StampAsync(plan.Shards[0], lsn, cancellation).ConfigureAwait(false) : null;
     }
 
-    /// <summary>Reads the meta shard's objects that list no jumps, for <see cref="FrozenStamps"/>.</summary>
+    /// <summary>Reads the meta shard's objects that may hold a jump before its first clock record, for <see cref="FrozenStamps"/>.</summary>
     internal async Task<(long Lower, long Upper)?> FrozenAsync(ShardChains meta, long time, CancellationToken cancellation)
     {
         var records = new List<(long Stamp, bool IsTime)>();
         var last = Lsn.None;
-        foreach (var step in meta.Chains.SelectMany(static chain => chain.Steps).Where(static step => step.Range.Jumps is null))
+        var steps = meta.Chains.SelectMany(static chain => chain.Steps).ToList();
+        var end = steps.SelectMany(static step => step.Range.ExpiryOffsets).Min(static change => (Lsn?)(change.Lsn - 1));
+        foreach (var step in steps.Where(step => step.Range.Jumps is not [] || HasJumpAtEdge(step)))
         {
             try
             {
-                await ReadAsync(step, last, step.Through, Visit, cancellation).ConfigureAwait(false);
+                await ReadAsync(step, last, end ?? step.Through, Visit, cancellation).ConfigureAwait(false);
             }
             catch (AgeException error) when (error.Problem == AgeProblem.NoMatch)
             {
@@ -65,6 +67,8 @@ public sealed class RestoreResolver(IObjectStore store, ArchiveRoot root, IReadO
         }
 
         return FrozenStamps.At(records, time);
+
+        bool HasJumpAtEdge(ChainStep step) => meta.Times.JumpsAfter(step.After) || meta.Times.JumpsAfter(step.Through);
 
         void Visit(in RecordView record)
         {

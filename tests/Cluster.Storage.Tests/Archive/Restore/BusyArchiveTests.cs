@@ -10,6 +10,27 @@ namespace Cluster.Storage.Tests.Archive.Restore;
 /// <summary>An archive is in use: its archivers merge tails and delete them while it is read.</summary>
 public sealed class BusyArchiveTests
 {
+    [Fact]
+    public async Task A_search_does_not_report_records_as_missing_that_arrive_after_the_listing()
+    {
+        var store = new MemoryObjectStore();
+        using var archive = new RealArchive(store, ArchiveEncoding.Plain, -1, 0);
+        archive.Put(0, "key", "1");
+        archive.Upload(asTail: true);
+        var first = await ArchiveCatalog.ReadAsync(store, RealArchive.Root, ArchiveBench.Retries);
+        archive.Put(0, "key", "2");
+        archive.Upload(asTail: true);
+
+        // A lease is read after the listing, and may name a tail that the listing lacks.
+        archive.Put(0, "key", "3");
+        archive.Finish();
+        var second = await ArchiveCatalog.ReadAsync(store, RealArchive.Root, ArchiveBench.Retries);
+        var search = new ArchiveSearch(store, second, [], ArchiveBench.Retries) { Ends = first.KnownEnds() };
+        var changes = new List<ArchivedChange>();
+        Assert.Empty(await search.RunAsync(0, "key"u8.ToArray(), changes.Add));
+        Assert.Equal(2, changes.Count);
+    }
+
     [Theory]
     [InlineData("list")]
     [InlineData("open")]

@@ -60,18 +60,67 @@ public sealed class ClockIncidentTests
     }
 
     [Theory]
-    [InlineData(120)]
-    [InlineData(-120)]
-    public async Task Raised_stamps_are_found_inside_a_segment_that_replaced_their_tails(long error)
+    [InlineData(120, false)]
+    [InlineData(-120, false)]
+    [InlineData(120, true)]
+    [InlineData(-120, true)]
+    public async Task Raised_stamps_are_found_inside_a_segment_that_replaced_their_tails(long error, bool listsJumps)
     {
         using var life = new Life(raisesStamps: true, new Random(2));
         life.Run(3);
         life.Incident(error, rounds: 4);
         life.Run(16);
         life.Archive.Store = new MemoryObjectStore();
+        life.Archive.RaisesStamps = !listsJumps;
         life.Archive.UploadAgain();
         life.Archive.Finish();
         await life.AssertAsync(mayRefuse: true);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Downtime_after_a_corrected_drift_does_not_shift_the_moments_between(bool reboots)
+    {
+        using var life = new Life(raisesStamps: false, new Random(5));
+        life.Archive.Drift(30);
+        life.Archive.Idle(40_000);
+        life.Archive.SetClockError(0);
+        life.Run(2);
+        life.Archive.Idle(3700);
+        life.Archive.Pass(30);
+        if (reboots)
+        {
+            // After a reboot the cluster assumes that the step back was undone.
+            life.Archive.Drift(-30);
+            life.Archive.SetClockError(0);
+        }
+
+        life.Run(2);
+        await life.AssertAsync(mayRefuse: reboots);
+    }
+
+    [Fact]
+    public async Task Going_by_stamps_refuses_a_moment_before_the_first_stamp()
+    {
+        using var life = new Life(raisesStamps: false, new Random(6));
+        var request = RestoreRequest.AtTime(life.Archive.Now - 1_000_000) with { IfUncertain = IfUncertain.Stamped };
+        life.Run(2);
+        var refusal = await Assert.ThrowsAsync<RestoreRefusedException>(() => ArchiveRestore.RunAsync(life.Archive.Options("to"), request));
+        Assert.Contains("before what is archived", refusal.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task The_search_for_frozen_stamps_survives_a_merge_of_the_tails()
+    {
+        using var life = new Life(raisesStamps: true, new Random(7));
+        life.Run(2);
+        var (store, retries) = (life.Archive.Store, ArchiveBench.Retries);
+        var catalog = await ArchiveCatalog.ReadAsync(store, RealArchive.Root, retries);
+        life.Archive.UploadAgain();
+        foreach (var name in catalog.Objects.SelectMany(static tail => new[] { tail.SideName, tail.Name }))
+            await store.DeleteAsync(RealArchive.Root.Path + name);
+        Assert.False(await new RestorePlanning(store, catalog, [], retries).HasFrozenStampsAsync(life.Moments[0].Time, default));
     }
 
     [Fact]

@@ -28,6 +28,7 @@ internal sealed class RealArchive : IDisposable
     private long _time = 1_800_000_000_000_000;
     private long _sequence;
     private long _error;
+    private long _drift;
     private long _stamp;
 
     public RealArchive(IObjectStore store, ArchiveEncoding encoding, params int[] shards)
@@ -53,7 +54,7 @@ internal sealed class RealArchive : IDisposable
     public long Now => _time;
 
     /// <summary>Writes as releases without clock records did: stamps never go back, and side objects list no jumps.</summary>
-    public bool RaisesStamps { get; init; }
+    public bool RaisesStamps { get; set; }
 
     public ArchiveRoot Place { get; init; } = Root;
 
@@ -122,6 +123,9 @@ internal sealed class RealArchive : IDisposable
         }
     }
 
+    /// <summary>The clock has gained so many seconds without a leap.</summary>
+    public void Drift(long seconds) => (_error, _drift) = (_error + seconds * 1_000_000, _drift + seconds * 1_000_000);
+
     /// <summary>The cluster's clock is so many seconds ahead from now on.</summary>
     public void SetClockError(long seconds)
     {
@@ -133,7 +137,7 @@ internal sealed class RealArchive : IDisposable
             if (RaisesStamps)
                 open.Store.AppendNoOp(new Term(1), stamp);
             else
-                open.Store.AppendClock(new Term(1), stamp, new ClockRecord { Leap = leap, ExpiryOffset = -_error });
+                open.Store.AppendClock(new Term(1), stamp, new ClockRecord { Leap = leap, ExpiryOffset = _drift - _error });
             open.Commit();
         }
     }

@@ -93,6 +93,33 @@ public sealed class RetainedHistoryTests
         Assert.Equal([newer.Place], await ArchiveRoots.FindAsync(store, ""));
     }
 
+    [Theory]
+    [InlineData(Month, 0, false)]
+    [InlineData(-Month, 1, false)]
+    [InlineData(-Month, 1, true)]
+    public async Task A_wrong_clock_does_not_move_a_moment_to_another_generation(long error, int periodsBefore, bool raisesStamps)
+    {
+        var store = new MemoryObjectStore();
+        using var newer = new RealArchive(store, ArchiveEncoding.Plain, -1, 0)
+            { Place = new("", RealArchive.Cluster, 1), RaisesStamps = raisesStamps };
+
+        // The log reaches back to before the recovery.
+        newer.Idle(20);
+        var before = newer.TrueNow;
+        newer.Pass(60);
+        Live(newer, periodsBefore);
+        newer.SetClockError(error);
+        Live(newer, periods: 1);
+        newer.Finish();
+        var after = newer.TrueNow;
+        Live(newer, periods: 1);
+        newer.SetClockError(0);
+        Live(newer, periods: 1);
+        ArchiveRoot[] roots = [RealArchive.Root, newer.Place];
+        Assert.Equal(roots[0], await RestoreGeneration.AtAsync(store, roots, before, ArchiveBench.Retries, default));
+        Assert.Equal(roots[1], await RestoreGeneration.AtAsync(store, roots, after, ArchiveBench.Retries, default));
+    }
+
     /// <summary>Periods of 100 s, each of which begins with snapshots.</summary>
     private static void Live(RealArchive archive, int periods)
     {

@@ -46,7 +46,7 @@ public sealed class RestoreResolver(IObjectStore store, ArchiveRoot root, IReadO
         return plan.IsPossible ? await StampAsync(plan.Shards[0], lsn, cancellation).ConfigureAwait(false) : null;
     }
 
-    /// <summary>Reads the meta shard's objects that may hold a jump before its first clock record, for <see cref="FrozenStamps"/>.</summary>
+    /// <summary>Reads the meta shard's objects that may jump before its first clock record, for <see cref="FrozenStamps"/>.</summary>
     internal async Task<(long Lower, long Upper)?> FrozenAsync(ShardChains meta, long time, CancellationToken cancellation)
     {
         var records = new List<(long Stamp, bool IsTime)>();

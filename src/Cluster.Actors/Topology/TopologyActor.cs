@@ -18,7 +18,7 @@ using AkkaCluster = Akka.Cluster.Cluster;
 /// stand in the Akka cluster, and publishes immutable snapshots: to the context, to the links and on the event stream. On the node that leads the
 /// meta shard it also turns announcements, orders and the planner's moves into contents. Path: /user/node/topology.
 /// Invariants: T1 a content is taken up only if its epoch is newer. T2 a proposal builds on the newest committed record and
-/// names it, so it fails rather than overwrite what it has not seen. Nothing is kept over a restart.
+/// names it, so it fails rather than overwrite what it has not seen. A restart keeps only the published content.
 /// </summary>
 public sealed partial class TopologyActor : ReceiveActor, IWithTimers
 {
@@ -40,6 +40,9 @@ public sealed partial class TopologyActor : ReceiveActor, IWithTimers
     private bool _recordIsOutdated;
     private long _version;
     private long _tickedAt;
+
+    /// <summary>By this actor: the shards of a rebuilt ActorSystem have not heard earlier ones.</summary>
+    private TopologySnapshot? _published;
 
     public TopologyActor(NodeContext node, TopologyContent content, NodePeers peers, IActorRef gate, IActorRef contact)
     {
@@ -81,6 +84,8 @@ public sealed partial class TopologyActor : ReceiveActor, IWithTimers
         _node.MetaShard?.Tell(new SubscribeTopology(Self), Self);
         _node.Members.SetCount(_content.ShardCount);
         BeginOrders();
+        // A restart repeats the arguments of the first start, and the disk may be behind when the ActorSystem is rebuilt.
+        if (_node.Topology is { } published) TakeUp(published.Content);
         TellPeers();
         Publish();
     }
@@ -169,9 +174,9 @@ public sealed partial class TopologyActor : ReceiveActor, IWithTimers
     {
         var statuses = Statuses();
         var levels = Levels();
-        if (_node.Topology is { } last && ReferenceEquals(last.Content, _content) && last.Statuses.AsSpan().SequenceEqual(statuses.AsSpan()) && last.Levels.AsSpan().SequenceEqual(levels.AsSpan())) return;
+        if (_published is { } last && ReferenceEquals(last.Content, _content) && last.Statuses.AsSpan().SequenceEqual(statuses.AsSpan()) && last.Levels.AsSpan().SequenceEqual(levels.AsSpan())) return;
         var snapshot = new TopologySnapshot(++_version, _content, statuses) { Levels = levels };
-        _node.Topology = snapshot;
+        _node.Topology = _published = snapshot;
         Context.System.EventStream.Publish(snapshot);
     }
 

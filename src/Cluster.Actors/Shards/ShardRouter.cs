@@ -20,6 +20,9 @@ public sealed class ShardRouter
 
     public int Shards => _queues.Length;
 
+    /// <summary>One for all shards: their replies share the node's memory and links.</summary>
+    internal ReplyMemory ReplyMemory { get; } = new(TimeProvider.System);
+
     /// <summary>Of all shards, and that of the orders.</summary>
     public IEnumerable<ShardQueue> Queues => _queues.Append(_orders);
 

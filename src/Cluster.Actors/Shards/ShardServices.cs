@@ -43,7 +43,7 @@ public sealed record ShardServices
     /// <summary>Seeds of election time-outs. Any thread.</summary>
     public Func<ulong> NextSeed { get; init; } = static () => unchecked((ulong)Random.Shared.NextInt64(long.MinValue, long.MaxValue));
 
-    internal ReplyMemory ReplyMemory { get; } = new(TimeProvider.System);
+    internal ReplyMemory ReplyMemory => Router.ReplyMemory;
 
     /// <summary>The queue of a data shard; the meta shard has none, for clients have no business there.</summary>
     internal ShardQueue? QueueOf(int shard) => shard == ShardId.Meta ? null : Router.QueueOf(shard);

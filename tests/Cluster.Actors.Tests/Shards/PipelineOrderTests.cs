@@ -135,6 +135,35 @@ public sealed class PipelineOrderTests : ShardTestKit
         Assert.Equal(["old", "OK", "100"], await replies);
     }
 
+    [Theory]
+    [InlineData(0, 1)]
+    [InlineData(1, 0)]
+    [InlineData(1, 2)]
+    public async Task No_write_passes_a_deferred_command_at_a_hand_over(int from, int to)
+    {
+        using var shards = Start(nodes: 3, electionSeconds: 2);
+        var client = Connect(shards.Nodes[0]);
+        await client.SetUntilAcknowledged(0, "large", new string('x', 20_000));
+        await MoveLeader(shards.Nodes[from]);
+        string[] replies = await client.Submit(0, batch =>
+        {
+            batch.Allowance = ReplyAllowance.Of(chain: 1, bytes: 0);
+            batch.Add(CommandKind.Get, "large"u8);
+            batch.Add(CommandKind.Get, "large"u8);
+        });
+        Assert.Equal("deferred", replies[1]);
+        await MoveLeader(shards.Nodes[to]);
+
+        Assert.Equal("deferred", await Delete(chain: 1));
+        Assert.Equal("1", await Delete(chain: 2));
+
+        Task<string> Delete(int chain) => client.One(0, batch =>
+        {
+            batch.Allowance = ReplyAllowance.Of(chain, bytes: 0);
+            batch.Add(CommandKind.Delete, "large"u8);
+        });
+    }
+
     [Fact]
     public async Task A_full_disk_queue_refuses_only_the_commands_that_need_the_disk()
     {

@@ -114,6 +114,7 @@ internal sealed class TestClient(ShardRouter router) : IBatchOwner
         {
             ReplyKind.Ok => "OK",
             ReplyKind.Nil => "nil",
+            ReplyKind.Deferred => "deferred",
             ReplyKind.Integer => reply.Integer.ToString(System.Globalization.CultureInfo.InvariantCulture),
             ReplyKind.Bulk or ReplyKind.Error => Encoding.UTF8.GetString(batch.ReplyBytes(index)),
             ReplyKind.Array => Texts(batch.ReplyBytes(index)),

@@ -13,6 +13,9 @@ public sealed partial class CommandBatch
     /// <summary>Of a completed batch: its shard defers whatever follows in the same chain.</summary>
     public bool EndsChain => Allowance.IsPresent && (HasDeferred || ReplyLength >= Allowance.Bytes);
 
+    /// <summary>On the client's node: it would pass a deferred command of its connection, and no leader can have appended it.</summary>
+    internal bool FollowsDeferred => !ReadOnly && !MayBeAppended && Session?.HasDeferred(Shard, Allowance.Chain) == true;
+
     /// <summary>Reply bytes that the evaluation has left to a read from disk.</summary>
     internal long ColdBytes { get; set; }
 

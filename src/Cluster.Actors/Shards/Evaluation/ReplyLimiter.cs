@@ -26,7 +26,7 @@ internal sealed class ReplyLimiter(ShardStore store, ReplyMemory memory)
     /// <summary>Before the first command of a batch.</summary>
     public void Begin(CommandBatch batch)
     {
-        if (_ended.Count > 0 && batch.Allowance.IsPresent && _ended.Contains(ChainOf(batch))) batch.DeferFrom(0);
+        if (batch.FollowsDeferred || (_ended.Count > 0 && batch.Allowance.IsPresent && _ended.Contains(ChainOf(batch)))) batch.DeferFrom(0);
     }
 
     /// <summary>False if the command must not be evaluated. It is deferred or refused then.</summary>

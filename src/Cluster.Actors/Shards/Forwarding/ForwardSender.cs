@@ -222,6 +222,13 @@ internal sealed class ForwardSender(int shard, Guid self, IShardPeers peers, Sha
         while (_usable && CanTakeQueued && _inFlight.Count < settings.ForwardsInFlightMax)
         {
             var batch = _queued.PopFront();
+            if (batch.FollowsDeferred)
+            {
+                batch.DeferFrom(0);
+                batch.Complete();
+                continue;
+            }
+
             long number = _nextNumber++;
             _inFlight.PushBack(new InFlight(batch, number));
             batch.Retain();

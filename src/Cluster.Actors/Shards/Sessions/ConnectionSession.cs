@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Cluster.Storage;
 using Cluster.Storage.Sessions;
 using Cluster.Storage.Time;
@@ -16,6 +17,7 @@ public sealed class ConnectionSession
 {
     private readonly Lock _growing = new();
     private Towards?[] _shards = [];
+    private ConcurrentDictionary<int, int>? _deferredChains;
 
     private sealed class Towards(Guid id)
     {
@@ -42,6 +44,12 @@ public sealed class ConnectionSession
     {
         if (Find(shard) is { } towards && sequence > Volatile.Read(ref towards.Answered)) Volatile.Write(ref towards.Answered, sequence);
     }
+
+    /// <summary>The shard's leader has deferred a command of that chain. The next leader will not know of it.</summary>
+    internal void NoteDeferred(int shard, int chain) => LazyInitializer.EnsureInitialized(ref _deferredChains)[shard] = chain;
+
+    internal bool HasDeferred(int shard, int chain) =>
+        Volatile.Read(ref _deferredChains) is { } chains && chains.TryGetValue(shard, out int deferred) && deferred == chain;
 
     private Towards? Find(int shard)
     {

@@ -13,7 +13,7 @@ internal sealed class DeferralOrder
     /// <summary>Called for all completed batches that are not yet written, in the order of their submission.</summary>
     public void Visit(CommandBatch batch)
     {
-        if (batch.IsAdministrative && batch[0].Kind != CommandKind.Bookmark) return;
+        if (batch.IsAdministrative) return;
         var key = (batch.Shard, batch.ReadOnly);
         if (!_deferred.TryGetValue(key, out var earlier)) _deferred[key] = earlier = [];
         if (earlier.Count > 0 && MayHaveWritten(batch))

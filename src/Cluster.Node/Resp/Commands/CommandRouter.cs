@@ -161,6 +161,7 @@ internal sealed partial class CommandRouter(RespServices services, ClientSession
             return 0;
         }
 
+        _hasWrites |= !read;
         if (!read) session.Writes(shard, Backend!.Router.Shards);
         if (!read && IsNamed) return NamedBatch(shard);
         bool readOnly = read && session.ReadOnly && ShowsBookmark(shard);

@@ -2,8 +2,10 @@ using System.Collections;
 
 namespace Cluster.Node.Resp;
 
+// Commands that wait for earlier ones of their connection.
 // READONLY reads and writes go to different replicas, so no shard keeps their order. A deferred read could see a later write of its own
 // connection. That write therefore waits until the read is answered.
+// A write may wait for the disk, be deferred or be repeated. Its LSN is final once it is answered, so a bookmark waits until then.
 internal sealed partial class CommandRouter
 {
     private const int ReadKeyBits = 1 << 14;
@@ -12,17 +14,19 @@ internal sealed partial class CommandRouter
     private BitArray? _readKeys;
 
     private bool _hasReplicaReads;
+    private bool _hasWrites;
 
     /// <summary>No command of the connection is in flight.</summary>
     public void AllAnswered()
     {
         if (_hasReplicaReads) _readKeys!.SetAll(false);
-        _hasReplicaReads = false;
+        _hasReplicaReads = _hasWrites = false;
     }
 
     /// <summary>Called before each command. True if it may run only after everything before it is answered.</summary>
     public bool MustWait(CommandArguments arguments)
     {
+        if (_hasWrites && arguments.Count == 2 && arguments.Is(0, "CLUSTER"u8) && arguments.Is(1, "BOOKMARK"u8)) return true;
         if (!session.ReadOnly && !_hasReplicaReads) return false;
         if (CommandTable.Find(arguments[0]) is not { } spec || !spec.Accepts(arguments.Count)) return false;
         bool writes = (spec.Traits & CommandTraits.Write) != 0;

@@ -19,12 +19,17 @@ internal sealed class ClockVote(long skewMax)
     public bool HasQuorum => _walls.Count >= _majority;
 
     /// <summary>A majority of the clocks may be within the permitted skew of this time.</summary>
-    public bool Supports(long time)
+    public bool Supports(long time) => CountNear(time) >= _majority;
+
+    /// <summary>A majority of the clocks is further than the permitted skew from this time, whatever the delays were.</summary>
+    public bool Refutes(long time) => _walls.Count - CountNear(time) >= _majority;
+
+    private int CountNear(long time)
     {
         int count = 0;
         foreach (var (wall, _) in _walls)
             if (wall.Distance(time) <= skewMax) count++;
-        return count >= _majority;
+        return count;
     }
 
     /// <summary>The own wall clock if a majority supports it, else the best measured clock that one supports, else null.</summary>

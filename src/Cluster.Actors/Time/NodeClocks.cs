@@ -218,7 +218,9 @@ public sealed class NodeClocks(HybridClock hybrid, long process)
         // Nodes that are gone but not forgotten must not keep the others from starting.
         if (!_vote.HasQuorum && now - _begunAt >= PatienceMicros) winner = Vote(_metaVoters, own, now);
 
-        var verdict = winner == own || !_vote.HasQuorum ? ClockVerdict.Trusted : winner is null ? ClockVerdict.Doubtful : ClockVerdict.Wrong;
+        var verdict = winner is null && _vote.HasQuorum ? ClockVerdict.Doubtful
+            : _vote.Refutes(own) ? ClockVerdict.Wrong
+            : ClockVerdict.Trusted;
         if (verdict != _seen.Verdict) _seen = (verdict, now);
         // A node that has just started has no earlier verdict to keep.
         if (verdict == ClockVerdict.Trusted ? winner == own : now - _seen.Since >= HoldMicros || (!waited && winner is not null))

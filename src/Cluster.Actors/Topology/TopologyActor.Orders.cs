@@ -12,7 +12,9 @@ public sealed partial class TopologyActor
 
     private readonly Dictionary<long, GivenOrder> _orders = [];
     private Action? _ordersWake;
-    private long _nextOrder;
+
+    /// <summary>Begins at random, so that a late answer to an earlier actor matches no order of this one.</summary>
+    private long _nextOrder = Random.Shared.NextInt64(long.MaxValue / 2);
 
     private sealed class GivenOrder(CommandBatch batch, ClusterOrder order, long givenAt)
     {

@@ -133,6 +133,17 @@ public sealed class NodeClocksTests
     }
 
     [Fact]
+    public void A_clock_is_wrong_only_if_a_majority_differs_from_it()
+    {
+        var nodes = Form(4);
+        nodes[1].Time.Leap(TimeSpan.FromMilliseconds(400));
+        nodes[2].Time.Leap(TimeSpan.FromMilliseconds(800));
+        nodes[3].Time.Leap(TimeSpan.FromHours(1));
+        Run(5);
+        Assert.Equal([false, false, false, true], nodes.Select(node => node.Clocks!.IsWrong));
+    }
+
+    [Fact]
     public void A_slow_line_raises_no_alarm_and_moves_no_time()
     {
         var nodes = Form(3);

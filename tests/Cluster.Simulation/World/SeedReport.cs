@@ -17,11 +17,12 @@ public static class SeedReport
         text.AppendLine("One seed is one cluster of three to five nodes with one to three shards, for at least 60 virtual seconds of faults and clients.");
         text.AppendLine("One in four runs the real storage over a simulated file layer, with client sessions, merges and snapshots together.");
         text.AppendLine("Half of them have a meta shard whose planner moves replicas, half replication slots; in one of ten a node goes on alone and the others come back later.");
+        text.AppendLine("One in three has wall clocks that leap by a minute, an hour or a year, also across restarts; one in six lets all of them leap.");
+        text.AppendLine("`TimeUnknowable` counts seeds that started from wall clocks alone after a majority was wrong. Their expiry times are not judged from then on.");
         text.AppendLine();
         text.AppendLine("| | |");
         text.AppendLine("|---|---|");
         text.AppendLine($"| commit | {ledger.Commit} |");
-        text.AppendLine($"| date | {DateTime.UtcNow:yyyy-MM-dd HH:mm} UTC |");
         text.AppendLine($"| seeds | {ledger.Seeds}: {Ranges(ledger)} |");
         text.AppendLine($"| failed | {failures.Count} |");
         text.AppendLine($"| virtual hours | {totals.GetValueOrDefault(nameof(Coverage.VirtualSeconds)) / 3600.0:F1} |");

@@ -27,6 +27,23 @@ public class IdentityScenarios(SharedCluster shared, ITestOutputHelper output)
     });
 
     [Fact]
+    public async Task A_node_that_has_lost_its_state_file_refuses_and_takes_no_new_identity()
+    {
+        using var folder = new Folder();
+        using (var first = new Member("node-1", folder.Path, 0))
+        {
+            await first.StartAsync();
+            await first.KillAsync();
+        }
+
+        string file = Path.Combine(folder.Path, "node.state");
+        File.Delete(file);
+        using var again = new Member("node-1", folder.Path, 0);
+        Assert.Contains("node.state is missing", await RefusalAsync(again), StringComparison.Ordinal);
+        Assert.False(File.Exists(file));
+    }
+
+    [Fact]
     public Task A_node_with_the_copied_identity_of_a_living_one_refuses() => shared.RunAsync(output, async cluster =>
     {
         var original = cluster.All[2];

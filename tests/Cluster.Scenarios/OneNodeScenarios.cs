@@ -8,6 +8,17 @@ namespace Cluster.Scenarios;
 public class OneNodeScenarios(ITestOutputHelper output)
 {
     [Fact]
+    public async Task An_order_for_snapshots_fails_where_nothing_is_archived()
+    {
+        using var folder = new Folder();
+        using var node = new Member("node-1", folder.Path, 0);
+        await node.StartAsync();
+        var (code, text) = await ArchiveCommand.RunAsync(node.Log, "snapshot", "--http", $"127.0.0.1:{node.HttpPort}");
+        Assert.Equal(1, code);
+        Assert.Contains("not every shard gets a snapshot", text, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task One_node_keeps_what_it_acknowledged_over_kill_9_in_the_middle_of_writes()
     {
         using var folder = new Folder();

@@ -46,6 +46,7 @@ internal sealed class NodeStorage : IDisposable
         var votes = new WriterPool(threads: 1);
         try
         {
+            CheckIdentity(settings.DataDir);
             var environment = StorageEnvironment.ForProcess(writers, new StorageLog(logs.CreateLogger("storage"), TimeProvider.System));
             var limits = new SpaceLimits { LowBytes = settings.FreeBytesLow, HighBytes = settings.FreeBytesHigh, ReserveBytes = settings.ReserveBytes };
             environment = environment with { Space = SpaceGuard.Open(settings.DataDir, limits, environment) };
@@ -59,6 +60,15 @@ internal sealed class NodeStorage : IDisposable
             folderLock.Dispose();
             throw;
         }
+    }
+
+    /// <summary>Under a new id the node would be no member of its own shards, and would have forgotten its votes.</summary>
+    private static void CheckIdentity(string folder)
+    {
+        if (new PosixFileLayer().FileExists(Path.Combine(folder, NodeStateFile.FileName)) || ShardFolders.In(folder).Count == 0) return;
+        throw new NodeRefusedException(
+            $"{folder} holds shards, but its {NodeStateFile.FileName} is missing: "
+            + "restore it, or move the folder away and start with an empty one, as a new node");
     }
 
     /// <summary>A folder that is still being restored has shards that end anywhere.</summary>

@@ -50,6 +50,7 @@ internal sealed class ArchiveGatherer(RespServices resp, SharedSecrets secrets) 
         }
 
         json.WriteEndArray();
+        json.WriteNumber("shardCount", resp.Topology.Current.Shards.Length);
         json.WriteEndObject();
     }
 

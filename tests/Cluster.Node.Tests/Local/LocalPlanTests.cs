@@ -33,6 +33,8 @@ public class LocalPlanTests
             Assert.False(example.Secret.AreNeeded || settings.Secret.AreNeeded || example.RespPassword.AreNeeded || settings.RespPassword.AreNeeded);
 
             // Lists and secrets are compared by reference.
+            Assert.Equal(example.HttpAllowedHosts, settings.HttpAllowedHosts);
+            example = example with { HttpAllowedHosts = settings.HttpAllowedHosts };
             Assert.Equal(example with { SeedNodes = [], Secret = settings.Secret, RespPassword = settings.RespPassword }, settings with { SeedNodes = [] });
             Assert.Equal(example.SeedNodes, settings.SeedNodes.AsEnumerable());
         }

@@ -59,7 +59,13 @@ public class ProcessLimitTests
         (await http.PostAsync("/api/slots/feed", null)).EnsureSuccessStatusCode();
         Assert.Equal(":4000000", await client.CallAsync("SETRANGE k 3999999 x"));
         var streams = new List<Stream>();
-        for (int i = 0; i < 4; i++) streams.Add(await http.GetStreamAsync("/api/changes/feed?shard=0&maxValue=4000000"));
+        for (int i = 0; i < 4; i++)
+        {
+            streams.Add(await http.GetStreamAsync("/api/changes/feed?shard=0&maxValue=4000000"));
+            // The first three stall inside the large record.
+            if (i < 3) await streams[i].ReadExactlyAsync(new byte[64 << 10]).AsTask().WaitAsync(TimeSpan.FromSeconds(30));
+        }
+
         using var reader = new StreamReader(streams[^1]);
         string? line;
         do line = await reader.ReadLineAsync().WaitAsync(TimeSpan.FromSeconds(30));

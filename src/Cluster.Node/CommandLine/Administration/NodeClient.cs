@@ -52,5 +52,5 @@ internal sealed class NodeClient : IAsyncDisposable
     }
 
     private async Task<string> LineAsync(CancellationToken cancellation) =>
-        await _reader.ReadLineAsync(cancellation).ConfigureAwait(false) ?? throw new NodeRefusedException("the node has closed the connection: it is stopping, name another one with --at HOST:PORT");
+        await _reader.ReadLineAsync(cancellation).ConfigureAwait(false) ?? throw new NodeRefusedException("the node has closed the connection: if it uses TLS, say --at tls://HOST:PORT; if it is stopping, name another one");
 }

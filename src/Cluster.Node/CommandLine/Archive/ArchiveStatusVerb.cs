@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Diagnostics;
 using System.Globalization;
 using System.Text.Json;
 using Cluster.Node.Http;
@@ -11,10 +12,12 @@ namespace Cluster.Node.CommandLine.Archive;
 internal static class ArchiveStatusVerb
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan RecoveryPatience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
 
     public static Command Create() => Create("status", "Says how far each node has archived the shards that it leads; exit code 1 if one is behind or fails.", order: false);
 
-    public static Command CreateSnapshot() => Create("snapshot", "Has a snapshot of every shard archived now. `archive status` shows when they are there.", order: true);
+    public static Command CreateSnapshot() => Create("snapshot", "Orders a snapshot of every shard; exit code 1 if a shard cannot take the order. `archive status` shows when they are there.", order: true);
 
     private static Command Create(string name, string description, bool order)
     {
@@ -27,7 +30,8 @@ internal static class ArchiveStatusVerb
             byte[] answer;
             try
             {
-                answer = await AskAsync(parsed.GetValue(http)!, order, cancellation).ConfigureAwait(false);
+                string address = parsed.GetValue(http)!;
+                answer = await (order ? OrderAsync(address, cancellation) : AskAsync(address, order: false, cancellation)).ConfigureAwait(false);
             }
             catch (Exception e) when (e is HttpRequestException or UriFormatException or OperationCanceledException)
             {
@@ -38,6 +42,13 @@ internal static class ArchiveStatusVerb
             using var document = JsonDocument.Parse(answer);
             if (parsed.GetValue(json)) output.WriteLine(JsonSerializer.Serialize(document.RootElement, Indented));
             else Write(document.RootElement, output);
+            if (order && !IsEveryShardReady(document.RootElement))
+            {
+                const string Line = "cluster: not every shard gets a snapshot: archiving is off or fails, or a shard has no reachable leader";
+                await parsed.InvocationConfiguration.Error.WriteLineAsync(Line).ConfigureAwait(false);
+                return ExitCode.Failed;
+            }
+
             bool isWell = document.RootElement.GetProperty("nodes").EnumerateArray().All(static node => node.GetProperty("state").GetString() == "archiving");
             return isWell || order ? ExitCode.Ok : ExitCode.Failed;
         });
@@ -70,6 +81,35 @@ internal static class ArchiveStatusVerb
 
         return heads.Count > 0 ? heads : throw new NodeRefusedException($"--http: no node of the cluster at {address} archives a shard: see `cluster archive status --http {address}`");
     }
+
+    /// <summary>The order also makes a failing archiver try again. It is repeated once the shards that were not ready are.</summary>
+    private static async Task<byte[]> OrderAsync(string address, CancellationToken cancellation)
+    {
+        long begun = Stopwatch.GetTimestamp();
+        for (bool order = true; ;)
+        {
+            byte[] answer = await AskAsync(address, order, cancellation).ConfigureAwait(false);
+            using var document = JsonDocument.Parse(answer);
+            bool isReady = IsEveryShardReady(document.RootElement);
+            bool isOff = document.RootElement.GetProperty("nodes").EnumerateArray().All(static node => StateOf(node) == "off");
+            if (isReady ? order : isOff || Stopwatch.GetElapsedTime(begun) > RecoveryPatience) return answer;
+            order = isReady;
+            await Task.Delay(PollInterval, cancellation).ConfigureAwait(false);
+        }
+    }
+
+    private static bool IsEveryShardReady(JsonElement root)
+    {
+        var ready = root.GetProperty("nodes").EnumerateArray()
+            .Where(static node => StateOf(node) is "archiving" or "behind")
+            .SelectMany(static node => node.GetProperty("shards").EnumerateArray())
+            .Where(static shard => StateOf(shard) != "looking")
+            .Select(static shard => shard.GetProperty("shard").GetInt32());
+        // The meta shard comes on top. An older node does not name the count.
+        return ready.Distinct().Count() > (root.TryGetProperty("shardCount", out var count) ? count.GetInt32() : 1);
+    }
+
+    private static string? StateOf(JsonElement element) => element.GetProperty("state").GetString();
 
     private static IEnumerable<(string Node, JsonElement Shard)> ShardsOf(JsonElement root) => root.GetProperty("nodes").EnumerateArray()
         .Where(static node => node.TryGetProperty("shards", out _))

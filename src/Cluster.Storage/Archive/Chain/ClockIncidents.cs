@@ -24,7 +24,7 @@ internal static class ClockIncidents
     {
         for (var i = 1; i < points.Count; i++)
         {
-            if (Passed(points, i) < -SkewMicros)
+            if (JumpOf(points, i) < -SkewMicros)
                 Explain(points, i);
         }
 
@@ -50,7 +50,7 @@ internal static class ClockIncidents
 
     private static void Explain(List<TimePoint> points, int back)
     {
-        var size = -Passed(points, back);
+        var size = -JumpOf(points, back);
         var (ahead, behind) = (Search(points, back, size, -1), Search(points, back, size, +1));
         if (behind.Surplus >= 0)
         {
@@ -111,7 +111,17 @@ internal static class ClockIncidents
 
     private static long Passed(List<TimePoint> points, int at) => points[at].Reading - points[at - 1].Reading;
 
-    private static long SurelyPassed(List<TimePoint> points, int at) => points[at].Step == TimeStep.Continuous ? Passed(points, at) : 0;
+    private static long SurelyPassed(List<TimePoint> points, int at) =>
+        points[at].Step == TimeStep.Continuous || IsMeasured(points, at) ? Passed(points, at) - points[at].Leap : 0;
+
+    /// <summary>The idle time before a clock record can hide a small leap back.</summary>
+    private static long JumpOf(List<TimePoint> points, int at) =>
+        IsMeasured(points, at) && Passed(points, at) >= -SkewMicros ? points[at].Leap : Passed(points, at);
+
+    /// <summary>Cluster time ran on through the leap, so the time that passed is known.</summary>
+    private static bool IsMeasured(List<TimePoint> points, int at) =>
+        points[at] is { Leap: not 0, IsRaised: false } && !points[at - 1].IsRaised
+        && Passed(points, at) - points[at].Leap is >= 0 and <= TimeJump.StepMicrosMax;
 
     private readonly record struct Stretch(int End, long Surplus, long Duration);
 }

@@ -33,6 +33,9 @@ internal sealed class TimePoint(Lsn lsn, long stamp)
     /// <summary>Set if it is a clock record: how far all leaps together have set the time of day back.</summary>
     public long? ExpiryOffset { get; set; }
 
+    /// <summary>How far the time of day leapt at this record, as the cluster measured it.</summary>
+    public long Leap { get; set; }
+
     public bool IsExact => !IsSuspect && !IsRaised;
 
     /// <summary>Lower bound of the record's true time; 0 if there is none.</summary>

@@ -22,6 +22,7 @@ internal static class TimePoints
         var byLsn = new SortedDictionary<Lsn, TimePoint>();
         foreach (var (value, range) in ranges)
             Add(byLsn, value, range);
+        AddLeaps(byLsn, ranges);
 
         // Inside a raised stretch only the ends of uploads are dated.
         var points = new List<TimePoint>();
@@ -54,16 +55,28 @@ internal static class TimePoints
         last.IsConfirmed |= Math.Abs(value.CreatedAt - range.LastTime) <= SkewMicros;
         if (isRaised && value.CreatedAt < last.Reading)
             (last.UploadedAt, last.EndsUpload) = (value.CreatedAt, value is { Kind: ArchiveObjectKind.Tail, PlainBytes: < FullTailBytes });
-        foreach (var change in value.Kind == ArchiveObjectKind.Snapshot ? [] : range.ExpiryOffsets)
-        {
-            if (points.TryGetValue(change.Lsn, out var point))
-                point.ExpiryOffset = change.Offset;
-        }
 
         void AddInner(Lsn lsn, long stamp)
         {
             if (!isRaised || stamp <= value.CreatedAt + SkewMicros || range.Jumps is { Count: > 0 })
                 points.TryAdd(lsn, new TimePoint(lsn, stamp));
+        }
+    }
+
+    /// <summary>A snapshot tells only the offset in force. A leap is the difference between a clock record and that.</summary>
+    private static void AddLeaps(SortedDictionary<Lsn, TimePoint> points, IReadOnlyList<(ArchiveObject Object, ArchiveRange Range)> ranges)
+    {
+        var changes = ranges
+            .SelectMany(static item => item.Range.ExpiryOffsets.Select(change =>
+                (change.Lsn, change.Offset, OfSnapshot: item.Object.Kind == ArchiveObjectKind.Snapshot)))
+            .OrderBy(static change => (change.Lsn, change.OfSnapshot))
+            .DistinctBy(static change => change.Lsn);
+        var offset = 0L;
+        foreach (var change in changes)
+        {
+            if (!change.OfSnapshot && points.TryGetValue(change.Lsn, out var point))
+                (point.ExpiryOffset, point.Leap) = (change.Offset, offset - change.Offset);
+            offset = change.Offset;
         }
     }
 
@@ -101,7 +114,7 @@ internal static class TimePoints
             while (waiting.TryPeek(out var range) && range.First <= before.Lsn)
                 listedThrough = Lsn.Max(listedThrough, waiting.Dequeue().Last);
             var passed = point.Reading - before.Reading;
-            if (passed < 0 || passed / (point.Lsn - before.Lsn) > TimeJump.StepMicrosMax)
+            if (passed < 0 || point.Leap != 0 || passed / (point.Lsn - before.Lsn) > TimeJump.StepMicrosMax)
                 point.Step = TimeStep.Jump;
             else if (!before.IsRaised && !point.IsRaised && (passed <= TimeJump.StepMicrosMax || listedThrough >= point.Lsn))
                 point.Step = TimeStep.Continuous;

@@ -32,7 +32,7 @@ internal sealed class RangeTimes
     {
         if (!_hasRecords)
             First = record.Timestamp;
-        else if (record.Timestamp - Last is < 0 or > TimeJump.StepMicrosMax)
+        else if (record.Timestamp - Last is < 0 or > TimeJump.StepMicrosMax || record.Kind == RecordKind.Clock)
             Jumps.Add(new TimeJump(record.Lsn, Last, record.Timestamp));
         if (record.Kind == RecordKind.Clock && ClockRecord.IsValid(record.Payload))
             ExpiryOffsets.Add(new ExpiryOffsetChange(record.Lsn, ClockRecord.Read(record.Payload).ExpiryOffset));

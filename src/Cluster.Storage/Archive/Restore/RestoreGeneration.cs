@@ -10,19 +10,37 @@ namespace Cluster.Storage.Archive.Restore;
 /// </summary>
 public static class RestoreGeneration
 {
+    private const long SkewMicros = 500_000;
+
     /// <summary>Of the ascending generations of one cluster, the newest that had begun to archive by then, or else the oldest.</summary>
     public static async Task<ArchiveRoot> AtAsync(
         IObjectStore store, IReadOnlyList<ArchiveRoot> generations, long time, RetryPolicy retries, CancellationToken cancellation)
     {
-        foreach (var root in generations.Skip(1).Reverse())
+        if (generations is [var only])
+            return only;
+        long? newestOffset = null;
+        for (var i = generations.Count - 1; ; i--)
         {
-            var catalog = await ArchiveCatalog.ReadAsync(store, root, retries, cancellation).ConfigureAwait(false);
-            if (HadBegun(catalog, time))
-                return root;
-        }
+            var catalog = await ArchiveCatalog.ReadAsync(store, generations[i], retries, cancellation).ConfigureAwait(false);
+            if (catalog.Objects.Count > 0)
+                newestOffset ??= LastOffset(catalog);
+            if (i > 0 && !HadBegun(catalog, time))
+                continue;
 
-        return generations[0];
+            // A generation is dated by its last clock. That clock is in doubt if the time of day has leapt since.
+            if (LastOffset(catalog) - newestOffset is not { } leap || Math.Abs(leap) <= SkewMicros)
+                return generations[i];
+            var (then, newest) = (generations[i].Generation, generations[^1].Generation);
+            throw new RestoreFolderException(
+                $"the time of day has leapt by {leap / 1_000_000} s since generation {then} ended, so its dates are in doubt. "
+                + $"--generation {newest} knows the leap, and lacks the writes that the unsafe recovery lost. "
+                + $"--generation {then} --if-uncertain stamped has them, and goes by the clock of that time");
+        }
     }
+
+    private static long LastOffset(ArchiveCatalog catalog) => catalog.Objects
+        .SelectMany(static value => value.Ranges).Where(static range => range.Shard == 0)
+        .SelectMany(static range => range.ExpiryOffsets).DefaultIfEmpty().MaxBy(static change => change.Lsn).Offset;
 
     /// <summary>The date of an upload is corrected by the error of the clock that stamped its last record.</summary>
     private static bool HadBegun(ArchiveCatalog catalog, long time)

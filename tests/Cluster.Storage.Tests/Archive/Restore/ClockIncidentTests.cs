@@ -13,6 +13,7 @@ public sealed class ClockIncidentTests
     private const long Year = 365 * 86_400;
 
     private static readonly long[] Errors = [60, -60, 3600, -3600, Year, -Year];
+    private static readonly long[] SmallErrors = [5, -5, 8, -8, 15, -15];
 
     public static IEnumerable<object[]> Incidents => Errors.SelectMany(static error => new object[][] { [error, false], [error, true] });
 
@@ -49,7 +50,9 @@ public sealed class ClockIncidentTests
             life.Run(random.Next(1, 6));
             for (var incidents = life.IsVaried ? random.Next(4) : 1; incidents > 0; incidents--)
             {
-                life.Incident(Errors[random.Next(Errors.Length)], random.Next(1, 9));
+                // Leaps of a few seconds hide in the idle time between two records.
+                var errors = life.IsVaried && random.Next(2) == 0 ? SmallErrors : Errors;
+                life.Incident(errors[random.Next(errors.Length)], random.Next(1, 9));
                 life.Run(random.Next(1, 9));
             }
 

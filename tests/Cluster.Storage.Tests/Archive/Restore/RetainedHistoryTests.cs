@@ -120,6 +120,23 @@ public sealed class RetainedHistoryTests
         Assert.Equal(roots[1], await RestoreGeneration.AtAsync(store, roots, after, ArchiveBench.Retries, default));
     }
 
+    [Theory]
+    [InlineData(3600)]
+    [InlineData(-8)]
+    public async Task A_generation_that_ended_with_a_wrong_clock_is_not_chosen_silently(long error)
+    {
+        var store = new MemoryObjectStore();
+        using var older = new RealArchive(store, ArchiveEncoding.Plain, -1, 0);
+        using var newer = new RealArchive(store, ArchiveEncoding.Plain, -1, 0) { Place = new("", RealArchive.Cluster, 1) };
+        older.SetClockError(error);
+        Live(older, periods: 1);
+        newer.Pass(200);
+        Live(newer, periods: 1);
+        var refusal = await Assert.ThrowsAsync<RestoreFolderException>(() =>
+            RestoreGeneration.AtAsync(store, [older.Place, newer.Place], older.TrueNow, ArchiveBench.Retries, default));
+        Assert.Contains($"has leapt by {-error} s", refusal.Message, StringComparison.Ordinal);
+    }
+
     /// <summary>Periods of 100 s, each of which begins with snapshots.</summary>
     private static void Live(RealArchive archive, int periods)
     {

@@ -67,6 +67,13 @@ public sealed class DataFolderLock : IDisposable
         {
             using var file = files.Open(path, FileOpening.Replace);
             file.Write(0, Encoding.ASCII.GetBytes(Environment.ProcessId.ToString(CultureInfo.InvariantCulture) + "\n"));
+            // It is no secret, and the scripts of other users read it. The folder's mode decides who gets this far.
+            if (!OperatingSystem.IsWindows())
+                File.SetUnixFileMode(path, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead | UnixFileMode.OtherRead);
+        }
+        catch (UnauthorizedAccessException)
+        {
+            // Only the mode was refused: the file system has none, or the file is another user's.
         }
         catch (StorageFailedException error) when (error.Failure == StorageFailure.NoSpace)
         {

@@ -55,8 +55,10 @@ public sealed class DataFolderTests : IDisposable
         files.Open(Path.Combine(_root, "other/shard/log"), FileOpening.Create).Dispose();
 
         Assert.Equal(Shared, File.GetUnixFileMode(_root));
+        var pids = Directory.GetFiles(_root, DataFolderLock.PidFileName, SearchOption.AllDirectories);
+        Assert.All(pids, path => Assert.Equal(ReadWrite | UnixFileMode.GroupRead | UnixFileMode.OtherRead, File.GetUnixFileMode(path)));
         Assert.All(
-            Directory.GetFileSystemEntries(_root, "*", SearchOption.AllDirectories),
+            Directory.GetFileSystemEntries(_root, "*", SearchOption.AllDirectories).Except(pids),
             path => Assert.Equal(File.Exists(path) ? ReadWrite : ReadWrite | UnixFileMode.UserExecute, File.GetUnixFileMode(path)));
     }
 

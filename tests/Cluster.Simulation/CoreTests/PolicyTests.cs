@@ -31,6 +31,18 @@ public sealed class PolicyTests
             Assert.Equal((words[i], long.Parse(words[i + 1])), (words[i], leader.Core.ReachedBy(Parse(words[i])).Value));
     }
 
+    /// <summary>Two of four copies meet every majority of the four. They miss one of the three that an earlier leader may count on.</summary>
+    [Fact]
+    public void Ack_n_waits_until_the_no_op_of_a_new_leader_is_committed()
+    {
+        TestReplica leader = new TestReplica(TestReplica.Voters(4), 0).Elect().Append(1);
+        leader.Do(core => core.FlushedThrough(new Lsn(2), leader.Now));
+        leader.Do(core => core.Receive(One, leader.Ack(2), leader.Now));
+        Assert.Equal(Lsn.None, leader.Core.ReachedBy(WritePolicy.AckN(1)));
+        leader.Do(core => core.Receive(Two, leader.Ack(1), leader.Now));
+        Assert.Equal((new Lsn(1), new Lsn(2)), (leader.Core.Commit, leader.Core.ReachedBy(WritePolicy.AckN(1))));
+    }
+
     [Fact]
     public void A_region_counts_once_and_the_leaders_own_only_when_it_has_flushed()
     {

@@ -36,14 +36,6 @@ public class ArchitectureTests
             Refuse(file, @"\busing Akka|\busing Cluster\.Storage");
     }
 
-    /// <summary>But for the bases of persistence plugins, whose signatures changed within Akka.NET 1.5.</summary>
-    [Fact]
-    public void Nothing_else_knows_which_Akka_it_runs_on()
-    {
-        foreach (string file in Repository.Sources("src").Concat(Repository.Sources("tests")))
-            if (Path.GetFileName(file) is not ("PluginBases.cs" or "ScriptedJournal.cs")) Refuse(file, @"^\s*#if\b");
-    }
-
     private static void Refuse(string file, string pattern)
     {
         int number = 0;

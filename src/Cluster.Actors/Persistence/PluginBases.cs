@@ -11,7 +11,6 @@ namespace Cluster.Actors.Persistence;
 /// </summary>
 public abstract class JournalPlugin : AsyncWriteJournal
 {
-#if AKKA_1_5_42_OR_GREATER
     public abstract Task<long> ReadHighestSequenceNrAsync(string persistenceId, long fromSequenceNr);
 
     public sealed override Task<long> ReadHighestSequenceNrAsync(string persistenceId, long fromSequenceNr, CancellationToken cancellationToken) =>
@@ -26,13 +25,11 @@ public abstract class JournalPlugin : AsyncWriteJournal
 
     protected sealed override Task DeleteMessagesToAsync(string persistenceId, long toSequenceNr, CancellationToken cancellationToken) =>
         DeleteMessagesToAsync(persistenceId, toSequenceNr);
-#endif
 }
 
 /// <summary>A snapshot store as Akka.NET knew it up to 1.5.41; see <see cref="JournalPlugin"/>.</summary>
 public abstract class SnapshotStorePlugin : SnapshotStore
 {
-#if AKKA_1_5_42_OR_GREATER
     protected abstract Task<SelectedSnapshot> LoadAsync(string persistenceId, SnapshotSelectionCriteria criteria);
 
     protected sealed override Task<SelectedSnapshot> LoadAsync(string persistenceId, SnapshotSelectionCriteria criteria, CancellationToken cancellationToken) =>
@@ -50,5 +47,4 @@ public abstract class SnapshotStorePlugin : SnapshotStore
 
     protected sealed override Task DeleteAsync(string persistenceId, SnapshotSelectionCriteria criteria, CancellationToken cancellationToken) =>
         DeleteAsync(persistenceId, criteria);
-#endif
 }

@@ -45,7 +45,6 @@ internal sealed class JournalScript : IDisposable
 /// <summary>Since 1.5.42 a journal is given cancellation tokens. No test needs them.</summary>
 internal abstract class TokenlessMemoryJournal : MemoryJournal
 {
-#if AKKA_1_5_42_OR_GREATER
     public sealed override Task<long> ReadHighestSequenceNrAsync(string persistenceId, long fromSequenceNr, CancellationToken cancellationToken) =>
         ReadHighestSequenceNrAsync(persistenceId, fromSequenceNr);
 
@@ -57,7 +56,6 @@ internal abstract class TokenlessMemoryJournal : MemoryJournal
 
     protected virtual Task<IImmutableList<Exception>> WriteMessagesAsync(IEnumerable<AtomicWrite> messages) =>
         base.WriteMessagesAsync(messages, CancellationToken.None);
-#endif
 }
 
 internal sealed class ScriptedJournal(Config config) : TokenlessMemoryJournal

@@ -1,6 +1,0 @@
-namespace Akka.Persistence.Serialization;
-
-/// <summary>What the serializer of persistence writes.</summary>
-public interface IMessage
-{
-}

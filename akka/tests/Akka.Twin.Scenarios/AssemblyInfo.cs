@@ -1,4 +1,0 @@
-using Xunit;
-
-// Each scenario waits most of the time; three processes each.
-[assembly: CollectionBehavior(MaxParallelThreads = 2)]

@@ -11,9 +11,11 @@ internal static class ClusterProgram
 {
     public static async Task<int> RunAsync(string[] arguments, TextWriter output, TextWriter errors)
     {
-        var root = new RootCommand("A sharded, replicated, durable store that speaks the Redis protocol.");
+        var root = new RootCommand("A sharded, replicated, durable store that speaks the Redis protocol.") { HelpName = "cluster" };
         root.Add(NodeVerb.Create());
         root.Add(LocalVerb.Create());
+        root.Add(StatusVerb.Create());
+        root.Add(StatusVerb.CreateNodes());
         root.Add(VerifyVerb.Create());
         root.Add(RepairVerb.Create());
         root.Add(UnsafeRecoverVerb.Create());
@@ -22,15 +24,17 @@ internal static class ClusterProgram
         root.Add(SlotVerb.Create());
         foreach (var verb in ClusterVerbs.Create()) root.Add(verb);
         root.Add(VersionVerb.Create());
+        if (arguments is ["help", .. var topic]) arguments = [.. topic, "--help"];
+        if (UsageError.OfVerbs(root, arguments) is { } unknown) return Refuse(errors, unknown);
         var parsed = root.Parse(WithVerb(arguments), new ParserConfiguration { ResponseFileTokenReplacer = null });
-        // Of several errors the one that quotes what was typed says most.
-        if (parsed.Errors.Count > 0) return Refuse(errors, parsed.Errors.OrderByDescending(error => error.Message.Contains('\'')).First().Message);
+        if (parsed.Errors.Count > 0) return Refuse(errors, UsageError.Of(parsed));
         try
         {
             var invocation = new InvocationConfiguration { EnableDefaultExceptionHandler = false, ProcessTerminationTimeout = null, Output = output, Error = errors };
             return await parsed.InvokeAsync(invocation).ConfigureAwait(false);
         }
-        catch (Exception e) when (e is SettingsException or DataFolderInUseException or NodeRefusedException or NewerBuildException)
+        catch (Exception e) when (e is SettingsException or DataFolderInUseException or NodeRefusedException or NewerBuildException
+            or PlatformNotSupportedException)
         {
             return Refuse(errors, e.Message);
         }

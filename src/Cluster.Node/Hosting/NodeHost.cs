@@ -40,6 +40,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
     private readonly LiveTopology _topology = new();
     private readonly NodeClocks _clocks;
     private readonly TaskCompletionSource<string> _refused = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource<NodeEntry> _ready = new(TaskCreationOptions.RunContinuationsAsynchronously);
     /// <summary>Of everything that shards measure.</summary>
     private readonly TimeProvider _time = BootClock.Instance ?? TimeProvider.System;
     private readonly FeatureRange _levels = FeatureRange.OfThisProcess();
@@ -58,7 +59,8 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
     private volatile bool _stopping;
     private int _started;
 
-    public NodeHost(LoadedSettings loaded, TextWriter output)
+    /// <param name="logs">Disposed with the node. Null: the log goes to stderr.</param>
+    public NodeHost(LoadedSettings loaded, TextWriter output, ILoggerFactory? logs = null)
     {
         _loaded = loaded;
         _settings = loaded.Settings;
@@ -67,9 +69,14 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
             TrustsOwnClock = _settings.TrustClock,
         };
         _output = output;
-        _logs = NodeLog.Create(loaded.AkkaConfig.GetString("akka.loglevel"));
+        _logs = logs ?? NodeLog.Create(loaded.AkkaConfig.GetString("akka.loglevel"));
         _log = _logs.CreateLogger("node");
     }
+
+    public NodeHealth Health => _health;
+
+    /// <summary>Completes with the node's addresses when it prints its ready line.</summary>
+    public Task<NodeEntry> Ready => _ready.Task;
 
     /// <summary>What clients are told: the announced address, with the port that is really listened on.</summary>
     private string RespAddress
@@ -84,12 +91,18 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
 
     private string HttpAddress => $"{_settings.Http.Host}:{_listeners!.HttpPort}";
 
+    /// <summary>A node that was told "0.0.0.0" would ask itself instead of its peer.</summary>
+    private string AnnouncedHttpAddress =>
+        _settings.Http.Host is "0.0.0.0" or "::" ? $"{_settings.Remoting.Host}:{_listeners!.HttpPort}" : HttpAddress;
+
     /// <exception cref="SettingsException">The node cannot start as configured.</exception>
     public async Task StartAsync()
     {
         foreach (string warning in _loaded.Warnings) _log.LogWarning("{Warning}", warning);
         _storage = NodeStorage.Open(_settings, _logs);
         RefuseUnfit(_storage);
+        _health.Space = _storage.Environment.Space;
+        _health.Clocks = _clocks;
         _clockKeeper = new ClockKeeper(_clocks, _storage, _logs.CreateLogger("clock"));
         _resp = new RespServices(_storage.State.NodeId, _settings.NodeName, VersionVerb.Version, _settings.Routing, _topology, new RespMetrics()) { Sessions = new SessionIssuer(_clocks.Hybrid), DefaultPolicy = _settings.CommitPolicy, MaxStaleness = _settings.MaxStaleness, Passwords = _settings.RespPassword };
         if (_settings.Tls.AreGiven)
@@ -169,7 +182,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         {
             Contact = new ContactSettings
             {
-                Self = new NodeEntry(state.NodeId, _settings.NodeName, address.ToString(), RespAddress, HttpAddress, _settings.Region),
+                Self = new NodeEntry(state.NodeId, _settings.NodeName, address.ToString(), RespAddress, AnnouncedHttpAddress, _settings.Region),
                 DataFolder = _storage.Folder,
                 ProcessId = Random.Shared.NextInt64(1, long.MaxValue),
                 StartedAt = _clocks.Hybrid.Next(),
@@ -290,6 +303,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         if (prepared.Exception is { } failure) _log.LogWarning(failure.GetBaseException(), "what a leader runs could not be compiled beforehand: the first writers of each shard wait for it");
         if (_stopping) return;
         _health.NotReadyBecause = null;
+        _ready.SetResult(_node.Contact.Self);
         await _output.WriteLineAsync($"ready name={_settings.NodeName} resp={RespAddress} http={HttpAddress} remoting={remoting}").ConfigureAwait(false);
         await _output.FlushAsync().ConfigureAwait(false);
     }

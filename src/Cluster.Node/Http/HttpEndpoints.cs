@@ -14,6 +14,7 @@ internal sealed class HttpEndpoints(RespServices resp, NodeHealth health, Topolo
     private const string Plain = "text/plain; charset=utf-8";
 
     private readonly ChangesEndpoint _changes = new(resp);
+    private readonly StatusGatherer _status = new(resp, health, topology);
 
     public async Task HandleAsync(HttpContext context)
     {
@@ -71,6 +72,10 @@ internal sealed class HttpEndpoints(RespServices resp, NodeHealth health, Topolo
                 break;
             case "/replication" or "/api/replication":
                 ReplicationJson.Write(resp, body);
+                await Answer(context, StatusCodes.Status200OK, Json, body, null).ConfigureAwait(false);
+                break;
+            case StatusGatherer.Path:
+                await _status.WriteAsync(body, context.Request.Query["view"] == "local").ConfigureAwait(false);
                 await Answer(context, StatusCodes.Status200OK, Json, body, null).ConfigureAwait(false);
                 break;
             case "/api/topology":

@@ -1,4 +1,6 @@
+using Cluster.Actors.Time;
 using Cluster.Node.Hosting;
+using Cluster.Storage.Log;
 
 namespace Cluster.Node.Http;
 
@@ -15,4 +17,8 @@ public sealed class NodeHealth
 
     /// <summary>Of remoting; null without one of our settings.</summary>
     internal NodeCertificate? Certificate { get; set; }
+
+    internal SpaceGuard? Space { get; set; }
+
+    internal NodeClocks? Clocks { get; set; }
 }

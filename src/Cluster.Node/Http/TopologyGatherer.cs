@@ -20,6 +20,9 @@ internal sealed class TopologyGatherer(Guid self, ITopologyView local, SharedSec
 
     private readonly HttpClient _client = NodeHttp.ClientOf(secrets, Patience);
 
+    /// <summary>Its connections to the other nodes.</summary>
+    public HttpClient Client => _client;
+
     public TopologyView Local => local.Current;
 
     public async Task<TopologyView> GatherAsync()

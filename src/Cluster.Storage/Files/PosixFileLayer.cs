@@ -9,6 +9,16 @@ public sealed class PosixFileLayer : IFileLayer
     private const int NewFileMode = (int)(UnixFileMode.UserRead | UnixFileMode.UserWrite);
     private const int NewFolderMode = NewFileMode | (int)UnixFileMode.UserExecute;
 
+    /// <exception cref="PlatformNotSupportedException">The flags of <see cref="Libc"/> mean something else on this system.</exception>
+    public PosixFileLayer()
+    {
+        if (!OperatingSystem.IsLinux() || !Environment.Is64BitProcess || !BitConverter.IsLittleEndian)
+        {
+            throw new PlatformNotSupportedException(
+                $"Cluster needs Linux on x64 or arm64, and this is {RuntimeInformation.RuntimeIdentifier}; use a container or WSL 2");
+        }
+    }
+
     public static Guid ReadBootId()
     {
         const string Path = "/proc/sys/kernel/random/boot_id";

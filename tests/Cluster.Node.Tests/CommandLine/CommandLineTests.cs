@@ -9,7 +9,16 @@ public class CommandLineTests
 {
     [Theory]
     [InlineData("--bogus", "--bogus")]
-    [InlineData("frob", "frob")]
+    [InlineData("frob", "unknown verb 'frob'. See `cluster --help`.")]
+    [InlineData("stauts", "Did you mean `cluster status`? See `cluster --help`.")]
+    [InlineData("VERIFY --data x", "Did you mean `cluster verify`?")]
+    [InlineData("restore", "Did you mean `cluster archive restore`?")]
+    [InlineData("recover", "Did you mean `cluster unsafe-recover`?")]
+    [InlineData("help locl", "Did you mean `cluster local`?")]
+    [InlineData("archive lst", "Did you mean `cluster archive list`? See `cluster archive --help`.")]
+    [InlineData("wal", "a verb is missing: dump, verify.")]
+    [InlineData("local --node 3", "Did you mean `--nodes`? See `cluster local --help`.")]
+    [InlineData("status --http a:b", "expected HOST:PORT")]
     [InlineData("node --bogus", "--bogus")]
     [InlineData("node extra", "extra")]
     [InlineData("node -D", "-D")]
@@ -57,6 +66,17 @@ public class CommandLineTests
         Assert.StartsWith("cluster: ", line);
         Assert.Contains(named, line);
         Assert.DoesNotContain('\n', line);
+    }
+
+    [Theory]
+    [InlineData("help", "cluster [command]")]
+    [InlineData("--help", "cluster [command]")]
+    [InlineData("help archive restore", "cluster archive restore [options]")]
+    public async Task Help_calls_the_program_cluster(string arguments, string usage)
+    {
+        var output = new StringWriter();
+        Assert.Equal(0, await ClusterProgram.RunAsync(arguments.Split(' '), output, TextWriter.Null));
+        Assert.Contains($"Usage:\n  {usage}", output.ToString());
     }
 
     [Fact]

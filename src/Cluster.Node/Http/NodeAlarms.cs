@@ -1,0 +1,59 @@
+using Cluster.Actors.Shards;
+using Cluster.Actors.Slots;
+using Cluster.Actors.Time;
+using Cluster.Node.Resp;
+
+namespace Cluster.Node.Http;
+
+/// <summary>What an operator has to look at on this node now, one line each.</summary>
+internal static class NodeAlarms
+{
+    private const int ShardsListedMax = 8;
+    private static readonly TimeSpan CertificateNotice = TimeSpan.FromDays(7);
+
+    public static string[] Of(RespServices resp, NodeHealth health) =>
+        [.. OfProcess(health).Concat(resp.Backend is { } backend ? OfData(backend, resp.NodeId) : [])
+            .Select(alarm => $"{resp.NodeName}: {alarm}")];
+
+    /// <summary>One line for all shards that have the same alarm; none without shards.</summary>
+    public static string[] OfShards(string alarm, IEnumerable<int> shards)
+    {
+        int[] all = [.. shards];
+        if (all.Length == 0) return [];
+        string more = all.Length > ShardsListedMax ? $" and {all.Length - ShardsListedMax} more" : "";
+        return [$"{(all.Length == 1 ? "shard" : "shards")} {string.Join(", ", all.Take(ShardsListedMax))}{more}: {alarm}"];
+    }
+
+    private static IEnumerable<string> OfProcess(NodeHealth health)
+    {
+        if (health.NotReadyBecause is { } cause) yield return $"not ready: {cause}";
+        if (health.Space?.Shortage is not null) yield return "the disk is nearly full";
+        if (health.Clocks is { Verdict: not ClockVerdict.Trusted }) yield return "the wall clock disagrees with the other nodes";
+        if (health.Certificate?.NotAfter.ToUniversalTime() is { } end && end - DateTime.UtcNow < CertificateNotice)
+            yield return $"the certificate is not valid after {end:u}";
+    }
+
+    private static List<string> OfData(RespBackend backend, Guid self)
+    {
+        var cells = Enumerable.Range(0, backend.Directory.Shards).Select(shard => backend.Directory[shard]).ToArray();
+        string[] Where(Func<ShardCell, bool> holds, string alarm) =>
+            OfShards(alarm, cells.Where(cell => cell.HasLocalReplica && holds(cell)).Select(cell => cell.Shard));
+
+        List<string> alarms =
+        [
+            .. Where(cell => cell.State == ShardState.Fenced, "the replica has stopped; the node's log says why"),
+            .. Where(cell => cell.IsDiverged, "the replica's log differs from its leader's"),
+            .. Where(cell => cell.Storage?.Failure is not null, "merging has failed"),
+            .. Where(cell => cell.WritesStopped, "writes are stopped until the archive catches up"),
+        ];
+        if (backend.Archive is { Report.IsWell: false }) alarms.Add("archiving is behind or fails; see `cluster archive status`");
+        var slots =
+            from cell in cells
+            where cell.Leadership.Leader == self
+            from standing in cell.Slots.Slots
+            where standing.State != SlotState.Reserved
+            group cell.Shard by $"replication slot {standing.Slot.Name} is {(standing.State == SlotState.Lost ? "lost" : "near a limit")}";
+        alarms.AddRange(slots.SelectMany(shards => OfShards(shards.Key, shards)));
+        return alarms;
+    }
+}

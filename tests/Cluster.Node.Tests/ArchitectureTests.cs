@@ -9,7 +9,8 @@ public class ArchitectureTests
     /// <summary>Beyond the runtime: the client of S3 and the curve of age, which the archive needs.</summary>
     [Fact]
     public void Storage_references_neither_Akka_nor_what_is_above_it() =>
-        Assert.DoesNotContain(References(typeof(Storage.Lsn)), name => !IsRuntime(name) && name is not ("AWSSDK.Core" or "AWSSDK.S3" or "BouncyCastle.Crypto"));
+        Assert.DoesNotContain(References(typeof(Storage.Lsn)), name => !IsRuntime(name)
+            && name is not ("AWSSDK.Core" or "AWSSDK.S3" or "BouncyCastle.Cryptography" or "K4os.Compression.LZ4.Streams"));
 
     [Fact]
     public void Actors_reference_Storage_and_Akka_only() =>

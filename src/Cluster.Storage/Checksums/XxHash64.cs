@@ -8,6 +8,7 @@ namespace Cluster.Storage.Checksums;
 /// <summary>
 /// XXH64, the hash of the rolling digest: digest(n) = XXH64(record n, seed = digest(n - 1)). Detects logs that differ, by accident
 /// or by a bug; it does not withstand an attacker.
+/// System.IO.Hashing is not used: it hashes a record a quarter to a half slower, and an append of 1 kB takes a third longer with it.
 /// </summary>
 public static class XxHash64
 {

@@ -7,17 +7,11 @@ public enum Lz4Problem
 
     /// <summary>The frame ends before its end mark.</summary>
     Truncated,
-
-    /// <summary>A frame of another version, or one that needs a dictionary.</summary>
-    Unsupported,
 }
 
 /// <summary>A frame cannot be decoded. What was read before is not to be trusted as complete.</summary>
-public sealed class Lz4Exception(Lz4Problem problem, long offset, string reason)
-    : StorageException(FormattableString.Invariant($"LZ4 frame at offset {offset}: {reason}"))
+public sealed class Lz4Exception(Lz4Problem problem, long decodedBytes, string reason, Exception? inner = null)
+    : StorageException(FormattableString.Invariant($"LZ4 frame after {decodedBytes} decoded bytes: {reason}"), inner)
 {
     public Lz4Problem Problem { get; } = problem;
-
-    /// <summary>In the compressed stream, in bytes: where the part that shows the problem begins.</summary>
-    public long Offset { get; } = offset;
 }

@@ -113,7 +113,7 @@ internal static partial class PeerItem
                 Write(reply, to);
                 return PeerItemKind.ForwardReply;
             case ReplicaStatusMessage status:
-                to.U8((byte)status.State);
+                to.U8((byte)((byte)status.State | (status.IsDiskFull ? DiskFullBit : 0)));
                 to.I64(status.Applied);
                 to.I64(status.Durable);
                 to.I64(status.ApplyErrors);
@@ -150,7 +150,7 @@ internal static partial class PeerItem
             PeerItemKind.ForwardRequestWithoutArguments => ReadForwardRequest(ref from, withoutArguments: true),
             PeerItemKind.NotAMember => new NotAMemberMessage(from.I64(), from.I64()),
             PeerItemKind.ForwardReply => ReadForwardReply(ref from),
-            PeerItemKind.ReplicaStatus => new ReplicaStatusMessage(ReadState(ref from), from.I64(), from.I64(), from.I64(), from.I64()),
+            PeerItemKind.ReplicaStatus => ReadStatus(ref from),
             PeerItemKind.SnapshotRequest => SnapshotItems.ReadRequest(ref from),
             PeerItemKind.SnapshotAnswer => SnapshotItems.ReadAnswer(ref from),
             _ => throw new WireFormatException($"unknown item kind {(byte)kind}"),
@@ -159,8 +159,16 @@ internal static partial class PeerItem
         return message;
     }
 
-    private static ShardState ReadState(ref WireReader from) =>
-        from.U8() is var state && state <= (byte)ShardState.Stopping ? (ShardState)state : throw new WireFormatException($"unknown replica state {state}");
+    /// <summary>In the state byte of a replica status.</summary>
+    private const byte DiskFullBit = 0x80;
+
+    private static ReplicaStatusMessage ReadStatus(ref WireReader from)
+    {
+        byte first = from.U8();
+        var state = (ShardState)(first & ~DiskFullBit);
+        if (state > ShardState.Stopping) throw new WireFormatException($"unknown replica state {first}");
+        return new ReplicaStatusMessage(state, from.I64(), from.I64(), from.I64(), from.I64()) { IsDiskFull = (first & DiskFullBit) != 0 };
+    }
 
     private static void Write(in Pull pull, WireWriter to)
     {

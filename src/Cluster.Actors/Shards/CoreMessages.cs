@@ -59,6 +59,9 @@ public sealed class ReplicaStatusMessage(ShardState state, long applied, long du
 {
     public ShardState State { get; } = state;
 
+    /// <summary>As a leader it would refuse writes.</summary>
+    public bool IsDiskFull { get; init; }
+
     public long Applied { get; } = applied;
 
     public long Durable { get; } = durable;

@@ -12,7 +12,7 @@ namespace Cluster.Actors.Shards;
 /// One replica of one shard on this node; the only writer of its store.
 /// <code>
 /// state        accepts                                rejects                         leaves when
-/// recovering   batches (forwarded blindly: no leader  READONLY batches with LOADING   the store is open and the core runs → running,
+/// recovering   batches (forwarded blindly: no leader  READONLY bookmarks: LOADING     the store is open and the core runs → running,
 ///              is known, replicas are asked), ticks   peers' replica messages: drops  or cannot be opened → reopening, lost, fenced
 /// running      everything                             by the core's own rules         storage fails or a snapshot is here → reopening,
 ///                                                                                     histories part or a bug shows → fenced, the shard
@@ -410,7 +410,8 @@ public sealed partial class ShardActor : UntypedActor
         queue.BeginDrain();
         while (queue.TryTake(out var batch))
         {
-            if (batch.ReadOnly && !batch.HasWrite && !_local.IsVacant)
+            // While the replica opens, the leader answers READONLY reads. It cannot answer questions about this replica.
+            if (batch.ReadOnly && !batch.HasWrite && !_local.IsVacant && (batch.IsAdministrative || _cell.State == ShardState.Fenced))
             {
                 batch.RefuseUnanswered(_cell.State == ShardState.Fenced ? ShardErrors.Failed : ShardErrors.Loading);
                 batch.Complete();

@@ -53,6 +53,9 @@ public sealed class ShardCell(int shard)
     private volatile bool _writesStopped;
     private int _snapshotsSent;
     private long _freshAt;
+    private long _keys;
+    private long _expiringKeys;
+    private volatile bool _diskFull;
 
     /// <summary>So that it is replaced in one piece.</summary>
     private sealed record StorageReport(MergeStatus Value);
@@ -80,6 +83,18 @@ public sealed class ShardCell(int shard)
 
     /// <summary>State of the local replica.</summary>
     public ShardState State { get => (ShardState)Volatile.Read(ref _state); internal set => Volatile.Write(ref _state, (int)value); }
+
+    /// <summary>The local replica is open and takes part in its shard.</summary>
+    public bool IsRunning => HasLocalReplica && State is ShardState.CatchingUp or ShardState.Replicating or ShardState.Leading;
+
+    /// <summary>The local replica's disk is nearly full or cannot be written: as a leader it would refuse writes.</summary>
+    public bool IsDiskFull { get => _diskFull; internal set => _diskFull = value; }
+
+    /// <summary>Committed keys of the local replica.</summary>
+    public long Keys { get => Volatile.Read(ref _keys); internal set => Volatile.Write(ref _keys, value); }
+
+    /// <summary>Those of <see cref="Keys"/> that have a time to live.</summary>
+    public long ExpiringKeys { get => Volatile.Read(ref _expiringKeys); internal set => Volatile.Write(ref _expiringKeys, value); }
 
     /// <summary>Committed and visible on this node.</summary>
     public long CommitLsn { get => Volatile.Read(ref _commitLsn); internal set => Volatile.Write(ref _commitLsn, value); }

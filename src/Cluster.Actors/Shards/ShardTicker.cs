@@ -1,3 +1,5 @@
+using Cluster.Storage.Log;
+
 namespace Cluster.Actors.Shards;
 
 /// <summary>
@@ -11,10 +13,14 @@ public sealed class ShardTicker : IDisposable
     private readonly MonotonicClock _clock;
     private readonly ITimer _timer;
     private readonly Lock _changes = new();
+    private readonly SpaceGuard? _space;
     private Entry[] _entries = [];
+    private volatile bool _wasDiskFull;
 
-    public ShardTicker(TimeProvider time, TimeSpan interval)
+    /// <summary>When <paramref name="space"/> runs short or returns, parked shards get a tick too.</summary>
+    public ShardTicker(TimeProvider time, TimeSpan interval, SpaceGuard? space = null)
     {
+        _space = space;
         _clock = new MonotonicClock(time);
         _timer = time.CreateTimer(static ticker => ((ShardTicker)ticker!).TickAll(), this, interval, interval);
     }
@@ -43,6 +49,13 @@ public sealed class ShardTicker : IDisposable
 
     private void TickAll()
     {
+        bool isDiskFull = _space?.Shortage is not null;
+        if (isDiskFull != _wasDiskFull)
+        {
+            _wasDiskFull = isDiskFull;
+            WakeAll();
+        }
+
         long now = _clock.Now;
         foreach (var entry in Volatile.Read(ref _entries)) entry.TickIfDue(now);
     }

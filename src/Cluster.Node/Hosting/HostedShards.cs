@@ -65,7 +65,7 @@ internal sealed class HostedShards : NodeShards
         Archive = settings.Archive is { } target ? ArchiveHosting.Create(target, storage, settings, lineage, shards, clocks.Hybrid.TimeOfDay) : null;
         Directory = new ShardDirectory(shards);
         Router = new ShardRouter(shards, _shardSettings, time);
-        _ticker = new ShardTicker(time, _shardSettings.TickInterval);
+        _ticker = new ShardTicker(time, _shardSettings.TickInterval, storage.Environment.Space);
         _vacated = [.. storage.State.Shards.Where(shard => storage.State.Find(shard) is { Incarnation: <= 0 } && !storage.Environment.Files.FolderExists(FolderOf(shard)))];
     }
 

@@ -59,7 +59,7 @@ internal sealed class StorageLog(ILogger log, TimeProvider time) : IStorageEvent
         log.LogError(cause, "shard {Shard}: merging has failed; the shard serves as before, but its disk fills: mend the cause, then restart the node", ShardId.TextOf(shard));
 
     public void SpaceLow(string folder, long freeBytes) =>
-        log.LogError("{Folder}: the disk is nearly full, {FreeBytes} bytes are free; client writes are refused, reads go on, and so do writes once there is space again. Make room, or enlarge the disk: *.damaged-*, *.evidence-* and cut-*.tail below it may be deleted", folder, freeBytes);
+        log.LogError("{Folder}: the disk is nearly full, {FreeBytes} bytes are free; shards are handed to nodes with room; where there is none, client writes are refused until there is space again. Reads go on. Make room, or enlarge the disk: *.damaged-*, *.evidence-* and cut-*.tail below it may be deleted", folder, freeBytes);
 
     public void SpaceRecovered(string folder, long freeBytes) =>
         log.LogInformation("{Folder}: {FreeBytes} bytes are free; client writes go on", folder, freeBytes);

@@ -14,6 +14,9 @@ internal sealed class FaultyFiles : IFileLayer
 
     public volatile bool SyncsFail;
 
+    /// <summary>No free space is reported; writes still succeed.</summary>
+    public volatile bool IsNearlyFull;
+
     /// <summary>The system has every file in memory. Else it has none, whatever the real one has: what is in no buffer is read by a thread that may wait.</summary>
     public volatile bool AreCached;
 
@@ -42,7 +45,7 @@ internal sealed class FaultyFiles : IFileLayer
 
     public void SyncFolder(string folder) => _real.SyncFolder(folder);
 
-    public long FreeBytes(string folder) => _real.FreeBytes(folder);
+    public long FreeBytes(string folder) => IsNearlyFull ? 0 : _real.FreeBytes(folder);
 
     private sealed class FaultyFile(FaultyFiles layer, IDataFile real) : IDataFile
     {

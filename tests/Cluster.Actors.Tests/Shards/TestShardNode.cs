@@ -59,6 +59,8 @@ internal sealed class TestShardNode : IDisposable
         _owner.Network.Reconnect(Id);
         _writers = new WriterPool(1);
         var environment = StorageEnvironment.ForProcess(_writers) with { Files = Files };
+        if (_owner.GuardsSpace)
+            environment = environment with { Space = SpaceGuard.Open(_folder, new SpaceLimits { ReserveBytes = 4096 }, environment) };
         var states = NodeStateFile.Open(_folder, environment, Id);
         var voters = _owner.Nodes.Select(n => new Member(n.Id, 1)).ToImmutableArray();
         _local = new LocalShard(_owner.Local(new LocalShardOptions
@@ -82,7 +84,7 @@ internal sealed class TestShardNode : IDisposable
             Parking = _owner.Parking?.Of(Id),
             Router = Router,
             Directory = Shards,
-            Ticker = new ShardTicker(TimeProvider.System, _owner.Settings.TickInterval),
+            Ticker = new ShardTicker(TimeProvider.System, _owner.Settings.TickInterval, environment.Space),
             Workers = new BlockingWorkers(threads: 1),
             Transfers = new NodeTransfers(TimeProvider.System, bytesPerSecond: _owner.CopyBytesPerSecond),
             Hybrid = Clocks.Hybrid,
@@ -122,7 +124,8 @@ internal sealed class TestShardNode : IDisposable
         _services.Transfers.Dispose();
         // The writers end before the store: nothing is written or closed any more.
         _writers!.Dispose();
-        if (_local!.IsVacant) return;
+        _local!.Options.Environment.Space?.Dispose();
+        if (_local.IsVacant) return;
         try
         {
             await _local.OpenAsync();

@@ -28,6 +28,9 @@ internal sealed class TestShards : IDisposable
 
     public long BufferBytes { get; }
 
+    /// <summary>The nodes measure their free space.</summary>
+    public bool GuardsSpace { get; init; }
+
     /// <summary>An operator's limit for copies, of each node; 0: none.</summary>
     public long CopyBytesPerSecond { get; init; }
 

@@ -24,7 +24,8 @@ internal sealed class ReplicaRegistry(int shard, Guid self, IShardPeers peers)
 
     private static readonly Heard Unheard = new(ShardState.CatchingUp, 0, 0, 0, 0, 0);
 
-    private readonly record struct Heard(ShardState State, long Applied, long Durable, long ApplyErrors, long Divergences, long At);
+    private readonly record struct Heard(
+        ShardState State, long Applied, long Durable, long ApplyErrors, long Divergences, long At, bool IsDiskFull = false);
 
     /// <summary>Monotonic µs of the last <see cref="Publish"/>.</summary>
     public long PublishedAt { get; private set; }
@@ -34,7 +35,7 @@ internal sealed class ReplicaRegistry(int shard, Guid self, IShardPeers peers)
 
     /// <summary>From the replica itself.</summary>
     public void Tell(Guid node, ReplicaStatusMessage status, long now) =>
-        _heard[node] = new Heard(status.State, status.Applied, status.Durable, status.ApplyErrors, status.Divergences, now);
+        _heard[node] = new Heard(status.State, status.Applied, status.Durable, status.ApplyErrors, status.Divergences, now, status.IsDiskFull);
 
     /// <summary>From its pulls and acks; also of one that is gone before it has said more of itself.</summary>
     public void Progress(Guid node, long applied, long durable, long now) =>
@@ -42,6 +43,9 @@ internal sealed class ReplicaRegistry(int shard, Guid self, IShardPeers peers)
 
     /// <summary>Its node is about to leave, by its own word, and it has not said otherwise since.</summary>
     public bool Leaves(Guid node) => _heard.TryGetValue(node, out var heard) && heard.State == ShardState.Stopping;
+
+    /// <summary>By its last status.</summary>
+    public bool IsDiskFull(Guid node) => _heard.TryGetValue(node, out var heard) && heard.IsDiskFull;
 
     /// <summary>What an earlier leadership has sent is of the past. Since when the log is as long as it is stays true.</summary>
     public void BeginLeading() => _sent.Clear();
@@ -76,7 +80,7 @@ internal sealed class ReplicaRegistry(int shard, Guid self, IShardPeers peers)
         PublishedAt = now;
         bool leads = ownState == ShardState.Leading;
         var counters = cell.Counters;
-        var own = new Heard(ownState, cell.CommitLsn, cell.DurableLsn, counters.ApplyErrors, counters.Divergences, now);
+        var own = new Heard(ownState, cell.CommitLsn, cell.DurableLsn, counters.ApplyErrors, counters.Divergences, now, cell.IsDiskFull);
         bool tell = final || now - _told.At >= RepeatMicros || own with { At = _told.At } != _told;
         if (tell) _told = own;
 
@@ -95,7 +99,7 @@ internal sealed class ReplicaRegistry(int shard, Guid self, IShardPeers peers)
             bool voter = i < voters;
             var member = voter ? configuration.Voters[i] : configuration.Learners[i - voters];
             var node = member.Node;
-            if (tell && node != self) peers.Send(node, shard, new ReplicaStatusMessage(own.State, own.Applied, own.Durable, own.ApplyErrors, own.Divergences));
+            if (tell && node != self) peers.Send(node, shard, StatusOf(own));
             var role = node == core.Leader ? ShardRole.Leader : voter ? ShardRole.Follower : ShardRole.Learner;
             var heard = node == self ? own : _heard.GetValueOrDefault(node, Unheard);
             // What a silent replica said last is no news of how it is now.
@@ -113,6 +117,9 @@ internal sealed class ReplicaRegistry(int shard, Guid self, IShardPeers peers)
             Leaving = configuration.Lsn > core.Commit ? LeavingVoters(core) : [],
         };
     }
+
+    private static ReplicaStatusMessage StatusOf(Heard own) =>
+        new(own.State, own.Applied, own.Durable, own.ApplyErrors, own.Divergences) { IsDiskFull = own.IsDiskFull };
 
     private static Guid[] LeavingVoters(ReplicaCore core) =>
         [.. core.CommittedConfiguration.Voters.Select(voter => voter.Node).Where(node => !core.Configuration.TryFind(node, out _))];

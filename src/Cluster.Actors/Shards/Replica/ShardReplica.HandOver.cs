@@ -70,22 +70,27 @@ internal sealed partial class ShardReplica
         }
         else
         {
-            if (verdict == TransferVerdict.NobodyReachable) _journal.Warning("leads, and no other voter was heard lately: leadership cannot be handed over; `cluster placement` shows who is silent");
+            if (verdict == TransferVerdict.NobodyReachable && _core.Configuration.Voters.Length > 1)
+                _journal.Warning("leads, and no other voter was heard lately: leadership cannot be handed over; "
+                    + "`cluster placement` lists unreachable nodes");
             asker.Tell(ShardHandedOver.Instance, ActorRefs.NoSender);
         }
 
         Settle(now);
     }
 
+    /// <summary>A voter with a full disk is the last choice: it still serves reads.</summary>
+    private Guid? NextLeader(long now) => NextLeader(now, voter => !_registry.IsDiskFull(voter)) ?? NextLeader(now, static _ => true);
+
     /// <summary>Of the voters that stay and could take over soon the one that leads the fewest shards; null: none is near, the core chooses.</summary>
-    private Guid? NextLeader(long now)
+    private Guid? NextLeader(long now, Func<Guid, bool> isEligible)
     {
         FlushBurst(now);
         Guid? chosen = null;
         int fewest = int.MaxValue;
         foreach (var voter in _core.Configuration.Voters)
         {
-            if (!_core.IsNear(voter.Node, now) || _registry.Leaves(voter.Node)) continue;
+            if (!_core.IsNear(voter.Node, now) || _registry.Leaves(voter.Node) || !isEligible(voter.Node)) continue;
             int leads = 0;
             for (int shard = 0; shard < _services.Directory.Shards; shard++)
                 if (_services.Directory[shard].Leadership.Leader == voter.Node) leads++;
@@ -101,6 +106,12 @@ internal sealed partial class ShardReplica
         {
             batch.SetOk(0);
             batch.Complete();
+            return;
+        }
+
+        if (HasLessRoom(target))
+        {
+            Refuse(batch, "MISCONF the disk of that node is full or cannot be written: as the leader it would refuse writes"u8);
             return;
         }
 
@@ -165,7 +176,7 @@ internal sealed partial class ShardReplica
     private void TransferFailed(Guid target)
     {
         _journal.Warning($"leadership could not be handed to {target}: it goes on here");
-        if (_handsBack) _placementDueAt = _clock.Now + HandBackRetryMicros;
+        if (_handsBack) _placementDueAt = _clock.Now + (_cell.IsDiskFull ? FullDiskRetryMicros : HandBackRetryMicros);
         EndHandBack();
         foreach (var (batch, _) in _transfers) Refuse(batch, ShardErrors.TransferFailed);
         _transfers.Clear();

@@ -49,7 +49,7 @@ internal sealed partial class ShardReplica
             return;
         }
 
-        if (_placement.IsEmpty) return;
+        if (TryLeaveFullDisk(now) || _placement.IsEmpty) return;
         var step = PlacementStep.Next(_placement, _core.Configuration, _services.NodeId);
         switch (step.Kind)
         {
@@ -60,7 +60,7 @@ internal sealed partial class ShardReplica
                 Take(step, _core.Remove(step.Node, now), now);
                 break;
             case PlacementStepKind.HandOver:
-                BeginTransfer(target: null, TransferReason.Requested, now);
+                BeginTransfer(NextLeader(now, CanRelieve), TransferReason.Requested, now);
                 _placementDueAt = now + PlacementRetryMicros;
                 break;
             default:
@@ -87,12 +87,13 @@ internal sealed partial class ShardReplica
             if (after == 0) return;
             if (now < _ledSince + after)
             {
-                _placementDueAt = _ledSince + after;
+                _placementDueAt = Math.Min(_placementDueAt, _ledSince + after);
                 return;
             }
         }
 
-        _placementDueAt = now + PlacementRetryMicros;
+        _placementDueAt = Math.Min(_placementDueAt, now + PlacementRetryMicros);
+        if (_registry.IsDiskFull(wanted)) return;
         if (_registry.Leaves(wanted) || _core.IsTransferring || !IsCloseBehind(wanted, now) || !_services.Transfers.HandOvers.TryEnter()) return;
         _handsBack = true;
         if (BeginTransfer(wanted, TransferReason.Requested, now) != TransferVerdict.Started) EndHandBack();

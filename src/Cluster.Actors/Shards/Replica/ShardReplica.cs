@@ -139,6 +139,7 @@ internal sealed partial class ShardReplica
         _evaluator.Watched.Tick(now);
         ExpireTransfers(now);
         SettleBookmarks(now);
+        WatchDisk(now);
         FollowPlacement(now);
         _meta?.Expire(now);
         _forwards.Tick(now);
@@ -482,6 +483,7 @@ internal sealed partial class ShardReplica
         _cell.CommitLsn = _store.CommitLsn.Value;
         _cell.AppendedLsn = _store.LastLsn.Value;
         _cell.DurableLsn = _store.FlushedLsn.Value;
+        (_cell.Keys, _cell.ExpiringKeys) = (_store.Count, _store.ExpiringCount);
         _cell.State = CurrentState();
     }
 }

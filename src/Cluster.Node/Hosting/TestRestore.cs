@@ -48,8 +48,12 @@ internal sealed class TestRestore : IAsyncDisposable
 
     public void Write(PrometheusWriter to)
     {
-        to.Gauge("cluster_archive_test_restore_time", "When a test restore last went well on this node, seconds since 1970; 0: not since its start.").Sample(Volatile.Read(ref _wellAt));
-        to.Gauge("cluster_archive_test_restore_seconds", "How long that took.").Sample(Volatile.Read(ref _millis) / 1000.0);
+        to.RenamedGauge("cluster_archive_test_restore_timestamp_seconds", "cluster_archive_test_restore_time",
+            "When a test restore last succeeded on this node; 0: not since its start.",
+            gauge => gauge.Sample(Volatile.Read(ref _wellAt)));
+        to.RenamedGauge("cluster_archive_test_restore_duration_seconds", "cluster_archive_test_restore_seconds",
+            "Duration of the last successful test restore.",
+            gauge => gauge.Sample(Volatile.Read(ref _millis) / 1000.0));
         to.Counter("cluster_archive_test_restore_failures_total", "Test restores that have failed.").Sample(Volatile.Read(ref _failures));
     }
 

@@ -21,9 +21,11 @@ internal static class ArchiveMetrics
         to.Counter("cluster_archive_snapshots_total", "Snapshots that were archived.").Sample(counters.Snapshots);
         to.Counter("cluster_archive_bytes_total", "Bytes that were archived, as stored.").Sample(counters.Bytes);
         to.Counter("cluster_archive_failures_total", "Rounds of the archiver that have failed and were repeated.").Sample(counters.Failures);
-        var lag = to.Counter("cluster_archive_lag_total", "Objects with the newest records by the age of their oldest one when they were archived, in classes up to so many ms.");
-        for (int i = 0; i < counters.Lags.Count; i++)
-            lag.Sample("ms", i < ArchiveCounters.LagClasses.Length ? ArchiveCounters.LagClasses[i].ToString(System.Globalization.CultureInfo.InvariantCulture) : "+Inf", counters.Lags[i]);
+        var lags = counters.Lags;
+        to.Histogram("cluster_archive_lag_seconds", "Age of the oldest record of each tail when it was archived.", lags);
+        var classes = to.Counter("cluster_archive_lag_total", "Older form of cluster_archive_lag_seconds: buckets in ms, not cumulative.");
+        for (int i = 0; i < lags.BoundsMicros.Length; i++) classes.Sample("ms", lags.BoundsMicros[i] / 1000, lags.CountOf(i));
+        classes.Sample("ms", "+Inf", lags.CountOf(lags.BoundsMicros.Length));
     }
 
     private static void Shards(PrometheusWriter to, ArchiveReport report, string name, string help, Func<ShardArchiveStatus, double> value)

@@ -11,9 +11,11 @@ internal static class NodeMetrics
     public static void Write(PrometheusWriter to, RespServices resp, NodeHealth health)
     {
         to.Gauge("cluster_build_info", "Version of the program.").Sample("version", resp.Version, 1);
-        to.Gauge("cluster_ready", "1 while the node accepts clients.").Sample(health.NotReadyBecause is null ? 1 : 0);
+        to.Gauge("cluster_ready", "1 while /health/ready answers 200.").Sample(health.NotReadyBecause is null ? 1 : 0);
         if (health.Certificate is { } certificate)
-            to.Gauge("cluster_certificate_not_after_seconds", "When the certificate for remoting expires, in seconds since 1970.").Sample(new DateTimeOffset(certificate.NotAfter).ToUnixTimeSeconds());
+            to.RenamedGauge("cluster_certificate_expiry_timestamp_seconds", "cluster_certificate_not_after_seconds",
+                "When the certificate for remoting expires.",
+                gauge => gauge.Sample(new DateTimeOffset(certificate.NotAfter).ToUnixTimeSeconds()));
         Clients(to, resp);
         if (resp.Backend is { } backend)
         {
@@ -30,9 +32,15 @@ internal static class NodeMetrics
     private static void Clients(PrometheusWriter to, RespServices resp)
     {
         var metrics = resp.Metrics;
-        to.Gauge("cluster_resp_connections", "Client connections that are open.").Sample(resp.Clients.Count);
+        to.RenamedGauge("cluster_resp_open_connections", "cluster_resp_connections",
+            "Client connections that are open.",
+            gauge => gauge.Sample(resp.Clients.Count));
         to.Counter("cluster_resp_connections_total", "Client connections since the start.").Sample(metrics.Connections);
         to.Counter("cluster_resp_commands_total", "Commands since the start.").Sample(metrics.Commands);
+        to.Histogram("cluster_resp_command_duration_seconds", "From parsing until the reply is ready.", metrics.CommandDurations.Histogram);
+        var refused = to.Counter("cluster_resp_refused_writes_total", "Writes that were refused and not applied, by error code.");
+        foreach (var (code, count) in metrics.FailedWrites.Refused) refused.Sample("code", code, count);
+        to.Counter("cluster_resp_unknown_writes_total", "Writes that were answered with UNKNOWN.").Sample(metrics.FailedWrites.Unknown);
         to.Counter("cluster_resp_rounds_total", "Reads of connections that held at least one command.").Sample(metrics.Rounds);
         to.Counter("cluster_resp_protocol_errors_total", "Connections closed because their bytes were no RESP.").Sample(metrics.ProtocolErrors);
         to.Counter("cluster_connections_rejected_total", "Connections refused at a port's limit.").Sample(metrics.RejectedConnections);
@@ -61,13 +69,29 @@ internal static class NodeMetrics
             if (directory[i].HasLocalReplica) state.Sample("shard", i, (int)directory[i].State);
         to.Counter("cluster_storage_syncs_total", "Files that were synced since the start of the process, by whichever shard.").Sample(DiskCounters.Syncs);
         to.Counter("cluster_storage_written_bytes_total", "Bytes written to files since the start of the process.").Sample(DiskCounters.WrittenBytes);
+        to.Histogram("cluster_storage_sync_duration_seconds", "Duration of the syncs of files.", DiskCounters.SyncDurations);
         Storage(to, directory);
+        Keys(to, directory, self);
         var waiting = to.Gauge("cluster_shard_queue_batches", "Batches of clients that wait for the shard's actor.");
         for (int i = 0; i < directory.Shards; i++) waiting.Sample("shard", i, backend.Router.QueueOf(i).Count);
     }
 
+    private static void Keys(PrometheusWriter to, ShardDirectory directory, Guid self)
+    {
+        var cells = Enumerable.Range(0, directory.Shards).Select(shard => directory[shard]).Where(cell => cell.IsRunning).ToList();
+        to.Gauge("cluster_keys", "Keys of the shards that this node leads. The sum over all nodes counts each key once.")
+            .Sample(cells.Where(cell => cell.Leadership.Leader == self).Sum(cell => cell.Keys));
+        var keys = to.Gauge("cluster_shard_keys", "Committed keys of the local replica.");
+        foreach (var cell in cells) keys.Sample("shard", cell.Shard, cell.Keys);
+        var expiring = to.Gauge("cluster_shard_expiring_keys", "Committed keys of the local replica that have a time to live.");
+        foreach (var cell in cells) expiring.Sample("shard", cell.Shard, cell.ExpiringKeys);
+    }
+
     private static void Storage(PrometheusWriter to, ShardDirectory directory)
     {
+        var full = to.Gauge("cluster_shard_disk_full", "1 while the local replica's disk is nearly full or cannot be written.");
+        for (int i = 0; i < directory.Shards; i++)
+            if (directory[i].IsRunning) full.Sample("shard", i, directory[i].IsDiskFull ? 1 : 0);
         var log = to.Gauge("cluster_shard_log_bytes", "Bytes of the local replica's log files.");
         for (int i = 0; i < directory.Shards; i++)
             if (directory[i].Storage is { } status) log.Sample("shard", i, status.LogBytes);

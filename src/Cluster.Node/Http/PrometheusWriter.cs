@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Globalization;
 using System.Text;
+using Cluster.Storage;
 
 namespace Cluster.Node.Http;
 
@@ -17,6 +18,29 @@ internal sealed class PrometheusWriter(IBufferWriter<byte> to)
     public PrometheusWriter Counter(string name, string help) => Begin(name, help, "counter");
 
     public PrometheusWriter Gauge(string name, string help) => Begin(name, help, "gauge");
+
+    /// <summary>A gauge that is also written under the name that existing dashboards use.</summary>
+    public void RenamedGauge(string name, string olderName, string help, Action<PrometheusWriter> samples)
+    {
+        samples(Gauge(name, help));
+        samples(Gauge(olderName, $"Older name of {name}."));
+    }
+
+    public void Histogram(string name, string help, DurationHistogram histogram)
+    {
+        Begin(name, help, "histogram");
+        var bounds = histogram.BoundsMicros;
+        long count = 0;
+        for (int i = 0; i <= bounds.Length; i++)
+        {
+            count += histogram.CountOf(i);
+            string bound = i < bounds.Length ? (bounds[i] / 1e6).ToString("0.######", CultureInfo.InvariantCulture) : "+Inf";
+            Line($"{name}_bucket{{le=\"{bound}\"}}", count);
+        }
+
+        Line($"{name}_sum", histogram.SumMicros / 1e6);
+        Line($"{name}_count", count);
+    }
 
     public void Sample(double value) => Line(_name, value);
 

@@ -18,7 +18,9 @@ internal static class ResyncMetrics
         });
         PerShard(to.Gauge("cluster_shard_stale", "1 while the replica here serves old data, or none yet, because it waits for a whole copy."), directory, static cell => cell.IsStale ? 1 : 0);
         PerShard(to.Gauge("cluster_shard_copy_bytes", "Bytes of the copy under way that are here; 0 without one."), directory, static cell => cell.Bootstrap?.BytesReceived ?? 0);
-        PerShard(to.Gauge("cluster_shard_copy_total_bytes", "Bytes of the whole copy under way; 0 without one."), directory, static cell => cell.Bootstrap?.BytesTotal ?? 0);
+        to.RenamedGauge("cluster_shard_copy_size_bytes", "cluster_shard_copy_total_bytes",
+            "Bytes of the whole copy under way; 0 without one.",
+            gauge => PerShard(gauge, directory, static cell => cell.Bootstrap?.BytesTotal ?? 0));
         PerShard(to.Counter("cluster_shard_copy_received_bytes_total", "Bytes of copies that came, repetitions included."), directory, static cell => cell.Resyncs.BytesReceived);
         PerShard(to.Counter("cluster_shard_copy_sent_bytes_total", "Bytes of copies that left for other replicas, repetitions included."), directory, static cell => cell.Resyncs.BytesSent);
         PerShard(to.Counter("cluster_shard_copies_served_total", "Copies of this replica that others have installed."), directory, static cell => cell.Resyncs.Served);

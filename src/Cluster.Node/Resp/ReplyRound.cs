@@ -52,6 +52,12 @@ internal sealed partial class ReplyRound(ConnectionLane lane) : IBatchOwner
     private long _heldBytes;
     private ShardRouter? _router;
 
+    /// <summary>Null in the nested round of a transaction, which counts as one write.</summary>
+    private FailedWrites? _failedWrites;
+
+    /// <summary>A Stopwatch timestamp.</summary>
+    public long SubmittedAt { get; private set; }
+
     public int Commands => _plans.Count;
 
     public int Protocol { get; private set; } = 2;
@@ -135,6 +141,8 @@ internal sealed partial class ReplyRound(ConnectionLane lane) : IBatchOwner
     public void Submit(ShardRouter? router, RespMetrics metrics, int chain)
     {
         metrics.RoundTaken(_plans.Count);
+        SubmittedAt = System.Diagnostics.Stopwatch.GetTimestamp();
+        _failedWrites = metrics.FailedWrites;
         _router = router;
         Charge(FilledBytes);
         _pending += _batches.Count;
@@ -236,7 +244,7 @@ internal sealed partial class ReplyRound(ConnectionLane lane) : IBatchOwner
         else _local.ResetWrittenCount();
     }
 
-    private static void WriteOne(ref RespOutput output, CommandBatch batch, int index)
+    private void WriteOne(ref RespOutput output, CommandBatch batch, int index)
     {
         ref readonly var reply = ref batch.ReplyTo(index);
         switch (reply.Kind)
@@ -254,6 +262,7 @@ internal sealed partial class ReplyRound(ConnectionLane lane) : IBatchOwner
                 output.Bulk(batch.ReplyBytes(index));
                 break;
             case ReplyKind.Error:
+                if (batch[index].IsWrite) _failedWrites?.Count(batch.ReplyBytes(index));
                 output.Error(batch.ReplyBytes(index));
                 break;
             default:
@@ -319,6 +328,7 @@ internal sealed partial class ReplyRound(ConnectionLane lane) : IBatchOwner
 
         if (failed < 0) return false;
         var refused = parts[failed];
+        if (applied > 0) _failedWrites?.Count("UNKNOWN"u8);
         if (applied == 0) WriteOne(ref output, _batches[refused.Batch], refused.Index);
         else output.Error($"UNKNOWN outcome unknown, shard={_shards[refused.Batch]} term=? lsn=? ({kind switch { PlanKind.Sum => "some keys were", _ => "some shards have been" }} served, this shard refused)");
         return true;

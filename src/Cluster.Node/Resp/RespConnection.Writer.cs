@@ -21,6 +21,7 @@ internal sealed partial class RespConnection
             }
 
             var round = _ring[_head % RoundsMax]!;
+            services.Metrics.CommandDurations.RecordSince(round.SubmittedAt, round.Commands);
             Volatile.Write(ref _replyBytesEach, round.ReplyBytes / round.Commands);
             try
             {

@@ -7,6 +7,9 @@ namespace Cluster.Node.Resp;
 /// <summary>Kestrel's entry into the Redis protocol.</summary>
 internal sealed class RespConnectionHandler(RespServices services, ILoggerFactory logs) : ConnectionHandler
 {
+    /// <summary>After this the client of a node whose start hangs gets LOADING.</summary>
+    private static readonly TimeSpan AdmissionWaitMax = TimeSpan.FromSeconds(15);
+
     private readonly ILogger _log = logs.CreateLogger("clients");
 
     public override async Task OnConnectedAsync(ConnectionContext connection)
@@ -17,6 +20,8 @@ internal sealed class RespConnectionHandler(RespServices services, ILoggerFactor
         try
         {
             var stopping = connection.Features.Get<IConnectionLifetimeNotificationFeature>()?.ConnectionClosedRequested ?? CancellationToken.None;
+            await services.Admission.WaitAsync(AdmissionWaitMax, connection.ConnectionClosed)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             var client = new RespConnection(services, session, connection.Transport);
             await client.RunAsync(connection.ConnectionClosed, stopping).ConfigureAwait(false);
             if (client.EvictedBecause is not { } reason) return;

@@ -1,3 +1,5 @@
+using Cluster.Actors;
+
 namespace Cluster.Node.Resp;
 
 /// <summary>Counters of the client side, since the start of the process. Added to once per round, not per command.</summary>
@@ -31,6 +33,11 @@ public sealed class RespMetrics
     public long BytesIn => Volatile.Read(ref _bytesIn);
 
     public long BytesOut => Volatile.Read(ref _bytesOut);
+
+    /// <summary>Each command counts with the duration of its round: their replies leave together.</summary>
+    internal LatencyRecorder CommandDurations { get; } = new();
+
+    internal FailedWrites FailedWrites { get; } = new();
 
     internal void ConnectionOpened() => Interlocked.Increment(ref _connections);
 

@@ -75,6 +75,9 @@ public sealed class RespServices(Guid nodeId, string nodeName, string version, R
     /// <summary>Null while the shards are not known or not open; commands that need one are answered with <see cref="Loading"/>.</summary>
     public RespBackend? Backend { get => _backend; set => _backend = value; }
 
+    /// <summary>New connections are not read before this completes, so that a short start refuses nobody.</summary>
+    public Task Admission { get; set; } = Task.CompletedTask;
+
     /// <summary>Why the node does not serve yet: an error text that starts with LOADING.</summary>
     public string Loading { get => _loading; set => _loading = value; }
 

@@ -11,7 +11,13 @@ public static class DiskCounters
 
     public static long WrittenBytes => Volatile.Read(ref s_writtenBytes);
 
-    internal static void CountSync() => Interlocked.Increment(ref s_syncs);
+    public static DurationHistogram SyncDurations { get; } = DurationHistogram.ForLatencies();
+
+    internal static void CountSync(TimeSpan duration)
+    {
+        Interlocked.Increment(ref s_syncs);
+        SyncDurations.Record(duration);
+    }
 
     internal static void CountWritten(long bytes) => Interlocked.Add(ref s_writtenBytes, bytes);
 }

@@ -101,13 +101,14 @@ internal sealed unsafe class PosixDataFile(SafeFileHandle handle, string path) :
 
     public void Sync()
     {
+        var began = TimeProvider.System.GetTimestamp();
         while (Libc.DataSync(handle) != 0)
         {
             if (Marshal.GetLastPInvokeError() != Libc.EINTR)
                 throw Libc.LastError(StorageFailedException.SyncOperation, path);
         }
 
-        DiskCounters.CountSync();
+        DiskCounters.CountSync(TimeProvider.System.GetElapsedTime(began));
     }
 
     public void Truncate(long length)

@@ -230,6 +230,7 @@ internal sealed partial class CommandRouter(RespServices services, ClientSession
     private void FailLoading(CommandSpec spec)
     {
         if (spec.Name == "watch") (Transaction ??= new ClientTransaction()).HasFailedWatch = true;
+        if ((spec.Traits & CommandTraits.Write) != 0) services.Metrics.FailedWrites.Count("LOADING"u8);
         Fail(services.Loading);
     }
 

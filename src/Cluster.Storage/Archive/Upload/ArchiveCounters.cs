@@ -3,10 +3,6 @@ namespace Cluster.Storage.Archive.Upload;
 /// <summary>What an archiver has done since its process began. Any thread.</summary>
 public sealed class ArchiveCounters
 {
-    /// <summary>Upper ends of the classes of <see cref="Lags"/>, ms; the last class has none.</summary>
-    public static readonly int[] LagClasses = [100, 250, 500, 750, 1000, 1500, 2000, 5000, 10_000, 60_000];
-
-    private readonly long[] _lags = new long[LagClasses.Length + 1];
     private long _tails;
     private long _merged;
     private long _segments;
@@ -34,8 +30,9 @@ public sealed class ArchiveCounters
     /// <summary>From the writing of the oldest record of the newest tail until it was archived.</summary>
     public TimeSpan LastLag => TimeSpan.FromMicroseconds(Volatile.Read(ref _lastLag));
 
-    /// <summary>How many tails had a lag of each class.</summary>
-    public IReadOnlyList<long> Lags => _lags;
+    /// <summary>The lags of all tails.</summary>
+    public DurationHistogram Lags { get; } =
+        new([100_000, 250_000, 500_000, 750_000, 1_000_000, 1_500_000, 2_000_000, 5_000_000, 10_000_000, 60_000_000]);
 
     public void Stored(Layout.ArchiveObjectKind kind, long bytes, bool merged = false)
     {
@@ -51,7 +48,6 @@ public sealed class ArchiveCounters
     public void Lag(long micros)
     {
         Volatile.Write(ref _lastLag, Math.Max(0, micros));
-        var at = Array.FindIndex(LagClasses, end => micros <= end * 1000L);
-        Interlocked.Increment(ref _lags[at < 0 ? LagClasses.Length : at]);
+        Lags.Record(TimeSpan.FromMicroseconds(micros));
     }
 }

@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Event;
 using Akka.Remote;
+using Cluster.Actors.Dispatch;
 using Cluster.Actors.Peers.Security;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Time;
@@ -78,7 +79,7 @@ public sealed partial class PeerLink : ReceiveActor, IWithTimers
     public ITimerScheduler Timers { get; set; } = null!;
 
     public static Props Props(PeerSettings settings, PeerAddress address, NodePeers peers, NodeClocks clocks) =>
-        Akka.Actor.Props.Create(() => new PeerLink(settings, address, peers, clocks));
+        Akka.Actor.Props.Create(() => new PeerLink(settings, address, peers, clocks)).WithDispatcher(BatchingExecutor.DispatcherId);
 
     protected override void PreStart()
     {

@@ -25,7 +25,7 @@ internal static class AkkaKeys
             use-dispatcher untrusted-mode trusted-selection-paths log-received-messages log-sent-messages log-remote-lifecycle-events
             log-frame-size-exceeding log-buffer-size-exceeding retry-gate-closed-for prune-quarantine-marker-after quarantine-after-silence
             system-message-buffer-size system-message-ack-piggyback-timeout resend-interval resend-limit
-            initial-system-message-delivery-timeout enabled-transports adapters
+            initial-system-message-delivery-timeout enabled-transports adapters sockets.transport-class
             """,
         ["akka.remote.transport-failure-detector"] = "implementation-class heartbeat-interval acceptable-heartbeat-pause",
         ["akka.remote.watch-failure-detector"] = """

@@ -4,7 +4,6 @@ using System.Security.Cryptography.X509Certificates;
 using Akka.Actor;
 using Akka.Actor.Setup;
 using Akka.Configuration;
-using Akka.Remote.Transport.DotNetty;
 using Cluster.Actors.Peers.Security;
 using Cluster.Node.Configuration;
 using Microsoft.Extensions.Logging;
@@ -15,7 +14,7 @@ namespace Cluster.Node.Hosting;
 /// Keeps the node in an ActorSystem. When one ends without having been asked to (the node was downed or quarantined, or has to join another
 /// cluster) a new one is built in the same process, with back-off; storage stays as it is.
 /// </summary>
-/// <param name="certificate">Of remoting; a renewed one is shown by the next ActorSystem. Null: none, or Akka's own settings name it.</param>
+/// <param name="certificate">That of cluster.tls, or null.</param>
 internal sealed class ActorSystemRunner(ClusterSettings settings, Config config, NodeCertificate? certificate, ILoggerFactory logs, Action<ActorSystem> populate)
 {
     private static readonly TimeSpan ShortestPause = TimeSpan.FromMilliseconds(50);
@@ -32,11 +31,11 @@ internal sealed class ActorSystemRunner(ClusterSettings settings, Config config,
     private volatile TaskCompletionSource<(string Reason, bool IsPlanned)> _rebuild = NewRebuild();
     private ActorSystem? _system;
     private Task _running = Task.CompletedTask;
-    private volatile X509Certificate2? _shown;
+    private RemotingCertificate? _remotingCertificate;
     private int _rebuilds;
 
     /// <summary>The certificate that the newest ActorSystem was given.</summary>
-    public X509Certificate2? ShownCertificate => _shown;
+    public X509Certificate2? ShownCertificate => certificate?.Current;
 
     /// <summary>How often a new ActorSystem has replaced the former.</summary>
     public int Rebuilds => Volatile.Read(ref _rebuilds);
@@ -44,6 +43,7 @@ internal sealed class ActorSystemRunner(ClusterSettings settings, Config config,
     /// <exception cref="SettingsException">The remoting port is occupied.</exception>
     public void Start()
     {
+        if (settings.EnableSsl) _remotingCertificate = new RemotingCertificate(_config, certificate, _log);
         _system = Create();
         populate(_system);
         _running = KeepAsync(_system);
@@ -58,6 +58,7 @@ internal sealed class ActorSystemRunner(ClusterSettings settings, Config config,
     {
         await _stop.CancelAsync().ConfigureAwait(false);
         await _running.ConfigureAwait(false);
+        _remotingCertificate?.Dispose();
         if (_system is null) return;
         var leaving = CoordinatedShutdown.Get(_system).Run(CoordinatedShutdown.ClusterLeavingReason.Instance);
         await Task.WhenAny(leaving, Task.Delay(timeout)).ConfigureAwait(false);
@@ -126,8 +127,7 @@ internal sealed class ActorSystemRunner(ClusterSettings settings, Config config,
     private ActorSystem Create()
     {
         var setup = ActorSystemSetup.Create(BootstrapSetup.Create().WithConfig(_config), new NodeLogSetup(logs), new SharedSecretsSetup(settings.Secret));
-        _shown = certificate?.Current;
-        if (certificate is not null) setup = setup.WithSetup(new DotNettySslSetup(_shown!, suppressValidation: !certificate.Verify));
+        if (_remotingCertificate is not null) setup = setup.WithSetup(_remotingCertificate.Tls);
         try
         {
             TryPort();

@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Akka.Event;
+using Cluster.Actors.Remoting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using AkkaLevel = Akka.Event.LogLevel;
@@ -13,6 +14,16 @@ namespace Cluster.Node.Hosting;
 /// </summary>
 public sealed class AkkaLogger : ReceiveActor
 {
+    private const string Remoting = "remoting";
+
+    /// <summary>Remoting says these at each attempt to reach a node that is away. The peer links report that once.</summary>
+    private static readonly string[] Routine =
+    [
+        "Tried to associate with unreachable", "Association with remote system", "No response from remote", "Disassociated",
+        "Association to [{0}] having UID", "Association to [{0}] with unknown UID",
+    ];
+
+    private readonly RepeatFilter _repeats = new(TimeSpan.FromMinutes(10));
     private readonly Dictionary<string, ILogger> _loggers = [];
     private readonly ILoggerFactory _logs;
 
@@ -35,13 +46,28 @@ public sealed class AkkaLogger : ReceiveActor
             AkkaLevel.WarningLevel => Level.Warning,
             _ => Level.Error,
         };
-        if (logger.IsEnabled(level)) logger.Log(level, default, entry, entry.Cause, static (e, _) => e.Message?.ToString() ?? "");
+        if (source == Remoting && (level < Level.Warning || !IsNews(entry))) level = Level.Debug;
+        var cause = source == Remoting && !logger.IsEnabled(Level.Debug) ? null : entry.Cause;
+        if (logger.IsEnabled(level)) logger.Log(level, default, entry, cause, static (e, _) => e.Message?.ToString() ?? "");
+    }
+
+    /// <summary>Remoting logs some faults for each message, so a peer could flood the log.</summary>
+    private bool IsNews(LogEvent entry)
+    {
+        string format = entry.Message is LogMessage message ? message.Format : entry.Message?.ToString() ?? "";
+        if (Array.Exists(Routine, start => format.StartsWith(start, StringComparison.Ordinal))) return false;
+        return _repeats.IsNew(format[..Math.Min(format.Length, 32)]);
     }
 
     /// <summary>"[akka://cluster/user/node/shard-3#123]" → "/user/node/shard-3": the rest is the same in every line.</summary>
     private static string Source(string source)
     {
         var text = source.AsSpan().Trim("[]");
+
+        // Each connection has actors with names of their own, and a logger is kept for each source.
+        if (text.StartsWith(Remoting) || source.Contains("/system/endpointManager") || source.Contains("/system/transports")
+            || source.Contains("/system/remoting-terminator"))
+            return Remoting;
         int system = text.IndexOf("://");
         int path = system < 0 ? -1 : text[(system + 3)..].IndexOf('/');
         if (path < 0) return source;

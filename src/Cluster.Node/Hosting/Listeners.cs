@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.Security;
 using System.Net.Sockets;
 using Cluster.Node.Configuration;
 using Cluster.Node.Http;
@@ -60,7 +61,7 @@ internal sealed class Listeners : IAsyncDisposable
                 respOptions = listen;
                 listen.Use(clientGate.Wrap);
                 // Whoever connects sees the certificate of the moment; those that are connected stay.
-                if (settings.RespTls) listen.UseHttps(new HttpsConnectionAdapterOptions { ServerCertificateSelector = (_, _) => health.Certificate!.Current });
+                if (settings.RespTls) listen.UseHttps(TlsOf(health.Certificate!));
                 listen.UseConnectionHandler<RespConnectionHandler>();
             });
             kestrel.Listen(httpAddress, listen =>
@@ -112,6 +113,11 @@ internal sealed class Listeners : IAsyncDisposable
         byte[] toHttp = [.. "HTTP/1.1 503 Too Many Connections\r\nConnection: close\r\nContent-Length: 0\r\n\r\n"u8];
         return (new ConnectionGate(capacity.Clients, toClient, resp.Metrics), new ConnectionGate(capacity.Http, toHttp, resp.Metrics));
     }
+
+    private static TlsHandshakeCallbackOptions TlsOf(NodeCertificate certificate) => new()
+    {
+        OnConnection = _ => ValueTask.FromResult(new SslServerAuthenticationOptions { ServerCertificateContext = certificate.Chain }),
+    };
 
     private static SettingsException Occupied(Exception e, ClusterSettings settings)
     {

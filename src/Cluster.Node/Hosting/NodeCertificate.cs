@@ -1,3 +1,4 @@
+using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Cluster.Node.Configuration;
@@ -23,17 +24,18 @@ internal sealed class NodeCertificate : IDisposable
     private readonly Timer _expiry;
     private readonly TimeProvider _time;
     private readonly Lock _telling = new();
-    private volatile X509Certificate2 _current;
+    private volatile SslStreamCertificateContext _chain;
     private (DateTime NotAfter, bool HasExpired) _told;
     private long _toldAt;
 
+    /// <param name="mayHaveExpired">An expired certificate is only logged at the start.</param>
     /// <exception cref="SettingsException">It cannot be used.</exception>
-    public NodeCertificate(TlsFiles files, ILogger log, TimeProvider? time = null)
+    public NodeCertificate(TlsFiles files, ILogger log, TimeProvider? time = null, bool mayHaveExpired = false)
     {
         _time = time ?? TimeProvider.System;
         _files = files;
         _log = log;
-        _current = Load(files);
+        _chain = Load(files, mayHaveExpired);
 
         // The two are never replaced at the same moment: what does not fit together yet is looked at again once the other has come.
         _watch = files.Key.Length > 0 ? new WatchedFile(TakeUp, files.Certificate, files.Key) : new WatchedFile(TakeUp, files.Certificate);
@@ -42,11 +44,14 @@ internal sealed class NodeCertificate : IDisposable
 
     public event Action? Renewed;
 
-    public X509Certificate2 Current => _current;
+    public X509Certificate2 Current => _chain.TargetCertificate;
+
+    /// <summary>The certificate with the intermediate ones of its file.</summary>
+    public SslStreamCertificateContext Chain => _chain;
 
     public bool Verify => _files.Verify;
 
-    public DateTime NotAfter => _current.NotAfter.ToUniversalTime();
+    public DateTime NotAfter => Current.NotAfter.ToUniversalTime();
 
     public void Dispose()
     {
@@ -58,9 +63,9 @@ internal sealed class NodeCertificate : IDisposable
     {
         try
         {
-            var renewed = Load(_files);
-            if (renewed.Thumbprint == _current.Thumbprint) return;
-            _current = renewed; // the former is still shown by connections that are being made
+            var renewed = Load(_files, mayHaveExpired: false);
+            if (ThumbprintsOf(renewed).SequenceEqual(ThumbprintsOf(_chain))) return;
+            _chain = renewed; // the former is still shown by connections that are being made
             _log.LogInformation("the certificate {File} was renewed: valid until {NotAfter:u}", _files.Certificate, NotAfter);
             Renewed?.Invoke();
         }
@@ -85,30 +90,40 @@ internal sealed class NodeCertificate : IDisposable
         else _log.LogWarning("the certificate {File} of this node expires at {NotAfter:u}: put the next one in its place, no restart is needed", _files.Certificate, NotAfter);
     }
 
-    private static X509Certificate2 Load(TlsFiles files)
+    private static IEnumerable<string> ThumbprintsOf(SslStreamCertificateContext chain) =>
+        chain.IntermediateCertificates.Prepend(chain.TargetCertificate).Select(certificate => certificate.Thumbprint);
+
+    private static SslStreamCertificateContext Load(TlsFiles files, bool mayHaveExpired)
     {
-        X509Certificate2 certificate;
+        SslStreamCertificateContext chain;
         try
         {
-            certificate = IsPem(files.Certificate) ? LoadPem(files) : X509CertificateLoader.LoadPkcs12FromFile(files.Certificate, files.Password);
+            var all = IsPem(files.Certificate)
+                ? LoadPem(files)
+                : X509CertificateLoader.LoadPkcs12CollectionFromFile(files.Certificate, files.Password);
+            var own = all.FirstOrDefault(one => one.HasPrivateKey)
+                ?? throw new SettingsException($"cluster.tls: {files.Certificate} has no private key: name its file in cluster.tls.key");
+            chain = SslStreamCertificateContext.Create(own, all, offline: true);
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException or CryptographicException or ArgumentException)
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or CryptographicException or ArgumentException or NotSupportedException)
         {
             throw new SettingsException($"cluster.tls: {files.Certificate} cannot be used: {e.Message}", e);
         }
 
-        if (!certificate.HasPrivateKey) throw new SettingsException($"cluster.tls: {files.Certificate} has no private key: name its file in cluster.tls.key");
-        if (certificate.NotAfter.ToUniversalTime() <= DateTime.UtcNow)
+        var certificate = chain.TargetCertificate;
+        if (!mayHaveExpired && certificate.NotAfter.ToUniversalTime() <= DateTime.UtcNow)
             throw new SettingsException($"cluster.tls: the certificate {files.Certificate} has expired at {certificate.NotAfter.ToUniversalTime():u}: no other node would connect to this one; renew it");
-        return certificate;
+        return chain;
     }
 
-    private static X509Certificate2 LoadPem(TlsFiles files)
+    private static X509Certificate2Collection LoadPem(TlsFiles files)
     {
         string? key = files.Key.Length > 0 ? files.Key : null;
-        return files.Password.Length > 0
+        var all = new X509Certificate2Collection(files.Password.Length > 0
             ? X509Certificate2.CreateFromEncryptedPemFile(files.Certificate, files.Password, key)
-            : X509Certificate2.CreateFromPemFile(files.Certificate, key);
+            : X509Certificate2.CreateFromPemFile(files.Certificate, key));
+        all.ImportFromPemFile(files.Certificate);
+        return all;
     }
 
     private static bool IsPem(string file)

@@ -1,0 +1,109 @@
+using System.Buffers.Binary;
+using System.Runtime.CompilerServices;
+using Akka.Dispatch;
+using Akka.Remote.Transport;
+using Cluster.Actors.Dispatch;
+using Google.Protobuf;
+
+namespace Cluster.Actors.Remoting;
+
+/// <summary>
+/// Cuts a connection's bytes into frames and gives them to remoting. Its buffer grows with the bytes that have come, not with
+/// the length that a frame claims. It uses callbacks, because the next read must be under way before this thread runs actors.
+/// </summary>
+internal sealed class FrameReader
+{
+    private const int BufferBytesMin = 16 << 10;
+    private const int BufferBytesKept = 256 << 10;
+
+    /// <summary>Then reading queues up behind the actors that it has fed, so that their mailboxes stay short.</summary>
+    private const int FramesPerTurn = 16;
+
+    private readonly Stream _stream;
+    private readonly int _frameBytesMax;
+    private readonly IHandleEventListener _listener;
+    private readonly MessageDispatcher _dispatcher;
+    private readonly Action<Exception?> _ended;
+    private readonly Action _run;
+    private ConfiguredValueTaskAwaitable<int>.ConfiguredValueTaskAwaiter _read;
+    private bool _isReading;
+    private byte[] _buffer = new byte[BufferBytesMin];
+    private int _start;
+    private int _end;
+
+    /// <param name="ended">Called once, behind the last frame. Null: the peer has closed the connection.</param>
+    public FrameReader(Stream stream, int frameBytesMax, IHandleEventListener listener, MessageDispatcher dispatcher, Action<Exception?> ended)
+    {
+        (_stream, _frameBytesMax, _listener, _dispatcher, _ended) = (stream, frameBytesMax, listener, dispatcher, ended);
+        _run = Run;
+    }
+
+    public void Start() => _dispatcher.Schedule(_run);
+
+    private void Run()
+    {
+        using var loan = BatchingExecutor.LendThread();
+        try
+        {
+            if (!ReadAvailable()) _ended(null);
+        }
+        catch (Exception e)
+        {
+            _ended(e);
+        }
+    }
+
+    /// <summary>False at the end of the stream. Otherwise another call of <see cref="Run"/> follows.</summary>
+    private bool ReadAvailable()
+    {
+        int frames = 0;
+        while (true)
+        {
+            if (_isReading)
+            {
+                _isReading = false;
+                int count = _read.GetResult();
+                if (count == 0) return false;
+                _end += count;
+            }
+
+            while (TryDeliver())
+            {
+                if (++frames < FramesPerTurn) continue;
+                _dispatcher.Schedule(_run);
+                return true;
+            }
+
+            MakeRoom();
+            _isReading = true;
+            _read = _stream.ReadAsync(_buffer.AsMemory(_end)).ConfigureAwait(false).GetAwaiter();
+            if (_read.IsCompleted) continue;
+            _read.UnsafeOnCompleted(_run);
+            return true;
+        }
+    }
+
+    private bool TryDeliver()
+    {
+        var unread = _buffer.AsSpan(_start.._end);
+        if (!BinaryPrimitives.TryReadUInt32LittleEndian(unread, out uint length)) return false;
+        if (length == 0 || length > _frameBytesMax)
+            throw new InvalidDataException($"it sent a frame of {length} bytes; maximum-frame-size is {_frameBytesMax}");
+        if (unread.Length - sizeof(int) < length) return false;
+        var frame = unread.Slice(sizeof(int), (int)length);
+        FrameFilter.Check(frame);
+        _start += sizeof(int) + frame.Length;
+        _listener.Notify(new InboundPayload(ByteString.CopyFrom(frame)));
+        return true;
+    }
+
+    private void MakeRoom()
+    {
+        var unread = _buffer.AsSpan(_start.._end);
+        if (unread.Length == _buffer.Length) _buffer = new byte[Math.Min(2L * _buffer.Length, _frameBytesMax + sizeof(int))];
+        else if (unread.IsEmpty && _buffer.Length > BufferBytesKept) _buffer = new byte[BufferBytesKept];
+        else if (_start == 0) return;
+        unread.CopyTo(_buffer);
+        (_start, _end) = (0, unread.Length);
+    }
+}

@@ -1,0 +1,51 @@
+using System.Buffers.Binary;
+using System.Text;
+using Akka.Actor;
+
+namespace Cluster.Actors.Remoting;
+
+/// <summary>
+/// The first frame in each direction (docs/formats/remoting.md). It has the form of protocol 1, so that nodes of that protocol
+/// can say why they refuse it.
+/// </summary>
+/// <param name="Origin">Only protocol 1 names its sender.</param>
+internal sealed record Greeting(int Version, Address? Origin)
+{
+    public const byte OwnVersion = 2;
+
+    private const int HeadBytes = 10;
+    private const int FrameBytesMax = 4096;
+
+    public static ReadOnlyMemory<byte> Hello { get; } = Frame(kind: 1);
+
+    public static ReadOnlyMemory<byte> Welcome { get; } = Frame(kind: 2);
+
+    private static ReadOnlySpan<byte> Magic => "AKR1"u8;
+
+    /// <summary>Reads exactly one greeting. Null: the connection was closed before its first byte, as a probe does it.</summary>
+    /// <exception cref="InvalidDataException">The bytes are of another protocol.</exception>
+    public static async Task<Greeting?> ReadAsync(Stream stream, CancellationToken cancellation)
+    {
+        var head = new byte[HeadBytes];
+        if (await stream.ReadAtLeastAsync(head, HeadBytes, throwOnEndOfStream: false, cancellation).ConfigureAwait(false) == 0) return null;
+        int restBytes = BinaryPrimitives.ReadInt32LittleEndian(head) - (HeadBytes - sizeof(int));
+        if (restBytes is < 0 or > FrameBytesMax || !head.AsSpan(5).StartsWith(Magic))
+            throw new InvalidDataException("it does not speak the protocol of the remoting port");
+        var rest = new byte[restBytes];
+        await stream.ReadExactlyAsync(rest, cancellation).ConfigureAwait(false);
+        return new Greeting(head[^1], OriginIn(rest));
+    }
+
+    private static byte[] Frame(byte kind) => [HeadBytes - sizeof(int), 0, 0, 0, kind, .. Magic, OwnVersion];
+
+    /// <summary>A text follows its length plus one, in groups of seven bits.</summary>
+    private static Address? OriginIn(byte[] rest)
+    {
+        if (rest.Length < 2) return null;
+        var (start, length) = rest[0] < 0x80 ? (1, rest[0] - 1) : (2, (rest[0] & 0x7F) + (rest[1] << 7) - 1);
+        if (length <= 0 || start + length > rest.Length) return null;
+        var text = rest.AsSpan(start, length);
+        if (text.ContainsAnyExceptInRange((byte)'!', (byte)'~')) return null;
+        return Address.TryParse(Encoding.ASCII.GetString(text), out var origin) ? origin : null;
+    }
+}

@@ -1,0 +1,62 @@
+using System.Net.Security;
+using System.Security.Cryptography.X509Certificates;
+using Akka.Actor.Setup;
+
+namespace Cluster.Actors.Remoting;
+
+/// <summary>
+/// TLS between nodes. A peer's certificate is valid if its chain ends at a trusted root and it has the DNS name of this node's own.
+/// </summary>
+/// <param name="certificate">Asked for each connection, so a renewal needs no restart.</param>
+public sealed class RemotingTls(Func<SslStreamCertificateContext> certificate) : Setup
+{
+    /// <summary>False: any certificate is accepted.</summary>
+    public bool Verifies { get; init; } = true;
+
+    /// <summary>The dialling node has to show a certificate too.</summary>
+    public bool IsMutual { get; init; }
+
+    /// <summary>Null: the roots of the machine.</summary>
+    public X509Certificate2Collection? Roots { get; init; }
+
+    internal Task ConnectAsync(SslStream stream, CancellationToken cancellation)
+    {
+        var own = certificate();
+        var options = new SslClientAuthenticationOptions
+        {
+            TargetHost = NameOf(own),
+            ClientCertificateContext = own,
+            AllowTlsResume = false, // a resumed session would go on with a certificate that was replaced
+            CertificateChainPolicy = Policy(),
+            RemoteCertificateValidationCallback = (_, _, chain, errors) =>
+                !Verifies || errors == SslPolicyErrors.None ? true : throw new CertificateRefusedException(errors, chain),
+        };
+        return stream.AuthenticateAsClientAsync(options, cancellation);
+    }
+
+    internal Task AcceptAsync(SslStream stream, CancellationToken cancellation)
+    {
+        var own = certificate();
+        var options = new SslServerAuthenticationOptions
+        {
+            ServerCertificateContext = own,
+            ClientCertificateRequired = IsMutual,
+            AllowTlsResume = false,
+            CertificateChainPolicy = Policy(),
+            RemoteCertificateValidationCallback = (_, shown, _, errors) => !IsMutual
+                || (shown is X509Certificate2 peer && (!Verifies || (errors == SslPolicyErrors.None && peer.MatchesHostname(NameOf(own))))),
+        };
+        return stream.AuthenticateAsServerAsync(options, cancellation);
+    }
+
+    private static string NameOf(SslStreamCertificateContext own) =>
+        own.TargetCertificate.GetNameInfo(X509NameType.DnsName, forIssuer: false);
+
+    private X509ChainPolicy? Policy()
+    {
+        if (Roots is null) return null;
+        var policy = new X509ChainPolicy { TrustMode = X509ChainTrustMode.CustomRootTrust, RevocationMode = X509RevocationMode.NoCheck };
+        policy.CustomTrustStore.AddRange(Roots);
+        return policy;
+    }
+}

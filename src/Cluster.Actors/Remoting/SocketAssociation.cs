@@ -1,0 +1,63 @@
+using Akka.Actor;
+using Akka.Dispatch;
+using Akka.Remote.Transport;
+using Google.Protobuf;
+
+namespace Cluster.Actors.Remoting;
+
+/// <summary>One connection after its greetings. Remoting hears of its end once, behind its last frame.</summary>
+internal sealed class SocketAssociation : AssociationHandle
+{
+    /// <summary>How long the last frames may take to leave.</summary>
+    private static readonly TimeSpan Linger = TimeSpan.FromSeconds(1);
+
+    private readonly TaskCompletionSource<Exception?> _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly Stream _stream;
+    private readonly FrameWriter _writer;
+
+    public SocketAssociation(Address local, Address remote, Stream stream) : base(local, remote)
+    {
+        _stream = stream;
+        _writer = new FrameWriter(stream, End);
+    }
+
+    /// <summary>Always true: remoting would keep a refused frame, and all later ones, without a bound.</summary>
+    public override bool Write(ByteString payload)
+    {
+        if (!_writer.TryWrite(payload.Span)) End(new InvalidDataException("it does not read what is sent to it"));
+        return true;
+    }
+
+    [Obsolete("Remoting calls it; use the overload that states a reason.")]
+    public override void Disassociate() => Close();
+
+    /// <summary>Serves the connection and closes it. Returns what ended it, or null for an orderly end.</summary>
+    /// <param name="patience">Remoting may have given up before the connection stood. Then it never takes it.</param>
+    public async Task<Exception?> RunAsync(int frameBytesMax, MessageDispatcher dispatcher, TimeSpan patience, CancellationToken stopping)
+    {
+        using var stream = _stream;
+        using var stop = stopping.Register(Close);
+        _ = ReadAsync(frameBytesMax, dispatcher);
+        await Task.WhenAny(ReadHandlerSource.Task, Task.Delay(patience, stopping)).ConfigureAwait(false);
+        if (!ReadHandlerSource.Task.IsCompleted) Close();
+        return await _ended.Task.ConfigureAwait(false);
+    }
+
+    private async Task ReadAsync(int frameBytesMax, MessageDispatcher dispatcher)
+    {
+        var listener = await ReadHandlerSource.Task.ConfigureAwait(false);
+        new FrameReader(_stream, frameBytesMax, listener, dispatcher, cause =>
+        {
+            End(cause);
+            listener.Notify(new Disassociated(DisassociateInfo.Unknown));
+        }).Start();
+    }
+
+    private void Close()
+    {
+        _writer.Complete();
+        if (!_ended.Task.IsCompleted) _ = Task.Delay(Linger).ContinueWith(_ => End(null), TaskScheduler.Default);
+    }
+
+    private void End(Exception? cause) => _ended.TrySetResult(cause);
+}

@@ -1,0 +1,237 @@
+using System.Net;
+using System.Net.Security;
+using System.Net.Sockets;
+using System.Security.Authentication;
+using Akka.Actor;
+using Akka.Configuration;
+using Akka.Event;
+using Akka.Remote.Transport;
+using Cluster.Actors.Dispatch;
+
+namespace Cluster.Actors.Remoting;
+
+/// <summary>
+/// Akka remoting over .NET sockets (docs/formats/remoting.md). Remoting sees a connection only after TLS and the greetings.
+/// A failure ends its own connection and nothing else.
+/// </summary>
+public sealed class SocketTransport : Transport
+{
+    /// <summary>Accepted connections that have not greeted yet. One more closes the oldest, so strangers cannot keep a node out.</summary>
+    internal const int GreetingsMax = 128;
+
+    /// <summary>A node has two for each peer.</summary>
+    private const int AssociationsMax = 1024;
+
+    private static readonly TimeSpan AcceptPause = TimeSpan.FromMilliseconds(50);
+
+    private readonly TransportSettings _settings;
+    private readonly TcpSockets _sockets;
+    private readonly RemotingTls? _tls;
+    private readonly ILoggingAdapter _log;
+    private readonly CancellationTokenSource _stopping = new();
+    private readonly RepeatFilter _strangers = new(TimeSpan.FromMinutes(10));
+    private readonly RepeatFilter _peers = new(TimeSpan.FromHours(1));
+    private readonly List<Socket> _greeting = [];
+
+    /// <summary>
+    /// Addresses that did not answer the last greeting. They have to greet first: protocol 1 logs each greeting that it refuses.
+    /// </summary>
+    private readonly HashSet<Address> _unanswered = [];
+
+    private Socket? _listener;
+    private Address _address = Address.AllSystems;
+    private int _associations;
+
+    public SocketTransport(ActorSystem system, Config config)
+    {
+        (System, Config) = (system, config);
+        _settings = new TransportSettings(system.Settings.Config.GetConfig(TransportSettings.Section));
+        _sockets = new TcpSockets(_settings);
+        _tls = system.Settings.Setup.Get<RemotingTls>() is { HasValue: true } tls ? tls.Value : null;
+        _log = Logging.GetLogger(system.EventStream, "transport");
+        SchemeIdentifier = _tls is null ? "tcp" : "ssl.tcp";
+        MaximumPayloadBytes = _settings.FrameBytesMax - 16; // remoting wraps a payload once more
+    }
+
+    /// <summary>TLS and the greetings take up to three round trips.</summary>
+    private TimeSpan GreetingTimeout => 2 * _settings.ConnectTimeout;
+
+    public override bool IsResponsibleFor(Address remote) => true;
+
+    public override async Task<(Address, TaskCompletionSource<IAssociationEventListener>)> Listen()
+    {
+        _listener = await _sockets.ListenAsync().ConfigureAwait(false);
+        int port = _settings.PublicPort > 0 ? _settings.PublicPort : ((IPEndPoint)_listener.LocalEndPoint!).Port;
+        _address = AddressOf(_settings.PublicHost, port);
+        var remoting = new TaskCompletionSource<IAssociationEventListener>(TaskCreationOptions.RunContinuationsAsynchronously);
+        _ = AcceptAsync(_listener, remoting.Task);
+        return (_address, remoting);
+    }
+
+    public override async Task<AssociationHandle> Associate(Address remoteAddress)
+    {
+        Stream? stream = null;
+        try
+        {
+            var socket = await _sockets.ConnectAsync(remoteAddress.Host!, remoteAddress.Port!.Value, _stopping.Token).ConfigureAwait(false);
+            stream = StreamOf(socket);
+            await GreetAsync(stream, remoteAddress).ConfigureAwait(false);
+            return Serve(stream, remoteAddress);
+        }
+        catch (Exception e)
+        {
+            stream?.Dispose();
+            if (e.GetBaseException() is CertificateRefusedException refused) ReportPeer(remoteAddress, refused.Message);
+            else if (e is AuthenticationException) ReportPeer(remoteAddress, "the TLS handshake failed; use cluster.tls on all nodes or none");
+            else if (e is InvalidDataException) ReportPeer(remoteAddress, e.Message);
+            throw new InvalidAssociationException($"no connection to {remoteAddress}: {e.Message}");
+        }
+    }
+
+    public override async Task<bool> Shutdown()
+    {
+        await _stopping.CancelAsync().ConfigureAwait(false);
+        _listener?.Dispose();
+        return true;
+    }
+
+    private async Task GreetAsync(Stream stream, Address remote)
+    {
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token);
+        timeout.CancelAfter(GreetingTimeout);
+        if (stream is SslStream encrypted) await _tls!.ConnectAsync(encrypted, timeout.Token).ConfigureAwait(false);
+        bool greetsFirst;
+        lock (_unanswered) greetsFirst = _unanswered.Count < AssociationsMax && _unanswered.Add(remote);
+        if (greetsFirst) await stream.WriteAsync(Greeting.Hello, timeout.Token).ConfigureAwait(false);
+        try
+        {
+            var greeting = await Greeting.ReadAsync(stream, timeout.Token).ConfigureAwait(false) ?? throw new EndOfStreamException();
+            if (greeting.Version != Greeting.OwnVersion) throw new InvalidDataException(OtherProtocol(greeting));
+        }
+        catch (OperationCanceledException) when (!greetsFirst && !_stopping.IsCancellationRequested)
+        {
+            if (_peers.IsNew($"{remote.Host}:{remote.Port}"))
+                _log.Warning("akka.{0} accepts connections and does not greet: {1}", remote, "it hangs, expects TLS or runs a release with remoting protocol 1");
+            throw;
+        }
+
+        lock (_unanswered) _unanswered.Remove(remote);
+        if (!greetsFirst) await stream.WriteAsync(Greeting.Hello, timeout.Token).ConfigureAwait(false);
+    }
+
+    private async Task AcceptAsync(Socket listener, Task<IAssociationEventListener> started)
+    {
+        var remoting = await started.ConfigureAwait(false);
+        while (!_stopping.IsCancellationRequested)
+        {
+            try
+            {
+                var socket = await listener.AcceptAsync(_stopping.Token).ConfigureAwait(false);
+                _ = WelcomeAsync(socket, (IPEndPoint)socket.RemoteEndPoint!, remoting);
+            }
+            catch (Exception) when (_stopping.IsCancellationRequested)
+            {
+                return;
+            }
+            catch (SocketException e)
+            {
+                if (_strangers.IsNew(e.Message)) _log.Warning("cannot accept a connection: {0}", e.Message);
+                await Task.Delay(AcceptPause).ConfigureAwait(false);
+            }
+        }
+    }
+
+    private async Task WelcomeAsync(Socket socket, IPEndPoint from, IAssociationEventListener remoting)
+    {
+        var remote = AddressOf(from.Address.ToString(), from.Port);
+        IDisposable? owned = socket;
+        BeginGreeting(socket);
+        try
+        {
+            _sockets.Configure(socket);
+            var stream = StreamOf(socket);
+            owned = stream;
+            using var timeout = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token);
+            timeout.CancelAfter(GreetingTimeout);
+            if (stream is SslStream encrypted) await _tls!.AcceptAsync(encrypted, timeout.Token).ConfigureAwait(false);
+            await stream.WriteAsync(Greeting.Welcome, timeout.Token).ConfigureAwait(false);
+            if (await Greeting.ReadAsync(stream, timeout.Token).ConfigureAwait(false) is not { } greeting) return;
+            if (greeting.Version != Greeting.OwnVersion)
+            {
+                ReportPeer(greeting.Origin ?? throw new InvalidDataException(OtherProtocol(greeting)), OtherProtocol(greeting));
+                return;
+            }
+
+            if (Volatile.Read(ref _associations) >= AssociationsMax) throw new InvalidDataException($"{AssociationsMax} are open already");
+            remoting.Notify(new InboundAssociation(Serve(stream, remote)));
+            owned = null;
+        }
+        catch (Exception e)
+        {
+            ReportEnd(remote, e);
+        }
+        finally
+        {
+            lock (_greeting) _greeting.Remove(socket);
+            owned?.Dispose();
+        }
+    }
+
+    private void BeginGreeting(Socket socket)
+    {
+        Socket oldest;
+        lock (_greeting)
+        {
+            _greeting.Add(socket);
+            if (_greeting.Count <= GreetingsMax) return;
+            oldest = _greeting[0];
+            _greeting.RemoveAt(0);
+        }
+
+        oldest.Dispose();
+    }
+
+    private SocketAssociation Serve(Stream stream, Address remote)
+    {
+        var association = new SocketAssociation(_address, remote, stream);
+        _ = RunAsync();
+        return association;
+
+        async Task RunAsync()
+        {
+            Interlocked.Increment(ref _associations);
+            var dispatcher = System.Dispatchers.Lookup(BatchingExecutor.DispatcherId);
+            var cause = await association.RunAsync(_settings.FrameBytesMax, dispatcher, GreetingTimeout, _stopping.Token).ConfigureAwait(false);
+            Interlocked.Decrement(ref _associations);
+            if (cause is not null) ReportEnd(remote, cause);
+        }
+    }
+
+    private Stream StreamOf(Socket socket)
+    {
+        var plain = new NetworkStream(socket, ownsSocket: true);
+        return _tls is null ? plain : new SslStream(plain);
+    }
+
+    private Address AddressOf(string host, int port) =>
+        new(SchemeIdentifier, System.Name, host.Contains(':') && host[0] != '[' ? $"[{host}]" : host, port);
+
+    private static string OtherProtocol(Greeting greeting) =>
+        $"it speaks remoting protocol {greeting.Version}, and this node {Greeting.OwnVersion}; stop all nodes and start all on one release";
+
+    private void ReportPeer(Address peer, string cause)
+    {
+        string name = $"{peer.Host}:{peer.Port}";
+        _peers.IsNew(name); // a known cause makes the guess needless
+        if (_peers.IsNew(name + cause)) _log.Error("no connection to {0}: {1}", peer.WithProtocol($"akka.{SchemeIdentifier}"), cause);
+    }
+
+    /// <summary>Probes and broken connections are no news: the peer links report nodes that are lost.</summary>
+    private void ReportEnd(Address remote, Exception cause)
+    {
+        bool isRoutine = cause is IOException or SocketException or OperationCanceledException or ObjectDisposedException;
+        var level = isRoutine || !_strangers.IsNew(remote.Host + cause.GetType().Name) ? LogLevel.DebugLevel : LogLevel.WarningLevel;
+        string tls = cause is AuthenticationException ? "TLS: " : "";
+        _log.Log(level, null, $"closed a connection with {remote.Host}: {tls}{cause.GetBaseException().Message}");
+    }
+}

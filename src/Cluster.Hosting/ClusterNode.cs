@@ -1,0 +1,134 @@
+using System.Globalization;
+using Cluster.Actors.Topology;
+using Cluster.Node.Hosting;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
+
+namespace Cluster.Hosting;
+
+/// <summary>
+/// A node inside this process. It leaves signals, the console and the thread pool's settings alone, and several may run side by side.
+/// </summary>
+public sealed class ClusterNode : IAsyncDisposable, IDisposable
+{
+    private readonly ClusterOptions _options;
+    private readonly NodeLoggerFactory _logs;
+    private readonly string? _temporaryFolder;
+    private readonly TaskCompletionSource<NodeHost> _listening = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource _stop = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly Lazy<Task> _life;
+    private volatile Exception? _failure;
+
+    internal ClusterNode(ClusterOptions options, ILoggerFactory logs, string? temporaryFolder = null)
+    {
+        _options = options;
+        _logs = new NodeLoggerFactory(logs);
+        _temporaryFolder = temporaryFolder;
+        _life = new Lazy<Task>(() =>
+        {
+            // The node outlives its caller, whose log scopes, activity and synchronization context it must not inherit.
+            using (ExecutionContext.SuppressFlow()) return Task.Run(RunAsync);
+        });
+    }
+
+    /// <summary>"HOST:PORT" for Redis clients. Like the other addresses, it is known once the node is ready.</summary>
+    public string Endpoint => Self.Resp;
+
+    /// <summary>Where the node serves health, metrics and administration.</summary>
+    public Uri HttpAddress => new($"http://{Self.Http}");
+
+    /// <summary>What another node lists in <see cref="ClusterOptions.SeedNodes"/> to join this one.</summary>
+    public string SeedAddress => Self.Remote;
+
+    /// <summary>Null while the node serves clients.</summary>
+    internal string? NotReadyBecause =>
+        _failure?.Message ?? (_ended.Task.IsCompleted ? "stopped" : Host is { } host ? host.Health.NotReadyBecause : "starting");
+
+    private NodeHost? Host => _listening.Task.IsCompleted ? _listening.Task.Result : null;
+
+    private NodeEntry Self => Host?.Ready is { IsCompleted: true } ready
+        ? ready.Result
+        : throw new InvalidOperationException($"The node is not ready: start the host first, or await {nameof(WaitUntilReadyAsync)}.");
+
+    /// <summary>Starts a node for a test: with a unique name, on free ports, and in a temporary folder that is deleted with it.</summary>
+    /// <param name="configure">Changes these presets. A data folder that it names is kept.</param>
+    /// <param name="loggerFactory">Receives the node's log. Without one nothing is logged.</param>
+    /// <param name="cancellationToken">Ends the wait and stops the node.</param>
+    /// <exception cref="ClusterNodeException">The node cannot run.</exception>
+    public static async Task<ClusterNode> StartAsync(
+        Action<ClusterOptions>? configure = null, ILoggerFactory? loggerFactory = null, CancellationToken cancellationToken = default)
+    {
+        string id = Guid.NewGuid().ToString("N");
+        string folder = Path.Combine(Path.GetTempPath(), $"cluster-{id}");
+        var options = new ClusterOptions { NodeName = $"node-{id[..8]}", DataDirectory = folder, Port = 0, HttpPort = 0, RemotingPort = 0 };
+        configure?.Invoke(options);
+        var node = new ClusterNode(options, loggerFactory ?? NullLoggerFactory.Instance, folder);
+        await node.LaunchAsync(cancellationToken).ConfigureAwait(false);
+        return node;
+    }
+
+    /// <summary>Waits until the node is in a cluster and has opened its shards. A new cluster needs all its founders for that.</summary>
+    /// <exception cref="ClusterNodeException">The node has stopped.</exception>
+    public async Task WaitUntilReadyAsync(CancellationToken cancellationToken = default)
+    {
+        await WaitAsync(_listening.Task, cancellationToken).ConfigureAwait(false);
+        await WaitAsync(Host!.Ready, cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <summary>Hands the node's leaderships to other nodes, closes its ports and releases its data folder.</summary>
+    public ValueTask DisposeAsync()
+    {
+        _stop.TrySetResult();
+        return new ValueTask(_life.Value);
+    }
+
+    /// <inheritdoc cref="DisposeAsync"/>
+    public void Dispose() => DisposeAsync().AsTask().GetAwaiter().GetResult();
+
+    internal async Task LaunchAsync(CancellationToken cancellation)
+    {
+        _ = _life.Value;
+        try
+        {
+            await WaitAsync(_listening.Task, cancellation).ConfigureAwait(false);
+            if (_options.WaitUntilReady) await WaitUntilReadyAsync(cancellation).ConfigureAwait(false);
+        }
+        catch
+        {
+            await DisposeAsync().ConfigureAwait(false);
+            throw;
+        }
+    }
+
+    private async Task WaitAsync(Task step, CancellationToken cancellation)
+    {
+        await Task.WhenAny(step, _ended.Task).WaitAsync(cancellation).ConfigureAwait(false);
+        if (_ended.Task.IsCompleted) throw new ClusterNodeException(_failure?.Message ?? "The node was stopped.", _failure);
+    }
+
+    private async Task RunAsync()
+    {
+        // Holds for this flow of control only.
+        CultureInfo.CurrentCulture = CultureInfo.InvariantCulture;
+        try
+        {
+            if (_stop.Task.IsCompleted) return;
+            await using var host = new NodeHost(_options.Load(), TextWriter.Null, _logs);
+            await host.StartAsync().ConfigureAwait(false);
+            _listening.SetResult(host);
+            await host.RunAsync(_stop.Task).ConfigureAwait(false);
+        }
+        catch (Exception e)
+        {
+            // Where the program would exit, the application goes on. The start or the health check reports the failure.
+            _failure = e;
+            _logs.CreateLogger("node").LogCritical(e, "the node has stopped: {Cause}", e.Message);
+        }
+        finally
+        {
+            _ended.SetResult();
+            if (Directory.Exists(_temporaryFolder)) Directory.Delete(_temporaryFolder, recursive: true);
+        }
+    }
+}

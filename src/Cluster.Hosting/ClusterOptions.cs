@@ -1,0 +1,64 @@
+using System.Globalization;
+using Cluster.Node.Configuration;
+
+namespace Cluster.Hosting;
+
+/// <summary>
+/// The settings of an embedded node. The properties override <see cref="ConfigFiles"/>, and <see cref="Settings"/> overrides both.
+/// </summary>
+public sealed class ClusterOptions
+{
+    /// <summary>Unique in the cluster. The default is "node-1".</summary>
+    public string? NodeName { get; set; }
+
+    /// <summary>The folder of this node's data. The default is "data" in the working directory.</summary>
+    public string? DataDirectory { get; set; }
+
+    /// <summary>The port for Redis clients. The default is 7379; 0 takes a free one.</summary>
+    public int? Port { get; set; }
+
+    /// <summary>The port for health, metrics and administration. The default is 8379; 0 takes a free one.</summary>
+    public int? HttpPort { get; set; }
+
+    /// <summary>The port for other nodes. The default is 4053; 0 takes a free one.</summary>
+    public int? RemotingPort { get; set; }
+
+    /// <summary>Nodes to contact first, as "akka.tcp://cluster@HOST:PORT". Without any the node forms a cluster of its own.</summary>
+    public IList<string> SeedNodes { get; } = [];
+
+    /// <summary>How many nodes form a new cluster together. By default a node with seed nodes only joins.</summary>
+    public int? BootstrapExpect { get; set; }
+
+    /// <summary>HOCON files. Later ones override earlier ones.</summary>
+    public IList<string> ConfigFiles { get; } = [];
+
+    /// <summary>Any key of reference.conf, with its value as -D takes it on the command line.</summary>
+    public IDictionary<string, string> Settings { get; } = new Dictionary<string, string>();
+
+    /// <summary>Whether the start waits for <see cref="ClusterNode.WaitUntilReadyAsync"/>. The default is true.</summary>
+    public bool WaitUntilReady { get; set; } = true;
+
+    internal LoadedSettings Load()
+    {
+        (string Key, string? Value)[] definitions =
+        [
+            ("cluster.node-name", Text(NodeName)),
+            ("cluster.data-dir", Text(DataDirectory)),
+            ("cluster.resp.port", Number(Port)),
+            ("cluster.http.port", Number(HttpPort)),
+            ("akka.remote.dot-netty.tcp.port", Number(RemotingPort)),
+            ("cluster.bootstrap-expect", Number(BootstrapExpect)),
+            ("akka.cluster.seed-nodes", SeedNodes.Count == 0 ? null : $"[{string.Join(',', SeedNodes.Select(Text))}]"),
+            .. Settings.Select(setting => (setting.Key, setting.Value ?? throw new SettingsException($"{setting.Key}: the value is null"))),
+            // The process belongs to the application, whatever a file says.
+            ("akka.coordinated-shutdown.exit-clr", "off"),
+            ("akka.coordinated-shutdown.run-by-clr-shutdown-hook", "off"),
+        ];
+        var given = definitions.Where(pair => pair.Value is not null).Select(pair => $"{pair.Key}={pair.Value}");
+        return SettingsLoader.Load([.. ConfigFiles], [.. given], dataDir: null);
+    }
+
+    private static string? Text(string? text) => text is null ? null : Definition.Quote(text);
+
+    private static string? Number(int? number) => number?.ToString(CultureInfo.InvariantCulture);
+}

@@ -1,0 +1,159 @@
+using System.Globalization;
+using System.Net;
+using System.Net.Sockets;
+using Cluster.Node.Tests;
+using Xunit;
+using Xunit.Abstractions;
+
+namespace Cluster.Hosting.Tests;
+
+public class ClusterNodeTests(ITestOutputHelper output)
+{
+    [Fact]
+    public async Task Nodes_side_by_side_have_their_own_data_and_delete_their_folders()
+    {
+        string? folder = null;
+        var starting = ClusterNode.StartAsync(options => folder = options.DataDirectory);
+        await using var other = await ClusterNode.StartAsync();
+        await using var node = await starting;
+        Assert.Equal("+OK", await node.CallAsync("SET a 1"));
+        Assert.True(Directory.Exists(folder));
+        await node.DisposeAsync();
+        Assert.False(Directory.Exists(folder));
+        Assert.Equal("$-1", await other.CallAsync("GET a"));
+        await Assert.ThrowsAsync<ClusterNodeException>(() => node.WaitUntilReadyAsync());
+    }
+
+    [Fact]
+    public async Task A_node_joins_another_in_the_same_process()
+    {
+        await using var first = await ClusterNode.StartAsync();
+        Assert.Equal("+OK", await first.CallAsync("SET a 1"));
+        await using var second = await ClusterNode.StartAsync(options => options.SeedNodes.Add(first.SeedAddress));
+        Assert.Equal("1", await second.CallAsync("GET a"));
+        await Task.WhenAll(first.DisposeAsync().AsTask(), second.DisposeAsync().AsTask());
+    }
+
+    /// <summary>Turkish has other cases of i and a decimal comma, Swedish another minus sign, Saudi Arabic another calendar.</summary>
+    [Fact]
+    public async Task A_named_folder_keeps_its_data_under_any_culture_of_the_application()
+    {
+        using var folder = new TemporaryFolder();
+        string[] expected = [":-1", ":-2", ":-3"];
+        try
+        {
+            foreach (var (culture, reply) in new[] { "tr-TR", "sv-SE", "ar-SA" }.Zip(expected))
+            {
+                CultureInfo.DefaultThreadCurrentCulture = new CultureInfo(culture);
+                await using var node = await ClusterNode.StartAsync(options => options.DataDirectory = folder.Path);
+                Assert.Equal(reply, await node.CallAsync("incrby n -1"));
+                Assert.Equal(reply[1..], await node.CallAsync("get n"));
+                Assert.Equal(":-1", await node.CallAsync("ttl n"));
+                Assert.Equal("+OK", await node.CallAsync("client setinfo lib-name x"));
+            }
+        }
+        finally
+        {
+            CultureInfo.DefaultThreadCurrentCulture = null;
+        }
+    }
+
+    [Fact]
+    public async Task A_failed_start_names_its_cause_and_releases_the_folder()
+    {
+        using var folder = new TemporaryFolder();
+        using var occupant = new TcpListener(IPAddress.Loopback, 0);
+        occupant.Start();
+        int port = ((IPEndPoint)occupant.LocalEndpoint).Port;
+        Action<ClusterOptions> inFolder = options => options.DataDirectory = folder.Path;
+        async Task FailsAsync(string cause, Action<ClusterOptions>? fault) =>
+            Assert.Contains(cause, (await Assert.ThrowsAsync<ClusterNodeException>(() => ClusterNode.StartAsync(inFolder + fault))).Message);
+
+        await FailsAsync("did you mean cluster.shards?", options => options.Settings["cluster.shard"] = "1");
+        await FailsAsync("cluster.resp.port", options => options.Port = port);
+        await FailsAsync("cluster.http.port", options => options.HttpPort = port);
+        await FailsAsync("tcp.port", options => options.RemotingPort = port);
+        await using var node = await ClusterNode.StartAsync(inFolder);
+        await FailsAsync("is in use by process", null);
+        Assert.Equal("+OK", await node.CallAsync("SET a 1"));
+    }
+
+    [Fact]
+    public async Task A_cancelled_start_stops_a_node_that_waits_for_its_seed()
+    {
+        using var seed = new TcpListener(IPAddress.Loopback, 0);
+        seed.Start();
+        using var cancellation = new CancellationTokenSource();
+        string? folder = null;
+        var starting = ClusterNode.StartAsync(
+            options =>
+            {
+                folder = options.DataDirectory;
+                options.SeedNodes.Add($"akka.tcp://cluster@{seed.LocalEndpoint}");
+            },
+            cancellationToken: cancellation.Token);
+        (await seed.AcceptSocketAsync().WaitAsync(Client.Patience)).Dispose();
+        seed.Stop();
+        await cancellation.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => starting);
+        Assert.False(Directory.Exists(folder));
+    }
+
+    [Fact]
+    public async Task A_stopped_node_leaves_no_threads_open_files_or_console_output()
+    {
+        using var folder = new TemporaryFolder();
+        var (stdout, stderr, console) = (Console.Out, Console.Error, new StringWriter());
+        Console.SetOut(console);
+        Console.SetError(console);
+        try
+        {
+            await RunNodeAsync(folder.Path); // The runtime starts some threads once.
+            string[] before = Threads();
+            await RunNodeAsync(folder.Path);
+            await Client.EventuallyAsync(() =>
+            {
+                Assert.Empty(Threads().Except(before));
+                var files = new DirectoryInfo("/proc/self/fd").GetFileSystemInfos().Select(file => file.LinkTarget ?? "");
+                Assert.DoesNotContain(files, file => file.StartsWith(folder.Path, StringComparison.Ordinal));
+                return Task.CompletedTask;
+            });
+            Assert.Equal("", console.ToString());
+        }
+        finally
+        {
+            Console.SetOut(stdout);
+            Console.SetError(stderr);
+        }
+    }
+
+    private async Task RunNodeAsync(string folder)
+    {
+        var watch = System.Diagnostics.Stopwatch.StartNew();
+        await using var node = await ClusterNode.StartAsync(options =>
+        {
+            options.DataDirectory = Path.Combine(folder, "data");
+            options.Settings["cluster.archive.url"] = Path.Combine(folder, "archive");
+            options.Settings["akka.coordinated-shutdown.exit-clr"] = "on";
+        });
+        output.WriteLine($"ready after {watch.ElapsedMilliseconds} ms");
+        Assert.Equal("+OK", await node.CallAsync("SET a 1"));
+        await node.DisposeAsync();
+        output.WriteLine($"stopped after {watch.ElapsedMilliseconds} ms");
+    }
+
+    /// <summary>Id and name of each thread that is not the runtime's.</summary>
+    private static string[] Threads()
+    {
+        try
+        {
+            return [.. Directory.GetDirectories("/proc/self/task")
+                .Select(task => $"{Path.GetFileName(task)} {File.ReadAllText($"{task}/comm")}")
+                .Where(thread => !thread.Contains(".NET", StringComparison.Ordinal))];
+        }
+        catch (IOException)
+        {
+            return Threads(); // One has just ended.
+        }
+    }
+}

@@ -51,7 +51,12 @@ public partial class TidyTests
             }
     }
 
-    private static IEnumerable<string> Product() => Repository.Sources("src").Concat(Repository.Sources("akka")).Concat(Repository.Sources("tests"));
+    [Fact]
+    public void The_page_of_the_persistence_plugin_shows_the_compiled_example() => Assert.Contains(
+        File.ReadAllText(Repository.Path("examples", "akka-persistence", "Program.cs")),
+        File.ReadAllText(Repository.Path("docs", "akka-persistence.md")));
+
+    private static IEnumerable<string> Product() => Repository.Sources("src").Concat(Repository.Sources("tests"));
 
     private static IEnumerable<string> Documents(string folder) =>
         Directory.Exists(Repository.Path(folder)) ? Directory.EnumerateFiles(Repository.Path(folder), "*.md", SearchOption.AllDirectories) : [];

@@ -1,5 +1,6 @@
 using Cluster.Actors.Slots;
 using Cluster.Actors.Time;
+using Cluster.Storage;
 using Cluster.Storage.Time;
 
 namespace Cluster.Actors.Shards;

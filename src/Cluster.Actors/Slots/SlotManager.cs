@@ -40,11 +40,11 @@ public sealed class SlotManager : ReceivePersistentActor, IWithTimers
         _configured = new SetSlotLimits(configured.Records, configured.Bytes, configured.IdleMicros);
         _state = new SlotManagerState(IsSet: false, _configured, []);
         Recover<SnapshotOffer>(offer => TakeOver((SlotManagerState)offer.Snapshot));
-        Recover<SetSlotLimits>(SetLimits);
+        Recover<SlotLimitsChanged>(changed => SetLimits(changed.Limits));
         Recover<SlotEvent>(Remember);
         Command<Sweep>(_ => Look());
         Command<GetSlotSettings>(_ => Sender.Tell(new SlotSettings(_state.Limits, _state.History)));
-        Command<SetSlotLimits>(limits => Persist(limits, set =>
+        Command<SetSlotLimits>(set => Persist(new SlotLimitsChanged(set), _ =>
         {
             SetLimits(set);
             _log.Info("slots without limits of their own may hold {0} bytes, {1} records, and be unused for {2} s (0: no limit), as asked", set.MaxBytes, set.MaxRecords, set.MaxIdleMicros / 1_000_000);

@@ -1,9 +1,11 @@
 using System.Collections.Immutable;
-using Cluster.Actors.Wire;
 
 namespace Cluster.Actors.Slots;
 
-// What the slot manager of a node is told and answers, local only; and what it persists, in the format of control messages: fields may be added with a default, none changed.
+// What the slot manager of a node is told and answers, local only; and what it persists.
+
+/// <summary>Persisted by <see cref="SlotSerializer"/>. Never a command: remoting decodes these without a proof of the secret.</summary>
+public interface ISlotPayload;
 
 /// <summary>Values are persisted: append only.</summary>
 public enum SlotEventKind
@@ -22,10 +24,13 @@ public enum SlotEventKind
 /// <param name="Restart">The first LSN that it needed.</param>
 /// <param name="Bytes">Of log files that it held.</param>
 /// <param name="Cause">Of a loss.</param>
-public sealed record SlotEvent(long At, int Shard, string Slot, SlotEventKind Kind, long Restart, long Bytes, string Cause) : IControlMessage;
+public sealed record SlotEvent(long At, int Shard, string Slot, SlotEventKind Kind, long Restart, long Bytes, string Cause) : ISlotPayload;
 
 /// <summary>Limits of slots that have none of their own and are no replica's; they take the place of cluster.slots on this node. 0: none. Answered with <see cref="SlotSettings"/> once they are durable.</summary>
-public sealed record SetSlotLimits(long MaxRecords, long MaxBytes, long MaxIdleMicros) : IControlMessage;
+public sealed record SetSlotLimits(long MaxRecords, long MaxBytes, long MaxIdleMicros);
+
+/// <summary>The event of a <see cref="SetSlotLimits"/>.</summary>
+public sealed record SlotLimitsChanged(SetSlotLimits Limits) : ISlotPayload;
 
 /// <summary>Answered with <see cref="SlotSettings"/>.</summary>
 public sealed class GetSlotSettings
@@ -39,4 +44,4 @@ public sealed record SlotSettings(SetSlotLimits Limits, ImmutableArray<SlotEvent
 
 /// <summary>The manager's snapshot.</summary>
 /// <param name="IsSet">The limits were set, and hold whatever is configured.</param>
-public sealed record SlotManagerState(bool IsSet, SetSlotLimits Limits, ImmutableArray<SlotEvent> History) : IControlMessage;
+public sealed record SlotManagerState(bool IsSet, SetSlotLimits Limits, ImmutableArray<SlotEvent> History) : ISlotPayload;

@@ -1,7 +1,6 @@
 using System.Collections.Frozen;
 using Cluster.Actors.Membership;
 using Cluster.Actors.Peers;
-using Cluster.Actors.Slots;
 using Cluster.Actors.Topology;
 
 namespace Cluster.Actors.Wire;
@@ -29,9 +28,6 @@ public static class ControlMessages
         ("topology-request", typeof(TopologyRequest)),
         ("grant-request", typeof(GrantRequest)),
         ("grant-answer", typeof(GrantAnswer)),
-        ("slot-event", typeof(SlotEvent)),
-        ("slot-limits", typeof(SetSlotLimits)),
-        ("slot-manager", typeof(SlotManagerState)),
         ("node-report", typeof(NodeReport)),
         ("node-report-request", typeof(NodeReportRequest)),
         ("cluster-order", typeof(ClusterOrder)),

@@ -18,37 +18,29 @@ namespace Cluster.Actors.Wire;
 /// </summary>
 public sealed class ControlSerializer : SerializerWithStringManifest
 {
-    public const int SerializerId = 102;
+    public const int SerializerId = 104;
 
     /// <summary>Of one message; what remoting carries at most (its maximum-frame-size) is not larger.</summary>
     public const int BytesMax = 4 * 1024 * 1024;
 
     private const char ProvenMark = '+';
 
-    [ThreadStatic]
-    private static bool _onDisk;
+    // Akka's HyperionSerializer writes the same, but reads from bytes only, and so with whatever lengths they announce.
+    private static readonly Lazy<Hyperion.Serializer> Fields = new(() => new Hyperion.Serializer(Hyperion.SerializerOptions.Default
+        .WithTypeFilter(ControlTypeFilter.Instance)
+        .WithDisallowUnsafeType(true)
+        .WithPreserveObjectReferences(false) // a message is a tree
+        .WithVersionTolerance(false))); // names and values carry their own
 
-    private readonly Hyperion.Serializer _fields;
     private readonly SharedSecrets _secrets;
 
     public ControlSerializer(ExtendedActorSystem system) : base(system)
     {
         var setup = system.Settings.Setup.Get<SharedSecretsSetup>();
         _secrets = setup.HasValue ? setup.Value.Secrets : new SharedSecrets();
-        // Akka's HyperionSerializer writes the same, but reads from bytes only, and so with whatever lengths they announce.
-        _fields = new Hyperion.Serializer(Hyperion.SerializerOptions.Default
-            .WithTypeFilter(ControlTypeFilter.Instance)
-            .WithDisallowUnsafeType(true)
-            .WithPreserveObjectReferences(false) // a message is a tree
-            .WithVersionTolerance(false)); // names and values carry their own
     }
 
     public override int Identifier => SerializerId;
-
-    /// <summary>
-    /// While it lasts this thread writes and reads what persistent actors keep on this node's own disk: without proofs, since secrets change and records stay.
-    /// </summary>
-    internal static DiskScope ForDisk() => new(begin: true);
 
     public override string Manifest(object o) => IsProven(o) ? NameOf(o) + ProvenMark : NameOf(o);
 
@@ -60,7 +52,7 @@ public sealed class ControlSerializer : SerializerWithStringManifest
         try
         {
             using var stream = new MemoryStream();
-            _fields.Serialize(shape.Write(obj), stream);
+            Fields.Value.Serialize(shape.Write(obj), stream);
             bytes = stream.ToArray();
         }
         catch (Exception e) when (e is not SerializationException)
@@ -77,7 +69,7 @@ public sealed class ControlSerializer : SerializerWithStringManifest
         bool proven = manifest.EndsWith(ProvenMark);
         if (proven) manifest = manifest[..^1];
         if (bytes.Length > BytesMax) throw new WireFormatException($"a '{manifest}' of {bytes.Length} bytes exceeds {BytesMax}");
-        if (!proven && _secrets.AreNeeded && !_onDisk && ControlMessages.ShapeOf(manifest) != SecretRefusedShape) return new UnprovenMessage(SecretProblem.SenderHasNone);
+        if (!proven && _secrets.AreNeeded && ControlMessages.ShapeOf(manifest) != SecretRefusedShape) return new UnprovenMessage(SecretProblem.SenderHasNone);
         if (proven)
         {
             if (!_secrets.AreNeeded) return new UnprovenMessage(SecretProblem.ReceiverHasNone);
@@ -87,9 +79,14 @@ public sealed class ControlSerializer : SerializerWithStringManifest
         }
 
         var shape = ControlMessages.ShapeOf(manifest) ?? throw new WireFormatException($"unknown control message '{manifest}'");
+        return Read(shape, bytes, manifest);
+    }
+
+    internal static object Read(RecordShape shape, byte[] bytes, string manifest)
+    {
         try
         {
-            return _fields.Deserialize(new ControlBytes(bytes)) is ControlFields fields
+            return Fields.Value.Deserialize(new ControlBytes(bytes)) is ControlFields fields
                 ? shape.Read(fields)
                 : throw new WireFormatException($"a '{manifest}' has no fields");
         }
@@ -105,7 +102,7 @@ public sealed class ControlSerializer : SerializerWithStringManifest
         ControlMessages.NameOf(message.GetType()) ?? throw new ArgumentException($"{message.GetType()} is not a control message of this version");
 
     /// <summary>A refusal goes to somebody who could not check a proof.</summary>
-    private bool IsProven(object message) => _secrets.AreNeeded && !_onDisk && message is not SecretRefused;
+    private bool IsProven(object message) => _secrets.AreNeeded && message is not SecretRefused;
 
     private static byte[] Proven(string name, ReadOnlySpan<byte> bytes)
     {
@@ -115,12 +112,5 @@ public sealed class ControlSerializer : SerializerWithStringManifest
         int at = 1 + Encoding.UTF8.GetBytes(name, all.AsSpan(1));
         bytes.CopyTo(all.AsSpan(at + 1));
         return all;
-    }
-
-    internal readonly ref struct DiskScope
-    {
-        public DiskScope(bool begin) => _onDisk = begin;
-
-        public void Dispose() => _onDisk = false;
     }
 }

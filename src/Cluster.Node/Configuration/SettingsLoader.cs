@@ -23,6 +23,12 @@ public static class SettingsLoader
     private const string TlsPasswordKey = "cluster.tls.password";
     private const string EnableSslKey = "akka.remote.dot-netty.tcp.enable-ssl";
 
+    /// <summary>Cannot be overridden: what the node has stored cannot be read without it.</summary>
+    private const string StoredFormats = """
+        akka.actor.serializers.cluster-slots = "Cluster.Actors.Slots.SlotSerializer, Cluster.Actors"
+        akka.actor.serialization-bindings."Cluster.Actors.Slots.ISlotPayload, Cluster.Actors" = cluster-slots
+        """;
+
     /// <param name="files">Later ones override earlier ones.</param>
     /// <param name="definitions">`key=value`; they override the files, and later ones earlier ones.</param>
     /// <param name="dataDir">Overrides all of them.</param>
@@ -54,7 +60,7 @@ public static class SettingsLoader
         keysRead = reader.KeysRead;
         SettingsRules.Check(settings, warnings);
         // Whoever prints the configuration of the ActorSystem does not print the secret.
-        var akka = ConfigurationFactory.ParseString($"{SeedNodesKey} = []\n{SecretKey} = \"\"\n{RespPasswordKey} = \"\"\n{TlsPasswordKey} = \"\"\n{EnableSslKey} = {(settings.EnableSsl ? "on" : "off")}").WithFallback(PersistenceFolders(merged, settings.DataDir)).WithFallback(merged);
+        var akka = ConfigurationFactory.ParseString($"{StoredFormats}\n{SeedNodesKey} = []\n{SecretKey} = \"\"\n{RespPasswordKey} = \"\"\n{TlsPasswordKey} = \"\"\n{EnableSslKey} = {(settings.EnableSsl ? "on" : "off")}").WithFallback(PersistenceFolders(merged, settings.DataDir)).WithFallback(merged);
         return new LoadedSettings(settings, akka, [.. warnings]);
     }
 

@@ -1,4 +1,4 @@
-using Akka.Contract.Tests.Persistence.Conformance;
+using Cluster.Actors.Tests.Persistence.Conformance;
 
 namespace Cluster.Actors.Tests.Persistence;
 
@@ -11,8 +11,6 @@ public sealed class DurableJournalConformanceTests : JournalConformance
     }
 
     private DurableJournalConformanceTests(PluginFolder folder) : base(folder.Settings) => _folder = folder;
-
-    protected override bool Serializes => true;
 
     protected override void AfterAll()
     {

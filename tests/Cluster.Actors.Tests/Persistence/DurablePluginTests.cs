@@ -1,8 +1,8 @@
 using Akka.Actor;
 using Akka.Configuration;
-using Akka.Contract.Tests.Persistence.Conformance;
 using Akka.Persistence;
-using Cluster.Actors.Persistence;
+using Cluster.Actors.Tests.Persistence.Conformance;
+using Cluster.Persistence;
 using Cluster.Storage;
 using Xunit;
 using TestKit = Akka.TestKit.Xunit2.TestKit;

@@ -1,5 +1,5 @@
 using System.Buffers.Binary;
-using Cluster.Actors.Persistence.Log;
+using Cluster.Persistence.Log;
 using Cluster.Storage;
 using Xunit;
 
@@ -8,7 +8,7 @@ namespace Cluster.Actors.Tests.Persistence;
 /// <summary>Whatever a record says: it is applied, or refused with the one error.</summary>
 public class EntryReplayFuzzTests
 {
-    private static readonly int Rounds = Environment.GetEnvironmentVariable("AKKA_LONG") == "1" ? 1_000_000 : 20_000;
+    private static readonly int Rounds = Environment.GetEnvironmentVariable("CLUSTER_PERSISTENCE_LONG") == "1" ? 1_000_000 : 20_000;
 
     [Fact]
     public void Damaged_records_only_raise_the_typed_error()

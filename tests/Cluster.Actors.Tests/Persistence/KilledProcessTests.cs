@@ -2,8 +2,8 @@ using System.Diagnostics;
 using System.Globalization;
 using Akka.Actor;
 using Akka.Configuration;
-using Akka.Contract.Tests.Persistence.Conformance;
 using Akka.Persistence;
+using Cluster.Actors.Tests.Persistence.Conformance;
 using Xunit;
 
 namespace Cluster.Actors.Tests.Persistence;
@@ -11,7 +11,7 @@ namespace Cluster.Actors.Tests.Persistence;
 /// <summary>A real process with both plugins is killed at random moments and started again on what it left.</summary>
 public sealed class KilledProcessTests : IDisposable
 {
-    private static readonly int Kills = Environment.GetEnvironmentVariable("AKKA_LONG") == "1" ? 200 : 6;
+    private static readonly int Kills = Environment.GetEnvironmentVariable("CLUSTER_PERSISTENCE_LONG") == "1" ? 200 : 6;
 
     private readonly PluginFolder _folder = new();
     private readonly Dictionary<string, Promises> _promises = [];

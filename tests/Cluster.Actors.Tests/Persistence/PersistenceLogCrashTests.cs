@@ -4,7 +4,7 @@ namespace Cluster.Actors.Tests.Persistence;
 
 public class PersistenceLogCrashTests
 {
-    private static readonly bool IsLong = Environment.GetEnvironmentVariable("AKKA_LONG") == "1";
+    private static readonly bool IsLong = Environment.GetEnvironmentVariable("CLUSTER_PERSISTENCE_LONG") == "1";
 
     [Fact]
     public void Nothing_acknowledged_is_lost_and_no_half_batch_is_there_whenever_the_power_fails()

@@ -1,5 +1,5 @@
-using Cluster.Actors.Persistence;
-using Cluster.Actors.Persistence.Log;
+using Cluster.Persistence;
+using Cluster.Persistence.Log;
 using Cluster.Storage;
 using Cluster.Storage.Log;
 using Cluster.TestSupport.Storage;

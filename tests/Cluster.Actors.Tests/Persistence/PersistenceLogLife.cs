@@ -1,5 +1,5 @@
 using System.Text;
-using Cluster.Actors.Persistence.Log;
+using Cluster.Persistence.Log;
 using Cluster.Storage;
 using Cluster.Storage.Log;
 using Cluster.Storage.State;

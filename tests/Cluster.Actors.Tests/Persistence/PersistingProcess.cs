@@ -1,8 +1,8 @@
 using System.Globalization;
 using Akka.Actor;
 using Akka.Configuration;
-using Akka.Contract.Tests.Persistence.Conformance;
 using Akka.Persistence;
+using Cluster.Actors.Tests.Persistence.Conformance;
 
 namespace Cluster.Actors.Tests.Persistence;
 

@@ -23,13 +23,13 @@ internal sealed class PluginFolder : IDisposable
           snapshot-store-plugin-fallback.circuit-breaker.call-timeout = 120s
         }
         cluster.persistence.journal {
-          class = "Cluster.Actors.Persistence.DurableJournal, Cluster.Actors"
+          class = "Cluster.Persistence.DurableJournal, Cluster.Persistence"
           plugin-dispatcher = "akka.actor.default-dispatcher"
           folder = "{{folder}}/journal"
           {{lines}}
         }
         cluster.persistence.snapshot-store {
-          class = "Cluster.Actors.Persistence.DurableSnapshotStore, Cluster.Actors"
+          class = "Cluster.Persistence.DurableSnapshotStore, Cluster.Persistence"
           plugin-dispatcher = "akka.actor.default-dispatcher"
           folder = "{{folder}}/snapshots"
           {{lines}}

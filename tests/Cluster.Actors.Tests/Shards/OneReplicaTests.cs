@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Slots;
+using Cluster.Storage;
 using Xunit;
 
 namespace Cluster.Actors.Tests.Shards;

@@ -82,8 +82,8 @@ public sealed class SlotManagerTests : IDisposable
     {
         const string bindings = """
             akka.actor {
-              serializers.cluster-control = "Cluster.Actors.Wire.ControlSerializer, Cluster.Actors"
-              serialization-bindings { "Cluster.Actors.Wire.IControlMessage, Cluster.Actors" = cluster-control }
+              serializers.cluster-slots = "Cluster.Actors.Slots.SlotSerializer, Cluster.Actors"
+              serialization-bindings { "Cluster.Actors.Slots.ISlotPayload, Cluster.Actors" = cluster-slots }
             }
 
             """;

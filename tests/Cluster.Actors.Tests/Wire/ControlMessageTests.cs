@@ -1,6 +1,5 @@
 using Akka.Actor;
 using Cluster.Actors.Membership;
-using Cluster.Actors.Slots;
 using Cluster.Actors.Topology;
 using Cluster.Actors.Wire;
 using Xunit;
@@ -32,7 +31,7 @@ public sealed class ControlMessageTests(ControlFixture fixture) : IClassFixture<
     [Fact]
     public void A_message_of_plain_fields_comes_back_equal()
     {
-        foreach (var sample in ControlSamples.All.Where(s => s is not (ContactInfo or Propose or ProposalConflict or TopologyCommitted or NodeReport or SlotManagerState)))
+        foreach (var sample in ControlSamples.All.Where(s => s is not (ContactInfo or Propose or ProposalConflict or TopologyCommitted or NodeReport)))
             Assert.Equal(sample, fixture.Serializer.FromBinary(fixture.Serializer.ToBinary(sample), fixture.Serializer.Manifest(sample)));
     }
 

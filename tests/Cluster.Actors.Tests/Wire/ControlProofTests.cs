@@ -51,18 +51,6 @@ public sealed class ControlProofTests : IDisposable
     }
 
     [Fact]
-    public void What_a_node_has_stored_is_lost_when_the_secret_changes()
-    {
-        var message = new GrantRequest(Guid.NewGuid(), 5);
-        var (before, after) = (Serializer("0123456789abcdef-mine"), Serializer("0123456789abcdef-other"));
-        byte[] bytes;
-        string manifest;
-        using (ControlSerializer.ForDisk()) (bytes, manifest) = (before.ToBinary(message), before.Manifest(message));
-        using (ControlSerializer.ForDisk()) Assert.Equal(message, after.FromBinary(bytes, manifest));
-        Assert.Equal(new UnprovenMessage(SecretProblem.SenderHasNone), after.FromBinary(bytes, manifest));
-    }
-
-    [Fact]
     public void Whoever_has_no_secret_is_never_told_so()
     {
         var (mine, none) = (Serializer("0123456789abcdef-mine"), Serializer(""));

@@ -1,6 +1,5 @@
 using Cluster.Actors.Membership;
 using Cluster.Actors.Peers;
-using Cluster.Actors.Slots;
 using Cluster.Actors.Topology;
 using Cluster.Actors.Wire;
 
@@ -32,9 +31,6 @@ internal static class ControlSamples
         new AnnounceRefused("because"),
         new GrantRequest(Guid.NewGuid(), 5),
         new GrantAnswer(Guid.NewGuid(), true, "there"),
-        new SlotEvent(1, 2, "archive", default, 3, 4, "why"),
-        new SetSlotLimits(1, 2, 3),
-        new SlotManagerState(true, new SetSlotLimits(1, 2, 3), [new SlotEvent(1, 2, "archive", default, 3, 4, "why")]),
         new NodeReport(Node.Id, 1, 2, 3, 4, [new LedShard(5, 6, true, [Node.Id], [Guid.NewGuid()])]),
         new NodeReportRequest(),
         new ClusterOrder(1, ClusterVerb.Drain, Node.Id, 2),

@@ -1,3 +1,4 @@
+using Cluster.Storage;
 using Cluster.Storage.State;
 
 namespace Cluster.Actors.Shards;

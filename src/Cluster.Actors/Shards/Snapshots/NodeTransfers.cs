@@ -1,3 +1,5 @@
+using Cluster.Storage;
+
 namespace Cluster.Actors.Shards;
 
 /// <summary>

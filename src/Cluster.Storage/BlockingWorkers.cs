@@ -1,0 +1,70 @@
+using System.Collections.Concurrent;
+
+namespace Cluster.Storage;
+
+/// <summary>Work that may block on the disk. It reports by itself (a message to an actor) and does not throw.</summary>
+public interface IBlockingWork
+{
+    void Run();
+}
+
+/// <summary>
+/// The node's threads for reads that miss memory: a bounded number behind a bounded queue. Scans have threads and a queue of their own,
+/// so no read of a value or of the log waits for one. Owned by the host.
+/// </summary>
+public sealed class BlockingWorkers : IDisposable
+{
+    private readonly BlockingCollection<IBlockingWork> _reads;
+    private readonly BlockingCollection<IBlockingWork> _scans;
+    private readonly List<Thread> _threads = [];
+
+    public BlockingWorkers(int threads = 4, int queueMax = 4096)
+    {
+        _reads = Start("shard-reader", threads, queueMax);
+        _scans = Start("shard-scanner", Math.Max(1, threads / 2), Math.Max(1, queueMax / 4));
+    }
+
+    /// <summary>False if too much waits already (or after the end): the caller refuses or tries again later.</summary>
+    public bool TryRun(IBlockingWork work) => TryAdd(_reads, work);
+
+    /// <summary>As <see cref="TryRun"/>, on the threads for scans.</summary>
+    public bool TryRunScan(IBlockingWork work) => TryAdd(_scans, work);
+
+    public void Dispose()
+    {
+        _reads.CompleteAdding();
+        _scans.CompleteAdding();
+        foreach (var thread in _threads) thread.Join();
+        _reads.Dispose();
+        _scans.Dispose();
+    }
+
+    private static bool TryAdd(BlockingCollection<IBlockingWork> queue, IBlockingWork work)
+    {
+        try
+        {
+            return queue.TryAdd(work);
+        }
+        catch (InvalidOperationException)
+        {
+            return false;
+        }
+    }
+
+    private static void Loop(BlockingCollection<IBlockingWork> queue)
+    {
+        foreach (var work in queue.GetConsumingEnumerable()) work.Run();
+    }
+
+    private BlockingCollection<IBlockingWork> Start(string name, int threads, int queueMax)
+    {
+        var queue = new BlockingCollection<IBlockingWork>(queueMax);
+        for (int i = 0; i < threads; i++)
+        {
+            _threads.Add(new Thread(() => Loop(queue)) { IsBackground = true, Name = $"{name}-{i}" });
+            _threads[^1].Start();
+        }
+
+        return queue;
+    }
+}

@@ -14,7 +14,7 @@ public class ArchitectureTests
 
     [Fact]
     public void Actors_reference_Storage_and_Akka_only() =>
-        Assert.DoesNotContain(References(typeof(Actors.Shards.ShardRouter)), name => !IsRuntime(name) && name is not ("Cluster.Storage" or "Cluster.Persistence" or "Hyperion") && name.Split('.')[0] != "Akka");
+        Assert.DoesNotContain(References(typeof(Actors.Shards.ShardRouter)), name => !IsRuntime(name) && name is not ("Cluster.Storage" or "Cluster.Persistence" or "Hyperion" or "Google.Protobuf") && name.Split('.')[0] != "Akka");
 
     [Fact]
     public void The_persistence_plugin_references_only_Storage_and_Akka_Persistence() => Assert.Equal(

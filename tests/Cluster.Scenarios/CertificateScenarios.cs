@@ -27,7 +27,7 @@ public class CertificateScenarios(ITestOutputHelper output)
                 await load.MoreAsync(100);
                 Certificates.Issue(folder.Path, days: 90 + round);
                 foreach (var node in cluster.All)
-                    await Poll.UntilAsync($"{node.Name} has a new ActorSystem", () => node.Log.Find(0, "in cluster ").Length > round);
+                    await Poll.UntilAsync($"{node.Name} has the new certificate", () => node.Log.Find(0, "was renewed").Length >= round);
                 await cluster.IsWholeUnderLoadAsync();
                 await cluster.AreMembersAsync();
             }
@@ -36,12 +36,59 @@ public class CertificateScenarios(ITestOutputHelper output)
             await load.StopAsync();
             Assert.Equal(0, load.Closed);
             output.WriteLine($"{load.Acknowledged} rounds without an error");
-            foreach (var node in cluster.All) output.WriteLine(string.Join('\n', node.Log.Find(0, "new ActorSystem", "after a pause")));
+            Assert.All(cluster.All, node => Assert.Empty(node.Log.Find(0, "new ActorSystem")));
         }
         catch
         {
             output.WriteLine(cluster.Logs());
             throw;
+        }
+    }
+
+    [Fact]
+    public async Task Two_nodes_serve_beside_one_with_an_expired_certificate_which_returns_when_it_is_renewed()
+    {
+        using var folder = new Folder();
+        string at = folder.Path;
+        IssueForThird(days: 90);
+
+        // A node refuses to start with an expired certificate in cluster.tls, but not with one in Akka's own settings.
+        using var cluster = new EncryptedNodes(at, 3, $"akka.remote.dot-netty.tcp.ssl.certificate.path={at}/third.pem");
+        var (third, others) = (cluster.All[2], cluster.All[..2]);
+        try
+        {
+            await cluster.StartAsync();
+            await cluster.IsWholeAsync();
+            await cluster.AreMembersAsync();
+            await third.KillAsync();
+            await cluster.IsLedByTheLivingAsync();
+            IssueForThird(days: 0);
+            await using var load = new CountingLoad([.. others.Select(node => node.RespPort)]);
+            third.Start();
+            foreach (var node in others) await Poll.UntilAsync($"{node.Name} says why", () => Refusals(node).Length > 0);
+            await load.MoreAsync(2000);
+
+            IssueForThird(days: 80);
+            await third.Process!.ReadyAsync();
+            await cluster.IsWholeUnderLoadAsync();
+            await load.StopAsync();
+            Assert.Equal(0, load.Closed);
+            Assert.All(others, node => Assert.Single(Refusals(node)));
+            Assert.All(others, node => Assert.Empty(node.Log.Find(0, "new ActorSystem")));
+        }
+        catch
+        {
+            output.WriteLine(cluster.Logs());
+            throw;
+        }
+
+        static string[] Refusals(Member node) => node.Log.Find(0, "its certificate is refused: it has expired");
+
+        void IssueForThird(int days)
+        {
+            Certificates.Issue(at, days);
+            File.Move($"{at}/node.pem", $"{at}/third.pem", overwrite: true);
+            Certificates.Issue(at, days: 90);
         }
     }
 
@@ -71,7 +118,7 @@ public class CertificateScenarios(ITestOutputHelper output)
 
     private sealed class EncryptedNodes : NodeGroup
     {
-        public EncryptedNodes(string folder, int count)
+        public EncryptedNodes(string folder, int count, params string[] ofLast)
         {
             int[] ports = [.. Enumerable.Range(0, count).Select(_ => Ports.Take())];
 
@@ -81,7 +128,8 @@ public class CertificateScenarios(ITestOutputHelper output)
                 Certificates.SeedNodes(ports), $"cluster.bootstrap-expect={count}", $"cluster.secret-file={folder}/secret",
                 $"cluster.tls.certificate={folder}/node.pem", "cluster.election-timeout=2s", "cluster.write-timeout=15s",
             ];
-            All = [.. ports.Select((port, i) => new Member($"node-{i + 1}", Path.Combine(folder, $"{i + 1}"), port, common))];
+            All = [.. ports.Select((port, i) =>
+                new Member($"node-{i + 1}", Path.Combine(folder, $"{i + 1}"), port, i == count - 1 ? [.. common, .. ofLast] : common))];
             foreach (var node in All) node.Variables["SSL_CERT_FILE"] = Path.Combine(folder, "authority.pem");
         }
     }

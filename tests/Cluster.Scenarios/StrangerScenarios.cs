@@ -70,7 +70,7 @@ public class StrangerScenarios(ITestOutputHelper output)
             await Task.WhenAll(nodes.Select(node => node.StartAsync()));
             int process = nodes[0].Process!.Id;
             Issue(folder.Path, days: 80);
-            await Poll.UntilAsync("a node shows the renewed certificate", () => nodes.Any(node => node.Process!.Errors.Any(line => line.Contains("building a new ActorSystem: the certificate was renewed", StringComparison.Ordinal))));
+            await Poll.UntilAsync("a node shows the renewed certificate", () => nodes.Any(node => node.Process!.Errors.Any(line => line.Contains("was renewed", StringComparison.Ordinal))));
             using (var client = nodes[0].Connect())
                 await Poll.UntilAsync("writes go on", async () => (await client.AnswerAsync("SET", "renewed", "1")).IsOk ? null : "refused");
             Assert.Equal(process, nodes[0].Process!.Id);

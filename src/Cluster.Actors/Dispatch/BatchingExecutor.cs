@@ -78,7 +78,7 @@ public sealed class BatchingExecutor(string id) : ExecutorService(id), IThreadPo
 
         _use = ThreadUse.Worker;
         long until = Stopwatch.GetTimestamp() + Quantum;
-        while (TakeOrLeave(Stopwatch.GetTimestamp() > until) is { } turn) turn.Run();
+        for (bool mustLeave = false; TakeOrLeave(mustLeave) is { } turn; mustLeave = Stopwatch.GetTimestamp() > until) turn.Run();
         _use = ThreadUse.None;
     }
 

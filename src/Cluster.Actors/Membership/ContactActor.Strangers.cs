@@ -1,6 +1,4 @@
-using System.Security.Authentication;
 using Akka.Event;
-using Akka.Remote;
 using Cluster.Actors.Wire;
 
 namespace Cluster.Actors.Membership;
@@ -66,14 +64,6 @@ public sealed partial class ContactActor
             _ => "it has no shared secret, and this node has one",
         };
         Quarrel($"nothing is exchanged with {other}: {cause}; set the same cluster.secret on both", key: $"secret {other}");
-    }
-
-    /// <summary>Nodes that are away are no news. One that cannot prove who it is does not get better by waiting.</summary>
-    private void OnNoConnection(AssociationErrorEvent failure)
-    {
-        if (failure.IsInbound) return;
-        for (var cause = failure.Cause; cause is not null; cause = cause.InnerException)
-            if (cause is AuthenticationException) Quarrel($"no connection to {failure.RemoteAddress}: its certificate is refused: it has expired, or its authority or DNS name is not the one known here; renew it there, or name the authority here (SSL_CERT_FILE)", key: $"certificate {failure.RemoteAddress}");
     }
 
     /// <param name="key">What the line is about, if it can be said in several ways.</param>

@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.Event;
-using Akka.Remote;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Topology;
 using Cluster.Actors.Wire;
@@ -77,7 +76,6 @@ public sealed partial class ContactActor : ReceiveActor, IWithTimers
         Receive<GrantAnswer>(OnGrantAnswer);
         Receive<UnprovenMessage>(OnUnproven);
         Receive<SecretRefused>(OnSecretRefused);
-        Receive<AssociationErrorEvent>(OnNoConnection);
     }
 
     public ITimerScheduler Timers { get; set; } = null!;
@@ -90,7 +88,6 @@ public sealed partial class ContactActor : ReceiveActor, IWithTimers
     protected override void PreStart()
     {
         Timers.StartPeriodicTimer("tick", Tick.Instance, TickInterval);
-        Context.System.EventStream.Subscribe(Self, typeof(AssociationErrorEvent));
         OnTick();
     }
 

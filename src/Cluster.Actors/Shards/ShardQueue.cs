@@ -13,31 +13,20 @@ public sealed class ShardQueue(int shard, int batchesMax, long bytesMax)
     private int _count;
     private long _bytes;
     private int _wakePending;
-    private int _unanswered;
-    private int _paused;
 
     public int Shard { get; } = shard;
 
-    /// <summary>An actor serves the queue; without one puts are refused, except during a pause.</summary>
+    /// <summary>An actor serves the queue; without one puts are refused.</summary>
     public bool IsServed => Volatile.Read(ref _wake) is not null;
 
-    /// <summary>Batches that the actor may take: none during a pause.</summary>
-    public int Count => IsPaused ? 0 : Volatile.Read(ref _count);
-
-    /// <summary>Batches that were taken and are not complete. Once a pause has seen zero, none is under way until it ends.</summary>
-    public int Unanswered => Volatile.Read(ref _unanswered);
-
-    private bool IsPaused => Volatile.Read(ref _paused) != 0;
-
-    // Read twice, so that neither the begin nor the end of a pause between the reads looks like a queue without an actor.
-    private bool IsAbandoned => !IsServed && !IsPaused && !IsServed;
+    public int Count => Volatile.Read(ref _count);
 
     /// <summary>True if the batch is now the shard's; false if the queue is full or nobody serves it, and the caller keeps the batch.</summary>
     public bool TryPut(CommandBatch batch)
     {
         // Also of one that is refused: an unknown outcome names its shard.
         batch.Shard = Shard;
-        if (IsAbandoned) return false;
+        if (!IsServed) return false;
         long bytes = batch.ArgumentBytes;
         if (Interlocked.Increment(ref _count) > batchesMax)
         {
@@ -53,7 +42,7 @@ public sealed class ShardQueue(int shard, int batchesMax, long bytesMax)
         }
         _batches.Enqueue(batch);
         if (Interlocked.Exchange(ref _wakePending, 1) == 0) Volatile.Read(ref _wake)?.Invoke();
-        RefuseIfAbandoned(); // the actor, or the pause, may have ended since the first look
+        RefuseIfAbandoned(); // the actor may have ended since the first look
         return true;
     }
 
@@ -62,16 +51,7 @@ public sealed class ShardQueue(int shard, int batchesMax, long bytesMax)
 
     public bool TryTake(out CommandBatch batch)
     {
-        // Counted before the look at the pause: either the pause sees this batch, or this call sees the pause.
-        Interlocked.Increment(ref _unanswered);
-        if (IsPaused || !_batches.TryDequeue(out batch!))
-        {
-            NoteAnswered();
-            batch = null!;
-            return false;
-        }
-
-        batch.Progress.TakenFrom = this;
+        if (!_batches.TryDequeue(out batch!)) return false;
         Interlocked.Decrement(ref _count);
         Interlocked.Add(ref _bytes, -batch.ArgumentBytes);
         return true;
@@ -87,22 +67,9 @@ public sealed class ShardQueue(int shard, int batchesMax, long bytesMax)
     /// <summary>The consumer is gone; puts are refused until the next one attaches. What is queued stays for it.</summary>
     public void Detach(Action wake) => Interlocked.CompareExchange(ref _wake, null, wake);
 
-    /// <summary>Batches wait here, within the limits, while the actor is replaced. Their time-outs run on.</summary>
-    public void Pause() => Interlocked.Exchange(ref _paused, 1);
-
-    /// <summary>Gives what has waited to the actor, or refuses it if there is none.</summary>
-    public void Resume()
-    {
-        Interlocked.Exchange(ref _paused, 0);
-        Volatile.Read(ref _wake)?.Invoke();
-        RefuseIfAbandoned();
-    }
-
-    internal void NoteAnswered() => Interlocked.Decrement(ref _unanswered);
-
     private void RefuseIfAbandoned()
     {
-        while (IsAbandoned && TryTake(out var batch))
+        while (!IsServed && TryTake(out var batch))
         {
             batch.RefuseUnanswered(ShardErrors.Stopping);
             batch.Complete();

@@ -23,9 +23,6 @@ public sealed class ShardRouter
     /// <summary>One for all shards: their replies share the node's memory and links.</summary>
     internal ReplyMemory ReplyMemory { get; } = new(TimeProvider.System);
 
-    /// <summary>Of all shards, and that of the orders.</summary>
-    public IEnumerable<ShardQueue> Queues => _queues.Append(_orders);
-
     /// <summary><see cref="ShardId.Meta"/>: orders to the cluster, which the node's topology actor takes.</summary>
     public ShardQueue QueueOf(int shard) => shard == ShardId.Meta ? _orders : _queues[shard];
 

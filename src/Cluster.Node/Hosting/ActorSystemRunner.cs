@@ -1,6 +1,5 @@
 using System.Net;
 using System.Net.Sockets;
-using System.Security.Cryptography.X509Certificates;
 using Akka.Actor;
 using Akka.Actor.Setup;
 using Akka.Configuration;
@@ -28,17 +27,10 @@ internal sealed class ActorSystemRunner(ClusterSettings settings, Config config,
     private readonly ILogger _log = logs.CreateLogger("node");
     private Config _config = config;
     private readonly CancellationTokenSource _stop = new();
-    private volatile TaskCompletionSource<(string Reason, bool IsPlanned)> _rebuild = NewRebuild();
+    private volatile TaskCompletionSource<string> _rebuild = NewRebuild();
     private ActorSystem? _system;
     private Task _running = Task.CompletedTask;
     private RemotingCertificate? _remotingCertificate;
-    private int _rebuilds;
-
-    /// <summary>The certificate that the newest ActorSystem was given.</summary>
-    public X509Certificate2? ShownCertificate => certificate?.Current;
-
-    /// <summary>How often a new ActorSystem has replaced the former.</summary>
-    public int Rebuilds => Volatile.Read(ref _rebuilds);
 
     /// <exception cref="SettingsException">The remoting port is occupied.</exception>
     public void Start()
@@ -50,8 +42,7 @@ internal sealed class ActorSystemRunner(ClusterSettings settings, Config config,
     }
 
     /// <summary>Any thread: this ActorSystem is of no use any more.</summary>
-    /// <param name="isPlanned">Nothing has failed, so there is no back-off.</param>
-    public void Rebuild(string reason, bool isPlanned = false) => _rebuild.TrySetResult((reason, isPlanned));
+    public void Rebuild(string reason) => _rebuild.TrySetResult(reason);
 
     /// <summary>Leaves the cluster and ends the ActorSystem, within the time given.</summary>
     public async Task StopAsync(TimeSpan timeout)
@@ -74,12 +65,10 @@ internal sealed class ActorSystemRunner(ClusterSettings settings, Config config,
             var stopped = Task.Delay(Timeout.Infinite, _stop.Token);
             var first = await Task.WhenAny(system.WhenTerminated, _rebuild.Task, stopped).ConfigureAwait(false);
             if (_stop.IsCancellationRequested) return;
-            var (reason, isPlanned) = first == _rebuild.Task
-                ? await _rebuild.Task.ConfigureAwait(false)
-                : ("it was taken out of the cluster", false);
+            string reason = first == _rebuild.Task ? await _rebuild.Task.ConfigureAwait(false) : "it was taken out of the cluster";
             _log.LogWarning("building a new ActorSystem: {Reason}", reason);
             await Task.WhenAny(TerminateWithoutLeave(system), Task.Delay(TerminateTimeout)).ConfigureAwait(false);
-            if (isPlanned || TimeProvider.System.GetElapsedTime(since) > Settled) pause = ShortestPause;
+            if (TimeProvider.System.GetElapsedTime(since) > Settled) pause = ShortestPause;
             if (!await PauseAsync(pause).ConfigureAwait(false)) return;
             pause = pause * 2 < LongestPause ? pause * 2 : LongestPause;
             while (!TryCreate(out system!))
@@ -108,7 +97,6 @@ internal sealed class ActorSystemRunner(ClusterSettings settings, Config config,
             system = Create();
             _system = system;
             populate(system);
-            Interlocked.Increment(ref _rebuilds);
             return true;
         }
         catch (Exception e)
@@ -167,6 +155,6 @@ internal sealed class ActorSystemRunner(ClusterSettings settings, Config config,
         return null;
     }
 
-    private static TaskCompletionSource<(string Reason, bool IsPlanned)> NewRebuild() =>
+    private static TaskCompletionSource<string> NewRebuild() =>
         new(TaskCreationOptions.RunContinuationsAsynchronously);
 }

@@ -44,7 +44,6 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
     /// <summary>Of everything that shards measure.</summary>
     private readonly TimeProvider _time = BootClock.Instance ?? TimeProvider.System;
     private readonly FeatureRange _levels = FeatureRange.OfThisProcess();
-    private readonly CancellationTokenSource _stopRenewing = new();
     private volatile IActorRef? _guardian;
     private NodeStorage? _storage;
     private RespServices? _resp;
@@ -55,7 +54,6 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
     private NodeContext? _node;
     private ClockKeeper? _clockKeeper;
     private Task _becomingReady = Task.CompletedTask;
-    private Task _renewing = Task.CompletedTask;
     private volatile bool _stopping;
     private int _started;
 
@@ -117,9 +115,6 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         _actors.Start();
         if (_resp.Guard.Limits.ConnectionsMax is var clients && clients < _settings.ClientLimits.ConnectionsMax)
             _log.LogWarning("cluster.resp.max-clients is lowered to {Clients}: raise the limit of open files (ulimit -n)", clients);
-        if (_certificate is null) return;
-        var renewal = new CertificateRenewal(_node!, _actors, HandOverAsync, _settings.WriteTimeout, _log);
-        _renewing = renewal.RunAsync(_certificate, _stopRenewing.Token);
     }
 
     /// <summary>A node that must not run says so before it listens to anybody.</summary>
@@ -246,9 +241,6 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         _secretFile?.Dispose();
         _certificate?.Dispose();
         _health.NotReadyBecause = "stopping";
-        await _stopRenewing.CancelAsync().ConfigureAwait(false);
-        await _renewing.ConfigureAwait(false);
-        _stopRenewing.Dispose();
         if (_listeners is not null) await _listeners.StopAcceptingClientsAsync().ConfigureAwait(false);
         await HandOverAsync().ConfigureAwait(false);
         if (_listeners is not null) await _listeners.DisposeAsync().ConfigureAwait(false);

@@ -6,9 +6,6 @@ internal struct BatchProgress
     /// <summary>Monotonic µs at which the batch was submitted on this node; its time-out counts from here.</summary>
     public long SubmittedAt;
 
-    /// <summary>The queue that counts it as unanswered; null if another node forwarded it.</summary>
-    public ShardQueue? TakenFrom;
-
     /// <summary>Its place among the batches that this replica took as leader.</summary>
     public long Order;
 

@@ -105,7 +105,6 @@ public sealed partial class CommandBatch
         var owner = Owner ?? throw new InvalidOperationException("a batch without owner cannot complete");
         if (HasStamp) Session?.NoteAnswered(Shard, Stamp.Sequence);
         if (Allowance.IsPresent && !ReadOnly && HasDeferred) Session?.NoteDeferred(Shard, Allowance.Chain);
-        Progress.TakenFrom?.NoteAnswered();
         // Replies for another node count until the link has sent them.
         if (_account is not null && owner is not ForwardOrigin) ChargeTo(null);
         owner.Completed(this);

@@ -1,0 +1,225 @@
+using System.Net;
+using System.Net.Sockets;
+using System.Text;
+using System.Threading.Channels;
+using Akka.Actor;
+using Akka.Event;
+using Akka.Remote.Transport;
+using Cluster.Actors.Peers;
+using Cluster.Actors.Remoting;
+using Cluster.Node.Configuration;
+using Google.Protobuf;
+using Xunit;
+
+namespace Cluster.Node.Tests.Remoting;
+
+/// <summary>The transport of a node, with plain sockets at the other end.</summary>
+public sealed class SocketTransportTests : IAsyncLifetime, IAssociationEventListener, IHandleEventListener
+{
+    private static readonly Dictionary<string, byte[]> Refused = new()
+    {
+        ["2 GiB"] = BitConverter.GetBytes(int.MaxValue),
+        ["a negative length"] = BitConverter.GetBytes(-1),
+        ["no protobuf"] = Framed([0xFF, 0xFF, 0xFF]),
+        ["remote deployment"] = Framed(Envelope(Payload(3, [1]))),
+        ["PoisonPill"] = Framed(Envelope(Selected(Payload(16, [])))),
+        ["nested selections"] = Framed(Envelope(Selected(Selected(Payload(PeerFrameSerializer.SerializerId, [1]))))),
+        ["a second serializer"] = Framed(Envelope([.. Payload(PeerFrameSerializer.SerializerId, [1]), 0x10, 3])),
+        ["a huge path"] = Framed(Envelope(Payload(PeerFrameSerializer.SerializerId, [1]), pathBytes: 100_000)),
+    };
+
+    private readonly CancellationTokenSource _patience = new(TimeSpan.FromSeconds(90));
+    private readonly Channel<AssociationHandle> _accepted = Channel.CreateUnbounded<AssociationHandle>();
+    private readonly Channel<IHandleEvent> _events = Channel.CreateUnbounded<IHandleEvent>();
+    private readonly Channel<string> _lines = Channel.CreateUnbounded<string>();
+    private ActorSystem _system = null!;
+    private SocketTransport _transport = null!;
+    private Address _address = null!;
+
+    public static TheoryData<string> RefusedFrames => [.. Refused.Keys];
+
+    private CancellationToken Patience => _patience.Token;
+
+    public async Task InitializeAsync()
+    {
+        const string tcp = "akka.remote.dot-netty.tcp";
+        string[] settings = [$"{tcp}.port=0", $"{tcp}.connection-timeout=100s", "akka.actor.provider=remote"];
+        _system = ActorSystem.Create("cluster", SettingsLoader.Load([], settings, null).AkkaConfig);
+        _system.EventStream.Subscribe(_system.ActorOf(Props.Create(() => new Problems(_lines.Writer))), typeof(LogEvent));
+        _transport = new SocketTransport(_system, _system.Settings.Config);
+        (_address, var listener) = await _transport.Listen();
+        listener.SetResult(this);
+    }
+
+    public async Task DisposeAsync()
+    {
+        await _transport.Shutdown();
+        await _system.Terminate();
+        _patience.Dispose();
+    }
+
+    [Fact]
+    public async Task Frames_of_any_size_arrive_whole_and_in_order_before_the_end()
+    {
+        var random = new Random(1);
+        var frames = Enumerable.Range(0, 300).Select(_ => Message(random, 1 << random.Next(18))).Append(Message(random, 4_000_000)).ToList();
+        var sender = await _transport.Associate(_address);
+        foreach (byte[] frame in frames) sender.Write(ByteString.CopyFrom(frame));
+        foreach (byte[] frame in frames) await ArrivesAsync(frame);
+
+        sender.ReadHandlerSource.SetResult(new ActorHandleEventListener(ActorRefs.Nobody));
+        byte[] goodbye = Message(random, 10);
+        sender.Write(ByteString.CopyFrom(goodbye));
+        sender.Disassociate("done", _system.Log);
+        await ArrivesAsync(goodbye);
+        Assert.IsType<Disassociated>(await _events.Reader.ReadAsync(Patience));
+    }
+
+    [Theory]
+    [MemberData(nameof(RefusedFrames))]
+    public async Task A_frame_that_no_node_sends_closes_its_connection_and_no_other(string frame)
+    {
+        await using var good = await ConnectAsync(Greeting.Hello);
+        await using var bad = await ConnectAsync(Greeting.Hello);
+        await bad.WriteAsync(Refused[frame], Patience);
+        Assert.IsType<Disassociated>(await _events.Reader.ReadAsync(Patience));
+        await EndsAsync(bad);
+        Assert.StartsWith("closed a connection with 127.0.0.1", await _lines.Reader.ReadAsync(Patience));
+
+        byte[] message = Message(new Random(1), 10);
+        await good.WriteAsync(Framed(message), Patience);
+        await ArrivesAsync(message);
+    }
+
+    [Fact]
+    public void Damaged_frames_pass_the_filter_or_are_refused_as_invalid()
+    {
+        var random = new Random(2);
+        int refused = 0;
+        for (int i = 0; i < 5000; i++)
+        {
+            byte[] frame = Envelope(Selected(Payload(PeerFrameSerializer.SerializerId, [1, 2, 3])));
+            for (int changes = random.Next(1, 4); changes > 0; changes--) frame[random.Next(frame.Length)] = (byte)random.Next(256);
+            if (Record.Exception(() => FrameFilter.Check(frame)) is not { } error) continue;
+            Assert.IsType<InvalidDataException>(error);
+            refused++;
+        }
+
+        Assert.InRange(refused, 1000, 4999);
+    }
+
+    [Fact]
+    public async Task A_peer_that_does_not_read_loses_its_connection()
+    {
+        await using var deaf = await ConnectAsync(Greeting.Hello);
+        var handle = await _accepted.Reader.ReadAsync(Patience);
+        var mebibyte = ByteString.CopyFrom(new byte[1 << 20]);
+        for (int i = 0; i < 200; i++) Assert.True(handle.Write(mebibyte));
+        Assert.IsType<Disassociated>(await _events.Reader.ReadAsync(Patience));
+    }
+
+    [Fact]
+    public async Task Idle_strangers_do_not_keep_a_node_out()
+    {
+        var idle = new List<NetworkStream>();
+        for (int i = 0; i < SocketTransport.GreetingsMax; i++) idle.Add(await ConnectAsync(default));
+        await _transport.Associate(_address);
+        await _accepted.Reader.ReadAsync(Patience);
+        await EndsAsync(idle[0]);
+        idle.ForEach(stream => stream.Dispose());
+    }
+
+    [Fact]
+    public async Task Probes_are_not_logged_and_each_node_of_protocol_1_is_logged_once()
+    {
+        foreach (string host in (string[])["first", "first", "first", "second"])
+        {
+            await (await ConnectAsync(default)).DisposeAsync();
+            byte[] origin = Encoding.ASCII.GetBytes($"akka.tcp://cluster@{host}:1");
+            await using var old = await ConnectAsync(Framed([1, .. "AKR1"u8, 1, (byte)(origin.Length + 1), .. origin, 7, 0, 0, 0, 1]));
+            await EndsAsync(old);
+        }
+
+        Assert.Contains("@first:1: it speaks remoting protocol 1", await _lines.Reader.ReadAsync(Patience));
+        Assert.Contains("@second:1: it speaks remoting protocol 1", await _lines.Reader.ReadAsync(Patience));
+    }
+
+    [Fact]
+    public async Task An_address_that_refused_a_greeting_gets_no_other_until_it_greets()
+    {
+        using var listener = new TcpListener(IPAddress.Loopback, 0);
+        listener.Start();
+        var address = _address.WithPort(((IPEndPoint)listener.LocalEndpoint).Port);
+        foreach (var (greets, isGreeted) in new[] { (false, true), (false, false), (true, true) })
+        {
+            var dialling = _transport.Associate(address);
+            await using var peer = new NetworkStream(await listener.AcceptSocketAsync(Patience), ownsSocket: true);
+            if (greets) await peer.WriteAsync(Greeting.Welcome, Patience);
+            else peer.Socket.Shutdown(SocketShutdown.Send);
+            Assert.Equal(isGreeted, await Greeting.ReadAsync(peer, Patience) is not null);
+            Assert.Equal(greets, await Record.ExceptionAsync(() => dialling) is null);
+        }
+    }
+
+    void IAssociationEventListener.Notify(IAssociationEvent ev)
+    {
+        var handle = ((InboundAssociation)ev).Association;
+        handle.ReadHandlerSource.SetResult(this);
+        _accepted.Writer.TryWrite(handle);
+    }
+
+    void IHandleEventListener.Notify(IHandleEvent ev) => _events.Writer.TryWrite(ev);
+
+    private async Task ArrivesAsync(byte[] frame)
+    {
+        var arrived = Assert.IsType<InboundPayload>(await _events.Reader.ReadAsync(Patience));
+        Assert.True(arrived.Payload.Span.SequenceEqual(frame));
+    }
+
+    private async Task<NetworkStream> ConnectAsync(ReadOnlyMemory<byte> greeting)
+    {
+        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
+        await socket.ConnectAsync(IPAddress.Loopback, _address.Port!.Value, Patience);
+        var stream = new NetworkStream(socket, ownsSocket: true);
+        await stream.WriteAsync(greeting, Patience);
+        Assert.NotNull(await Greeting.ReadAsync(stream, Patience));
+        return stream;
+    }
+
+    private async Task EndsAsync(Stream stream) =>
+        Assert.True(await Record.ExceptionAsync(() => stream.CopyToAsync(Stream.Null, Patience)) is null or IOException);
+
+    private static byte[] Message(Random random, int bytes)
+    {
+        var body = new byte[bytes];
+        random.NextBytes(body);
+        return Envelope(Payload(PeerFrameSerializer.SerializerId, body));
+    }
+
+    private static byte[] Framed(byte[] frame) => [.. BitConverter.GetBytes(frame.Length), .. frame];
+
+    private static byte[] Envelope(byte[] payload, int pathBytes = 20) =>
+        Field(1, Field(2, [.. Field(1, new byte[pathBytes]), .. Field(2, payload), 0x29, .. BitConverter.GetBytes(ulong.MaxValue)]));
+
+    private static byte[] Selected(byte[] payload) => Payload(6, Field(1, payload));
+
+    private static byte[] Payload(byte serializer, byte[] message) => [.. Field(1, message), 0x10, serializer];
+
+    private static byte[] Field(int number, byte[] value)
+    {
+        using var bytes = new MemoryStream();
+        using var output = new CodedOutputStream(bytes);
+        output.WriteTag(number, WireFormat.WireType.LengthDelimited);
+        output.WriteBytes(ByteString.CopyFrom(value));
+        output.Flush();
+        return bytes.ToArray();
+    }
+
+    private sealed class Problems(ChannelWriter<string> lines) : UntypedActor
+    {
+        protected override void OnReceive(object message)
+        {
+            if (message is LogEvent entry and (Warning or Error) && entry.LogSource.Contains("transport")) lines.TryWrite($"{entry.Message}");
+        }
+    }
+}

@@ -1,0 +1,55 @@
+# Three nodes, published on this machine's loopback address. See docs/deployment.md.
+name: cluster
+
+x-node: &node
+  build: .
+  restart: unless-stopped
+  stop_grace_period: 60s
+  secrets: [cluster-secret]
+  environment:
+    # For `docker compose exec node-1 cluster status`.
+    CLUSTER_SECRET: ${CLUSTER_SECRET:?put 32 random characters into .env, as docs/deployment.md shows}
+  configs:
+    - source: cluster
+      target: /etc/cluster/cluster.conf
+
+services:
+  node-1:
+    <<: *node
+    hostname: node-1
+    command: >-
+      node --config /etc/cluster/cluster.conf
+      -D cluster.node-name=node-1 -D akka.remote.dot-netty.tcp.hostname=node-1 -D cluster.resp.announce-port=7379
+    ports: ["127.0.0.1:7379:7379", "127.0.0.1:8379:8379"]
+    volumes: ["node-1:/var/lib/cluster"]
+
+  node-2:
+    <<: *node
+    hostname: node-2
+    command: >-
+      node --config /etc/cluster/cluster.conf
+      -D cluster.node-name=node-2 -D akka.remote.dot-netty.tcp.hostname=node-2 -D cluster.resp.announce-port=7380
+    ports: ["127.0.0.1:7380:7379", "127.0.0.1:8380:8379"]
+    volumes: ["node-2:/var/lib/cluster"]
+
+  node-3:
+    <<: *node
+    hostname: node-3
+    command: >-
+      node --config /etc/cluster/cluster.conf
+      -D cluster.node-name=node-3 -D akka.remote.dot-netty.tcp.hostname=node-3 -D cluster.resp.announce-port=7381
+    ports: ["127.0.0.1:7381:7379", "127.0.0.1:8381:8379"]
+    volumes: ["node-3:/var/lib/cluster"]
+
+configs:
+  cluster:
+    file: deploy/compose.conf
+
+secrets:
+  cluster-secret:
+    environment: CLUSTER_SECRET
+
+volumes:
+  node-1:
+  node-2:
+  node-3:

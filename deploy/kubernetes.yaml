@@ -1,0 +1,133 @@
+# Three nodes. Build the image and create the Secret "cluster" first: see docs/deployment.md.
+apiVersion: v1
+kind: Service
+metadata:
+  name: cluster-nodes
+spec:
+  clusterIP: None
+  # A node is ready only with a majority, so the nodes must find each other before that.
+  publishNotReadyAddresses: true
+  selector: {app.kubernetes.io/name: cluster}
+  ports:
+    - {name: remoting, port: 4053}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: cluster
+spec:
+  selector: {app.kubernetes.io/name: cluster}
+  ports:
+    - {name: resp, port: 7379}
+    - {name: http, port: 8379}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: cluster
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {app.kubernetes.io/name: cluster}
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: cluster
+spec:
+  serviceName: cluster-nodes
+  replicas: 3
+  # The first pod cannot become ready alone.
+  podManagementPolicy: Parallel
+  minReadySeconds: 10
+  selector:
+    matchLabels: {app.kubernetes.io/name: cluster}
+  template:
+    metadata:
+      labels: {app.kubernetes.io/name: cluster}
+    spec:
+      terminationGracePeriodSeconds: 60
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 1654
+        runAsGroup: 1654
+        fsGroup: 1654
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: {type: RuntimeDefault}
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector:
+                  matchLabels: {app.kubernetes.io/name: cluster}
+      containers:
+        - name: node
+          image: localhost/cluster:0.1.0
+          env:
+            - name: POD
+              valueFrom: {fieldRef: {fieldPath: metadata.name}}
+            - name: NAMESPACE
+              valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
+            - name: DOMAIN
+              value: cluster-nodes.$(NAMESPACE).svc.cluster.local
+            # For `kubectl exec cluster-0 -- cluster status`.
+            - name: CLUSTER_SECRET
+              valueFrom: {secretKeyRef: {name: cluster, key: secret}}
+          args:
+            - node
+            - --config=/etc/cluster/cluster.conf
+            - -Dcluster.secret-file=/etc/cluster/secret
+            - -Dcluster.node-name=$(POD)
+            - -Dcluster.bootstrap-expect=3
+            - -Dcluster.http.host=0.0.0.0
+            - -Dcluster.resp.host=0.0.0.0
+            - -Dcluster.resp.announce-host=$(POD).$(DOMAIN)
+            - -Dakka.remote.dot-netty.tcp.hostname=$(POD).$(DOMAIN)
+            - >-
+              -Dakka.cluster.seed-nodes=["akka.tcp://cluster@cluster-0.$(DOMAIN):4053",
+              "akka.tcp://cluster@cluster-1.$(DOMAIN):4053",
+              "akka.tcp://cluster@cluster-2.$(DOMAIN):4053"]
+          ports:
+            - {name: resp, containerPort: 7379}
+            - {name: http, containerPort: 8379}
+            - {name: remoting, containerPort: 4053}
+          # Only readiness depends on other nodes: a restart does not bring a majority back.
+          startupProbe:
+            httpGet: {path: /health/live, port: http}
+            periodSeconds: 2
+            failureThreshold: 60
+          livenessProbe:
+            httpGet: {path: /health/live, port: http}
+            timeoutSeconds: 5
+            failureThreshold: 6
+          readinessProbe:
+            httpGet: {path: /health/ready, port: http}
+            periodSeconds: 2
+            timeoutSeconds: 2
+          resources:
+            requests: {cpu: 500m, memory: 1Gi}
+            limits: {memory: 4Gi}
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
+          volumeMounts:
+            - {name: data, mountPath: /var/lib/cluster}
+            - {name: config, mountPath: /etc/cluster, readOnly: true}
+            - {name: tmp, mountPath: /tmp}
+      volumes:
+        - name: config
+          secret: {secretName: cluster}
+        - name: tmp
+          emptyDir: {}
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources:
+          requests: {storage: 20Gi}

@@ -39,8 +39,9 @@ internal static partial class Libc
     public const int O_CLOEXEC = 0x80000;
 
     /// <summary>The only constant here that differs between x64 and arm64, where 0x10000 means O_DIRECT.</summary>
-    public static int O_DIRECTORY =>
-        RuntimeInformation.ProcessArchitecture is Architecture.Arm64 or Architecture.Ppc64le ? 0x4000 : 0x10000;
+    public static int O_DIRECTORY => DirectoryFlag(RuntimeInformation.ProcessArchitecture);
+
+    public static int DirectoryFlag(Architecture processor) => processor is Architecture.Arm64 or Architecture.Ppc64le ? 0x4000 : 0x10000;
 
     public const int POSIX_FADV_WILLNEED = 3;
 

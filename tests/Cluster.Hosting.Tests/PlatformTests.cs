@@ -1,0 +1,98 @@
+using System.Reflection;
+using System.Runtime.InteropServices;
+using System.Text;
+using System.Text.RegularExpressions;
+using Cluster.Node.Tests;
+using Cluster.Storage.Tests.Archive;
+using Xunit;
+
+namespace Cluster.Hosting.Tests;
+
+/// <summary>What the product assumes about the system, and what it may do to its process.</summary>
+public class PlatformTests
+{
+    private const BindingFlags Statics = BindingFlags.Static | BindingFlags.Public | BindingFlags.NonPublic;
+
+    private static readonly string[] Headers =
+        ["errno", "fcntl", "limits", "signal", "stddef", "stdio", "time", "unistd", "sys/file", "sys/resource", "sys/socket", "sys/stat", "sys/uio"];
+
+    private static readonly Type[] Types =
+        [.. new[] { "Cluster.Storage", "Cluster.Actors", "Cluster.Node" }.SelectMany(name => Assembly.Load(name).GetTypes())];
+
+    /// <summary>Constants that do not bear their C name.</summary>
+    private static readonly Dictionary<string, string> Renamed = new()
+    {
+        ["CurrentFolder"] = "AT_FDCWD",
+        ["NoFollow"] = "AT_SYMLINK_NOFOLLOW",
+        ["OwnerMask"] = "STATX_UID",
+        ["InodeMask"] = "STATX_INO",
+        ["OwnerOffset"] = "offsetof(struct statx, stx_uid)",
+        ["InodeOffset"] = "offsetof(struct statx, stx_ino)",
+        ["DeviceOffset"] = "offsetof(struct statx, stx_dev_major)",
+        ["Terminate"] = "SIGTERM",
+    };
+
+    [ProbedFact("hash clang && ls /usr/{aarch64,x86_64}-linux-gnu/include", "clang, libc6-dev-arm64-cross and libc6-dev-amd64-cross")]
+    public void Constants_structures_and_signatures_match_the_headers_of_x64_and_arm64()
+    {
+        foreach (var (processor, target) in new[] { (Architecture.X64, "x86_64-linux-gnu"), (Architecture.Arm64, "aarch64-linux-gnu") })
+        {
+            string[] claims = [.. Constants(processor), .. Layouts(), .. Types.SelectMany(Imports).Select(Signature)];
+            Assert.True(claims.Length >= 60, $"only {claims.Length} claims were found");
+            string source = $$"""
+                {{string.Join('\n', Headers.Select(header => $"#include <{header}.h>"))}}
+                template<class... T> constexpr long digits() { long n = 0; ((n = n * 10 + sizeof(T)), ...); return n; }
+                template<class R, class... A> constexpr long widths(R (*)(A...)) { return digits<R, A...>(); }
+                template<class R, class... A> constexpr long widths(R (*)(A..., ...)) { return digits<R, A...>(); }
+                {{string.Join('\n', claims.Select(claim => $"static_assert({claim});"))}}
+                """;
+            Tool.Run("clang", Encoding.UTF8.GetBytes(source),
+                $"--target={target}", "-nostdlibinc", $"-isystem/usr/{target}/include", "-std=c++17", "-fsyntax-only", "-xc++", "-");
+        }
+    }
+
+    [Fact]
+    public void Only_the_command_line_changes_the_state_of_the_process()
+    {
+        const string processWide = @"\bConsole\.|Environment\.(Exit|FailFast|SetEnv)|ThreadPool\.Set|PosixSignalRegistration|AppDomain\."
+            + @"|AppContext\.Set|GCSettings\.|SetCurrentDirectory|DefaultThreadCurrent|AWSConfigs|new StopSignals";
+        var embedded = Repository.Sources("src")
+            .Where(file => !Regex.IsMatch(file, @"/Cluster\.Node/(CommandLine/|Local/|Program\.cs|Hosting/StopSignals\.cs)"));
+        Assert.All(embedded, file => Assert.DoesNotMatch(processWide, File.ReadAllText(file)));
+    }
+
+    private static IEnumerable<MethodInfo> Imports(Type type) =>
+        type.GetMethods(Statics).Where(method => method.IsDefined(typeof(LibraryImportAttribute)));
+
+    private static IEnumerable<string> Constants(Architecture processor)
+    {
+        var fields = Types.Where(type => Imports(type).Any()).SelectMany(type => type.GetFields(Statics)).Where(field => field.IsLiteral);
+        Assert.Empty(Renamed.Keys.Except(fields.Select(field => field.Name)));
+        foreach (var field in fields.Where(field => Renamed.ContainsKey(field.Name) || !field.Name.Any(char.IsLower)))
+            yield return FormattableString.Invariant($"{Renamed.GetValueOrDefault(field.Name, field.Name)} == {field.GetValue(null)}");
+        yield return $"O_DIRECTORY == {Named("Libc").GetMethod("DirectoryFlag")!.Invoke(null, [processor])}";
+        yield return "RLIMIT_NOFILE == 7";
+    }
+
+    private static string[] Layouts() =>
+    [
+        $"sizeof(iovec) == {Marshal.SizeOf(Named("IoVector"))}",
+        $"offsetof(iovec, iov_len) == {Marshal.OffsetOf(Named("IoVector"), "Length")}",
+        $"sizeof(timespec) == {Marshal.SizeOf(Named("TimeSpec"))}",
+        $"offsetof(timespec, tv_nsec) == {Marshal.OffsetOf(Named("TimeSpec"), "Nanoseconds")}",
+        "sizeof(rlimit) == 16 && offsetof(rlimit, rlim_cur) == 0",
+        "sizeof(struct statx) == 256 && offsetof(struct statx, stx_dev_minor) == offsetof(struct statx, stx_dev_major) + 4",
+    ];
+
+    /// <summary>The widths of result and parameters, one digit each. Linux passes the variadic mode of open like a fixed parameter.</summary>
+    private static string Signature(MethodInfo method)
+    {
+        string name = method.GetCustomAttribute<LibraryImportAttribute>()!.EntryPoint ?? method.Name;
+        var parameters = method.GetParameters().Take(name == "open" ? 2 : int.MaxValue).Select(parameter => parameter.ParameterType);
+        var widths = parameters.Prepend(method.ReturnType)
+            .Select(type => type.IsPrimitive ? Marshal.SizeOf(type) : type.IsAssignableTo(typeof(SafeHandle)) ? sizeof(int) : nint.Size);
+        return $"widths(&{name}) == {string.Concat(widths)}";
+    }
+
+    private static Type Named(string name) => Types.Single(type => type.Name == name);
+}

@@ -1,0 +1,60 @@
+using System.Text.RegularExpressions;
+using Cluster.Node.Tests;
+using Xunit;
+using Xunit.Abstractions;
+
+namespace Cluster.Hosting.Tests;
+
+public class ReadmeTests(ITestOutputHelper log)
+{
+    /// <summary>A fresh clone, from .ci/install. Without one, ./cluster is the built program and the dotnet commands are left out.</summary>
+    private static readonly string? Clone = Environment.GetEnvironmentVariable("CLUSTER_README_CLONE");
+
+    private static readonly string Readme = File.ReadAllText(Path.Combine(Clone ?? Repository.Root, "README.md"));
+
+    [ProbedFact("hash redis-cli curl && unshare -rn ip link set lo up", "redis-cli, curl, iproute2 and user namespaces")]
+    public async Task Every_command_prints_what_the_readme_shows()
+    {
+        using var folder = new TemporaryFolder();
+        File.CreateSymbolicLink(Path.Combine(folder.Path, "cluster"), Path.Combine(AppContext.BaseDirectory, "Cluster.Node"));
+        File.CreateSymbolicLink(Path.Combine(folder.Path, "hocon"), Repository.Path("hocon"));
+        using var terminal = new Terminal(Clone ?? folder.Path, Clone is null, Clone is null ? Client.Patience : TimeSpan.FromMinutes(30));
+        var steps = Regex.Matches(Readme, @"^\$ (.*)\n((?:(?!\$ |```).*\n)*)", RegexOptions.Multiline);
+        Assert.NotEmpty(steps);
+        foreach (var (command, shown) in steps.Select(step => (step.Groups[1].Value, step.Groups[2].Value)))
+        {
+            if (Clone is null && command.StartsWith("dotnet ", StringComparison.Ordinal)) continue;
+            // These two only look at a state that settles in the background. Every other command has one attempt.
+            if (Regex.IsMatch(command, @"^\./cluster (status|archive find)"))
+                await Client.EventuallyAsync(() => CheckAsync(terminal, command, shown));
+            else await CheckAsync(terminal, command, shown);
+        }
+    }
+
+    [Fact]
+    public void The_readme_has_no_code_but_its_commands_and_the_compiled_example()
+    {
+        string example = $"```csharp\n{File.ReadAllText(Repository.Path("examples", "embedded", "Program.cs"))}```";
+        Assert.Contains(example, Readme);
+        string prose = Regex.Replace(Readme.Replace(example, ""), @"```console\n\$ .*?```", "", RegexOptions.Singleline);
+        Assert.DoesNotMatch(@"```|\n    |`(\./cluster|dotnet|redis-cli|curl) ", prose);
+    }
+
+    private async Task CheckAsync(Terminal terminal, string command, string shown)
+    {
+        var (output, succeeded) = Regex.IsMatch(command, @"^\./cluster (node|local)\b")
+            ? await terminal.StartAsync(command, shown.Count(letter => letter == '\n'))
+            : await terminal.RunAsync(command);
+        Assert.True(
+            Regex.IsMatch(output, PatternOf(shown)) && succeeded != shown.Contains("ALARM", StringComparison.Ordinal),
+            $"$ {command}\nThe README shows:\n{shown}It {(succeeded ? "printed" : "failed with")}:\n{output}stderr:\n{terminal.Errors}");
+        log.WriteLine($"$ {command}\n{output}".TrimEnd());
+    }
+
+    /// <summary>An ellipsis stands for any text in its line, or for any lines if it is alone.</summary>
+    private static string PatternOf(string shown)
+    {
+        var lines = shown.Split('\n')[..^1].Select(line => line == "…" ? @"(.*\n)*" : Regex.Escape(line).Replace("…", ".*") + @"\n");
+        return $@"\A{string.Concat(lines)}\z";
+    }
+}

@@ -1,0 +1,64 @@
+using System.Collections.Concurrent;
+using System.Diagnostics;
+using System.Text;
+
+namespace Cluster.Hosting.Tests;
+
+/// <summary>A shell that is given one command after the other, as a reader of the README types them.</summary>
+internal sealed class Terminal : IDisposable
+{
+    private const string Prompt = "@exit ";
+
+    /// <summary>redis-cli prints as it does to a terminal. A reader sees a killed process end before typing on.</summary>
+    private const string Preamble = """
+        redis-cli() { command redis-cli --no-raw "$@"; }
+        kill() { builtin kill "$@" && for pid; do [[ $pid = -* ]] || tail -f -s 0.1 --pid "$pid" /dev/null; done; }
+        """;
+
+    private readonly Process _shell;
+    private readonly TimeSpan _patience;
+    private readonly ConcurrentQueue<string?> _errors = new();
+
+    /// <param name="ownNetwork">The default ports are then free, whatever runs on this machine.</param>
+    public Terminal(string folder, bool ownNetwork, TimeSpan patience)
+    {
+        _patience = patience;
+        string[] command = ownNetwork ? ["unshare", "-rn", "sh", "-c", "ip link set lo up && exec bash"] : ["bash"];
+        _shell = Process.Start(new ProcessStartInfo(command[0], command[1..])
+        {
+            WorkingDirectory = folder,
+            RedirectStandardInput = true,
+            RedirectStandardOutput = true,
+            RedirectStandardError = true,
+        })!;
+        _shell.ErrorDataReceived += (_, line) => _errors.Enqueue(line.Data);
+        _shell.BeginErrorReadLine();
+        _shell.StandardInput.WriteLine(Preamble);
+    }
+
+    public string Errors => string.Join('\n', _errors);
+
+    public async Task<(string Output, bool Succeeded)> RunAsync(string command)
+    {
+        await _shell.StandardInput.WriteLineAsync($"{{ {command}; }} </dev/null; echo {Prompt}$?");
+        var output = new StringBuilder();
+        while (await _shell.StandardOutput.ReadLineAsync().WaitAsync(_patience) is { } line)
+        {
+            if (line.Split(Prompt) is [var rest, var code]) return (output + rest, code == "0");
+            output.Append(line).Append('\n');
+        }
+
+        throw new EndOfStreamException($"the shell has ended: {Errors}");
+    }
+
+    /// <summary>Leaves the command running, as in another terminal, and returns its first lines.</summary>
+    public Task<(string Output, bool Succeeded)> StartAsync(string command, int lines) =>
+        RunAsync($"exec {{output}}< <({command} </dev/null); head -n {lines} <&$output");
+
+    public void Dispose()
+    {
+        _shell.Kill(entireProcessTree: true);
+        _shell.WaitForExit(_patience);
+        _shell.Dispose();
+    }
+}

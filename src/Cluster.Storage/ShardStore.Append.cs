@@ -205,6 +205,9 @@ public sealed partial class ShardStore
         ? KeyOperationWriter.Length(operation.KeyLength, operation.ValueLength, operation.ExpiresAt)
         : KeyOperationWriter.Length(operation.KeyLength, 0, 0);
 
+    /// <summary>So much waits for its commit, or for a disk that works, that further writes may be refused. Owner only.</summary>
+    public bool IsCongested => (_state.Overlay.IsNearlyFull || Log.IsNearlyFull) && Log is { Failure: null, Stall: null, Shortage: null };
+
     /// <summary>Why a client's record may not be appended, judged before anything is.</summary>
     private AppendRefusal Judge(int operations, long payloadLength)
     {

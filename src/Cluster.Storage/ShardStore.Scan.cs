@@ -11,17 +11,18 @@ public sealed partial class ShardStore
     /// About <paramref name="count"/> keys from a position on. With pending records the page depends on <see cref="LastPendingLsn"/>
     /// and costs a look at every pending operation. Owner only; never touches the disk.
     /// </summary>
-    public ScanPage TakeScanPage(uint from, int count, bool withPending)
+    /// <param name="step">A power of two. Pages begin and end at its multiples.</param>
+    public ScanPage TakeScanPage(uint from, int count, bool withPending, uint step = 1)
     {
         var keys = new List<ScannedKey>();
         var pending = withPending ? _state.Overlay : null;
         var end = pending is { WholeShardLsn.IsNone: false }
             ? ScannedKey.EndPosition
-            : _state.Directory.ScanAsWriter(from, count, pending, keys);
+            : _state.Directory.ScanAsWriter(from, count, step, pending, keys);
         pending?.CollectPuts(from, end, keys);
-        while (keys.Count - ScanSurplusMax > count && end - from > 1)
+        while (keys.Count - ScanSurplusMax > count && end - from >= 2L * step)
         {
-            end -= (end - from) / 2;
+            end -= (end - from) / step / 2 * step;
             keys.RemoveAll(key => key.Position >= end);
             keys.TrimExcess();
         }

@@ -53,6 +53,7 @@ public sealed class ShardCell(int shard)
     private volatile bool _writesStopped;
     private int _snapshotsSent;
     private long _freshAt;
+    private long _ledUntil = long.MinValue;
     private long _keys;
     private long _expiringKeys;
     private volatile bool _diskFull;
@@ -82,7 +83,20 @@ public sealed class ShardCell(int shard)
     public bool Parked { get => _parked; internal set => _parked = value; }
 
     /// <summary>State of the local replica.</summary>
-    public ShardState State { get => (ShardState)Volatile.Read(ref _state); internal set => Volatile.Write(ref _state, (int)value); }
+    public ShardState State
+    {
+        get => (ShardState)Volatile.Read(ref _state);
+        internal set
+        {
+            if (value == State) return;
+            if (value == ShardState.Leading) Volatile.Write(ref _ledUntil, long.MaxValue);
+            else if (State == ShardState.Leading) Volatile.Write(ref _ledUntil, Environment.TickCount64);
+            Volatile.Write(ref _state, (int)value);
+        }
+    }
+
+    /// <summary>When this node last led the shard, as <see cref="Environment.TickCount64"/>. The maximum while it leads.</summary>
+    public long LedUntil => Volatile.Read(ref _ledUntil);
 
     /// <summary>The local replica is open and takes part in its shard.</summary>
     public bool IsRunning => HasLocalReplica && State is ShardState.CatchingUp or ShardState.Replicating or ShardState.Leading;

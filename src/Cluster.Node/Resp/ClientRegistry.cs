@@ -6,6 +6,10 @@ namespace Cluster.Node.Resp;
 public sealed class ClientRegistry
 {
     private readonly ConcurrentDictionary<long, ClientSession> _sessions = new();
+    private readonly Lock _counting = new();
+
+    /// <summary>The counts of closed connections, minus what was reset.</summary>
+    private readonly CommandCounts _base = new();
 
     public int Count => _sessions.Count;
 
@@ -13,5 +17,26 @@ public sealed class ClientRegistry
 
     internal void Add(ClientSession session) => _sessions[session.Id] = session;
 
-    internal void Remove(ClientSession session) => _sessions.TryRemove(session.Id, out _);
+    internal void Remove(ClientSession session)
+    {
+        lock (_counting)
+            if (_sessions.TryRemove(session.Id, out _)) _base.Add(session.Counts);
+    }
+
+    internal CommandCounts CountCommands()
+    {
+        var sum = new CommandCounts();
+        lock (_counting)
+        {
+            sum.Add(_base);
+            foreach (var session in All) sum.Add(session.Counts);
+        }
+
+        return sum;
+    }
+
+    internal void ResetCounts()
+    {
+        lock (_counting) _base.Add(CountCommands(), factor: -1);
+    }
 }

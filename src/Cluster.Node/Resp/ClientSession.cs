@@ -24,6 +24,29 @@ internal sealed class ClientSession(long id, EndPoint? remote, EndPoint? local)
 
     public string LibraryVersion { get; set; } = "";
 
+    public CommandCounts Counts { get; } = new();
+
+    /// <summary>The <see cref="CommandSpec.Number"/> of its last command; -1 before the first.</summary>
+    public int LastCommand { get; set; } = -1;
+
+    /// <summary>Null until the connection runs.</summary>
+    public RespConnection? Connection { get; set; }
+
+    public KeyScope Scope { get; set; }
+
+    /// <summary>It has sent a command to a shard.</summary>
+    public bool HasUsedShards { get; set; }
+
+    /// <summary>It sent CLUSTER NODES before any command on keys, as StackExchange.Redis and `redis-cli --cluster` do.</summary>
+    public bool BeganWithNodes { get; set; }
+
+    /// <summary>When it connected, or last sent CLUSTER NODES: <see cref="Environment.TickCount64"/>.</summary>
+    public long MapSeenAt { get; set; } = Environment.TickCount64;
+
+    /// <summary>A name is the one thing that every client library can send on all its connections.</summary>
+    public bool HasNodeScope =>
+        Scope == KeyScope.Auto ? BeganWithNodes || Name.EndsWith(":per-node", StringComparison.OrdinalIgnoreCase) : Scope == KeyScope.Node;
+
     /// <summary>2, or 3 after HELLO 3.</summary>
     public int Protocol { get; set; } = 2;
 

@@ -9,38 +9,50 @@ internal sealed partial class ReplyRound
 {
     private const int ScanHeaderBytes = 8;
 
-    private int _scannedShards;
+    private readonly List<ScanStep> _scans = [];
 
-    public void AddScan(int batch, int index, int shards)
+    private readonly record struct ScanStep(int Scope, ScanCursor AfterShard, bool EmptyNameOnly);
+
+    /// <param name="afterShard">The cursor for the client if this step finishes the shard.</param>
+    /// <param name="emptyNameOnly">The pattern is empty, which a shard takes for no pattern.</param>
+    public void AddScan(int batch, int index, int scope, ScanCursor afterShard, bool emptyNameOnly)
     {
-        _scannedShards = shards;
-        _plans.Add(new Plan(PlanKind.Scan, batch, index));
+        _plans.Add(new Plan(PlanKind.Scan, _parts.Count, _scans.Count));
+        _parts.Add(new Part(batch, index));
+        _scans.Add(new ScanStep(scope, afterShard, emptyNameOnly));
     }
 
     private void WriteScan(ref RespOutput output, Plan plan)
     {
-        var batch = _batches[plan.From];
-        if (batch.ReplyTo(plan.Count).Kind != ReplyKind.Bulk)
+        var (part, step) = (_parts[plan.From], _scans[plan.Count]);
+        var batch = _batches[part.Batch];
+        if (batch.ReplyTo(part.Index).Kind != ReplyKind.Bulk)
         {
-            WriteOne(ref output, batch, plan.Count);
+            WriteOne(ref output, batch, part.Index);
             return;
         }
 
-        var reply = batch.ReplyBytes(plan.Count);
+        var reply = batch.ReplyBytes(part.Index);
         uint position = BinaryPrimitives.ReadUInt32LittleEndian(reply);
-        int shard = _shards[plan.From];
-        var next = position != 0 ? new ScanCursor(position, BinaryPrimitives.ReadInt32LittleEndian(reply[4..]), shard)
-            : shard + 1 < _scannedShards ? new ScanCursor(0, 0, shard + 1)
-            : default;
+        int epoch = BinaryPrimitives.ReadInt32LittleEndian(reply[4..]);
+        var next = position == 0 ? step.AfterShard : new ScanCursor(position, epoch, _shards[part.Batch], step.Scope);
         Span<byte> cursor = stackalloc byte[20];
         Utf8Formatter.TryFormat(next.Value, cursor, out int length);
         output.ArrayHeader(2);
         output.Bulk(cursor[..length]);
         reply = reply[ScanHeaderBytes..];
+        if (step.EmptyNameOnly) reply = EmptyNameIn(reply);
         int count = 0;
         for (var rest = reply; !rest.IsEmpty; rest = rest[KeyBytes(rest)..]) count++;
         output.ArrayHeader(count);
         for (; !reply.IsEmpty; reply = reply[KeyBytes(reply)..]) output.Bulk(reply[sizeof(int)..KeyBytes(reply)]);
+    }
+
+    private static ReadOnlySpan<byte> EmptyNameIn(ReadOnlySpan<byte> keys)
+    {
+        for (; !keys.IsEmpty; keys = keys[KeyBytes(keys)..])
+            if (KeyBytes(keys) == sizeof(int)) return keys[..sizeof(int)];
+        return default;
     }
 
     private static int KeyBytes(ReadOnlySpan<byte> keys) => sizeof(int) + BinaryPrimitives.ReadInt32LittleEndian(keys);

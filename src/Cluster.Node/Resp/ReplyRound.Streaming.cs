@@ -124,5 +124,5 @@ internal sealed partial class ReplyRound
     };
 
     private Part PartOf(Plan plan, int index) =>
-        plan.Kind is PlanKind.Single or PlanKind.OkAsInteger or PlanKind.Scan ? new Part(plan.From, plan.Count) : _parts[plan.From + index];
+        plan.Kind is PlanKind.Single or PlanKind.OkAsInteger ? new Part(plan.From, plan.Count) : _parts[plan.From + index];
 }

@@ -27,7 +27,10 @@ internal sealed partial class ReplyRound(ConnectionLane lane) : IBatchOwner
         Scan,
     }
 
-    /// <summary>Local: a range of the local bytes. Single, OkAsInteger and Scan: batch and index. Nested: a part (or -1) and a nested round. Else a range of the parts.</summary>
+    /// <summary>
+    /// Local: a range of the local bytes. Single and OkAsInteger: batch and index. Scan: a part and a step. Nested: a part (or -1) and a
+    /// nested round. Else a range of the parts.
+    /// </summary>
     private readonly record struct Plan(PlanKind Kind, int From, int Count);
 
     private readonly record struct Part(int Batch, int Index);
@@ -50,6 +53,8 @@ internal sealed partial class ReplyRound(ConnectionLane lane) : IBatchOwner
     private int _pending;
     private int _partsFrom;
     private long _heldBytes;
+    private long _submittedAt;
+    private long _completedAt;
     private ShardRouter? _router;
 
     /// <summary>Null in the nested round of a transaction, which counts as one write.</summary>
@@ -73,6 +78,15 @@ internal sealed partial class ReplyRound(ConnectionLane lane) : IBatchOwner
 
     /// <summary>Of a complete round, before it is written.</summary>
     public long ReplyBytes => HeldBytes - ArgumentBytes;
+
+    /// <summary>What the round counts for in the <see cref="PipelineWindow"/>.</summary>
+    public long Cost => ArgumentBytes + _plans.Count * PipelineWindow.CommandBytes;
+
+    /// <summary>The cost that the connection had in flight when it submitted this round, the round included.</summary>
+    public long CostInFlight { get; set; }
+
+    /// <summary>Of a complete round: how long its shards took.</summary>
+    public long Millis => _completedAt - _submittedAt;
 
     public bool IsComplete => Volatile.Read(ref _pending) == 0;
 
@@ -144,6 +158,7 @@ internal sealed partial class ReplyRound(ConnectionLane lane) : IBatchOwner
         SubmittedAt = System.Diagnostics.Stopwatch.GetTimestamp();
         _failedWrites = metrics.FailedWrites;
         _router = router;
+        _submittedAt = _completedAt = Environment.TickCount64;
         Charge(FilledBytes);
         _pending += _batches.Count;
         var allowance = ReplyAllowance.Of(chain, AllowanceBytes / Math.Max(1, _batches.Count));
@@ -163,6 +178,7 @@ internal sealed partial class ReplyRound(ConnectionLane lane) : IBatchOwner
     {
         if (batch.EndsChain) lane.HasChainEnded = true;
         Charge(batch.ReplyLength);
+        _completedAt = Environment.TickCount64;
         CountDown();
     }
 
@@ -236,6 +252,7 @@ internal sealed partial class ReplyRound(ConnectionLane lane) : IBatchOwner
         _shards.Clear();
         _plans.Clear();
         _parts.Clear();
+        _scans.Clear();
         if (_parts.Capacity > KeptEntriesMax) _parts.Capacity = _batches.Capacity = _shards.Capacity = 0;
         if (_plans.Capacity > KeptEntriesMax) _plans.Capacity = 0;
         Charge(-HeldBytes);

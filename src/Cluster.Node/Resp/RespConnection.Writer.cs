@@ -23,6 +23,7 @@ internal sealed partial class RespConnection
             var round = _ring[_head % RoundsMax]!;
             services.Metrics.CommandDurations.RecordSince(round.SubmittedAt, round.Commands);
             Volatile.Write(ref _replyBytesEach, round.ReplyBytes / round.Commands);
+            _window.Complete(round.Cost, round.CostInFlight, round.Millis);
             try
             {
                 if (_sink.IsClosed) round.Drop();
@@ -37,10 +38,12 @@ internal sealed partial class RespConnection
                 Abandon();
             }
 
+            // Deferred commands may have been dropped with their replies. Later ones must not run without them.
+            if (_sink.IsClosed && _lane.HasChainEnded) Abandon();
             Volatile.Write(ref _head, _head + 1);
             if (IsHeadComplete && !_sink.IsFull) continue;
             await _sink.FlushAsync().ConfigureAwait(false);
-            if (Interlocked.Exchange(ref _readsAhead, 0) == 1 || _sink.IsClosed) CancelRead();
+            if (Interlocked.Exchange(ref _readsAhead, 0) == 1) CancelRead();
             _roomAvailable.Set();
         }
 

@@ -38,6 +38,7 @@ internal sealed partial class RespConnection(RespServices services, ClientSessio
     private readonly ReplyRound?[] _ring = new ReplyRound?[RoundsMax];
     private readonly ConnectionLane _lane = new(services.Guard);
     private readonly ReplySink _sink = new(transport.Output, services.Metrics);
+    private readonly PipelineWindow _window = new(services.WriteTimeout);
     private readonly AsyncSignal _roomAvailable = new();
     private readonly Lock _submitting = new();
 
@@ -50,14 +51,15 @@ internal sealed partial class RespConnection(RespServices services, ClientSessio
     private bool _waitsForAnswers;
     private bool _hasParsedCommand;
     private volatile bool _readerDone;
+    private volatile bool _dropsInput;
 
-    /// <param name="closed">The client is gone.</param>
-    /// <param name="stopping">The node stops: what was read is still answered.</param>
-    public async Task RunAsync(CancellationToken closed, CancellationToken stopping)
+    /// <summary>Runs to the end of the input. Commands of a client that has closed its side, or is gone, are still executed.</summary>
+    /// <param name="stopping">The node stops: what was submitted is still answered.</param>
+    public async Task RunAsync(CancellationToken stopping)
     {
-        using var registration = closed.UnsafeRegister(static state => ((RespConnection)state!).Abandon(), this);
         using var drain = stopping.UnsafeRegister(static state => ((RespConnection)state!).CancelRead(), this);
         services.Guard.Add(this);
+        session.Connection = this;
         var writing = WriteAsync();
         try
         {
@@ -78,6 +80,7 @@ internal sealed partial class RespConnection(RespServices services, ClientSessio
 
     private void Abandon()
     {
+        _dropsInput = true;
         _sink.Close();
         CancelRead();
         _roomAvailable.Set();
@@ -89,8 +92,10 @@ internal sealed partial class RespConnection(RespServices services, ClientSessio
     {
         var input = transport.Input;
         bool hasEnded = false;
-        while (!session.Closing && !_sink.IsClosed && EvictedBecause is null)
+        while (!session.Closing && !_dropsInput && EvictedBecause is null)
         {
+            // A node that stops finishes a short pipeline, but not the backlog of a bulk loader.
+            if (stopping.IsCancellationRequested && (_sink.IsClosed || _received.Length > PipelineWindow.BytesAtStart)) return;
             bool lacksRoom;
             lock (_submitting)
             {
@@ -111,6 +116,7 @@ internal sealed partial class RespConnection(RespServices services, ClientSessio
             var result = await input.ReadAsync(CancellationToken.None).ConfigureAwait(false);
             _isInputDue = false;
             _reads++;
+            _readAt = Environment.TickCount64;
             var buffer = result.Buffer;
             services.Metrics.Received(buffer.Length);
             _received.Append(buffer);
@@ -140,6 +146,7 @@ internal sealed partial class RespConnection(RespServices services, ClientSessio
         long outstanding = _tail - Volatile.Read(ref _head);
         if (outstanding == 0) return true;
         if (outstanding >= RoundsMax || _waitsForAnswers || _lane.HasChainEnded) return false; // I1, I3
+        if (!_window.HasRoom) return false;
         return Volatile.Read(ref _replyBytesEach) <= RoundReplyBytesAim / RoundsMax && _lane.HeldBytes - _inputBytes < RingBytesMax;
     }
 
@@ -151,6 +158,7 @@ internal sealed partial class RespConnection(RespServices services, ClientSessio
     {
         if (_tail == Volatile.Read(ref _head))
         {
+            if (_dropsInput) return false;
             if (_lane.HasChainEnded) _chain = ReplyAllowance.NewChain();
             _lane.HasChainEnded = false;
             _commands.AllAnswered();
@@ -161,7 +169,9 @@ internal sealed partial class RespConnection(RespServices services, ClientSessio
         round.Begin(session.Protocol);
         _commands.Begin(round);
         int most = CommandsAtMost();
-        while (round.Commands < most && round.FilledBytes < RoundBytesMax && !round.Sealed && !session.Closing && TryParse())
+        long costMax = _window.Bytes;
+        while (round.Commands < most && round.FilledBytes < RoundBytesMax && round.Cost < costMax && !round.Sealed && !session.Closing
+            && TryParse())
         {
             var arguments = new CommandArguments(_received.Unread, _parser.Arguments);
             if (arguments.Count > 0 && _commands.MustWait(arguments))
@@ -179,6 +189,7 @@ internal sealed partial class RespConnection(RespServices services, ClientSessio
         _commands.End();
         _waitsForAnswers = round.WaitsForAnswers;
         if (round.Commands == 0) return _hasParsedCommand;
+        round.CostInFlight = _window.Submit(round.Cost);
         Volatile.Write(ref _tail, _tail + 1);
         round.Submit(_commands.Backend?.Router, services.Metrics, _chain);
         return true;

@@ -20,15 +20,15 @@ internal sealed class RespConnectionHandler(RespServices services, ILoggerFactor
         try
         {
             var stopping = connection.Features.Get<IConnectionLifetimeNotificationFeature>()?.ConnectionClosedRequested ?? CancellationToken.None;
-            await services.Admission.WaitAsync(AdmissionWaitMax, connection.ConnectionClosed)
+            await services.Admission.WaitAsync(AdmissionWaitMax, stopping)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             var client = new RespConnection(services, session, connection.Transport);
-            await client.RunAsync(connection.ConnectionClosed, stopping).ConfigureAwait(false);
+            await client.RunAsync(stopping).ConfigureAwait(false);
             if (client.EvictedBecause is not { } reason) return;
             _log.LogWarning("closed the connection of {Client}: {Reason}", session.Remote, reason);
             if (client.IsAbandoned) connection.Abort();
         }
-        catch (ConnectionResetException)
+        catch (Exception e) when (e is IOException or ConnectionAbortedException)
         {
             // The client is gone; nobody is left to tell.
         }

@@ -46,6 +46,8 @@ internal ref struct RespOutput
 
     public void Simple(scoped ReadOnlySpan<byte> text) => Line((byte)'+', text);
 
+    public void Simple(string text) => Simple(Encoding.UTF8.GetBytes(text));
+
     /// <summary>The text starts with its code ("ERR …"). Line ends in it would break the protocol and become blanks.</summary>
     public void Error(scoped ReadOnlySpan<byte> text)
     {
@@ -68,6 +70,9 @@ internal ref struct RespOutput
     public void BulkHeader(int length) => Number((byte)'$', length);
 
     public void ArrayHeader(int count) => Number((byte)'*', count);
+
+    /// <summary>An array in RESP2.</summary>
+    public void SetHeader(int count) => Number(Protocol == 3 ? (byte)'~' : (byte)'*', count);
 
     /// <summary>A map of that many pairs; in RESP2 an array of twice as many elements.</summary>
     public void MapHeader(int pairs)

@@ -62,7 +62,7 @@ public sealed class RespParser
         if (_expected == NotStarted)
         {
             if (data[0] != '*') return ParseInline(data);
-            var status = ParseHeader(data, '*', RespLimits.ArgumentsMax, "invalid multibulk length", out int count);
+            var status = ParseHeader(data, RespLimits.ArgumentsMax, "invalid multibulk length", out int count);
             if (status != ParseStatus.Command) return status;
             _expected = Math.Max(count, 0);
         }
@@ -81,7 +81,7 @@ public sealed class RespParser
         if (_position >= data.Length) return Need(_position + 4);
         if (data[_position] != '$') return Fail($"Protocol error: expected '$', got '{Printable(data[_position])}'");
         int header = _position;
-        var status = ParseHeader(data, '$', RespLimits.BulkBytesMax, "invalid bulk length", out int length);
+        var status = ParseHeader(data, RespLimits.BulkBytesMax, "invalid bulk length", out int length);
         if (status != ParseStatus.Command) return status;
         if (length < 0) return Fail("Protocol error: invalid bulk length");
         long end = (long)_position + length + 2;
@@ -99,7 +99,7 @@ public sealed class RespParser
     }
 
     /// <summary>Reads "*n\r\n" or "$n\r\n" at the position and moves behind it.</summary>
-    private ParseStatus ParseHeader(Span<byte> data, char kind, int max, string complaint, out int value)
+    private ParseStatus ParseHeader(Span<byte> data, int max, string complaint, out int value)
     {
         value = 0;
         var rest = data[_position..];
@@ -122,7 +122,7 @@ public sealed class RespParser
             if (parsed > max) return Fail($"Protocol error: {complaint}");
         }
 
-        if (negative && (parsed == 0 || (kind == '*' && parsed != 1))) return Fail($"Protocol error: {complaint}");
+        if (negative && parsed == 0) return Fail($"Protocol error: {complaint}");
         value = negative ? -1 : (int)parsed;
         _position += end + 1;
         return ParseStatus.Command;

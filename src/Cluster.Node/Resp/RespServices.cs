@@ -59,6 +59,12 @@ public sealed class RespServices(Guid nodeId, string nodeName, string version, R
     /// <summary>Of the READONLY reads of new connections; zero: any.</summary>
     public TimeSpan MaxStaleness { get; init; }
 
+    /// <summary>Of new connections.</summary>
+    public KeyScope KeyScope { get; set; }
+
+    /// <summary>After this long a shard gives up a command.</summary>
+    public TimeSpan WriteTimeout { get; set; } = new ShardSettings().WriteTimeout;
+
     public ITopologyView Topology { get; } = topology;
 
     public RespMetrics Metrics { get; } = metrics;
@@ -82,5 +88,11 @@ public sealed class RespServices(Guid nodeId, string nodeName, string version, R
     public string Loading { get => _loading; set => _loading = value; }
 
     /// <summary>A new connection: what it has not asked for otherwise is as this node is configured, wherever its commands are carried out.</summary>
-    internal ClientSession NewSession(EndPoint? remote, EndPoint? local) => new(Interlocked.Increment(ref _lastClientId), remote, local) { IsKnown = !Passwords.AreNeeded, Policy = DefaultPolicy, MaxStaleness = MaxStaleness };
+    internal ClientSession NewSession(EndPoint? remote, EndPoint? local) => new(Interlocked.Increment(ref _lastClientId), remote, local)
+        {
+            IsKnown = !Passwords.AreNeeded,
+            Policy = DefaultPolicy,
+            MaxStaleness = MaxStaleness,
+            Scope = KeyScope,
+        };
 }

@@ -31,12 +31,13 @@ public sealed unsafe partial class KeyDirectory
     /// As <see cref="Scan"/>, with positions and without the keys that <paramref name="pending"/> changes. Returns the position after the
     /// last bucket. Writer only.
     /// </summary>
-    internal long ScanAsWriter(uint from, int count, PendingOverlay? pending, List<ScannedKey> found)
+    internal long ScanAsWriter(uint from, int count, uint step, PendingOverlay? pending, List<ScannedKey> found)
     {
         var table = Table();
         var buckets = KeyTable.Buckets(table);
         long position = from;
-        for (var visits = 1024 + count; visits > 0 && position < ScannedKey.EndPosition && found.Count < count; visits--)
+        var visits = 1024 + count;
+        while (position < ScannedKey.EndPosition && ((visits-- > 0 && found.Count < count) || position % step != 0))
         {
             var bucket = LinearAddress.Bucket(Reverse((ulong)position << 32), buckets);
             var end = (long)(Reverse((ulong)bucket) >> 32) + (ScannedKey.EndPosition >> LinearAddress.Bits(bucket, buckets));

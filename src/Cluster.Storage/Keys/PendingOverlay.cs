@@ -50,6 +50,9 @@ public sealed class PendingOverlay
         || _entries.IsEmpty
         || (_entries.Count + (long)operations <= (long)_operationsMax * share && Bytes + bytes <= _bytesMax * share);
 
+    /// <summary>Three quarters of a bound are used.</summary>
+    public bool IsNearlyFull => _entries.Count * 4L > _operationsMax * 3L || Bytes > _bytesMax - _bytesMax / 4;
+
     /// <summary>The operation is appended at this LSN. <paramref name="recordBytes"/> is given with a record's first operation, else 0.</summary>
     public void AddPut(in KeyHash hash, Lsn lsn, ValueLocation location, int recordBytes, long expiresAt = 0) =>
         Add(PendingKind.Put, hash, lsn, location, recordBytes, expiresAt);

@@ -135,6 +135,9 @@ public sealed class ShardLog
     /// <summary>False while too many bytes wait for the disk: the owner should refuse or delay writes. Owner only.</summary>
     public bool HasRoom => UnflushedBytes < _options.UnflushedBytesMax;
 
+    /// <summary>Three quarters of that room are used. Owner only.</summary>
+    public bool IsNearlyFull => UnflushedBytes > _options.UnflushedBytesMax - _options.UnflushedBytesMax / 4;
+
     /// <summary>
     /// Begins a record and returns its payload to be filled at once; <see cref="Commit"/> ends it. The timestamp is raised to the
     /// last one if it is older. Owner only.

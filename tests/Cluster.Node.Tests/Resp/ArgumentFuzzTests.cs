@@ -37,7 +37,8 @@ public class ArgumentFuzzTests
             Assert.Contains(reply[0], "+-:$*%_=");
             if (reply[0] != '-') continue;
             string code = reply[1..reply.IndexOf(' ')];
-            Assert.True(code is "ERR" or "CROSSSLOT" or "EXECABORT" or "NOPROTO" or "READONLY", $"{name} {string.Join(' ', arguments)}: {reply}");
+            Assert.True(code is "ERR" or "CROSSSLOT" or "EXECABORT" or "NOPROTO" or "READONLY" || (name, code) is ("auth", "WRONGPASS"),
+                $"{name} {string.Join(' ', arguments)}: {reply}");
             Assert.True(reply.Length < 600, "an error repeats what it was given");
         }
 

@@ -39,7 +39,7 @@ public class ClusterCommandTests
         string one = "11111111111111111111111111111111" + "00000000";
         string two = "22222222222222222222222222222222" + "00000000";
         Assert.Equal(
-            $"*2|*4|:0|:8191|*3|$9|127.0.0.1|:7379|$40|{one}|*3|$9|127.0.0.1|:7380|$40|{two}|*4|:8192|:16383|*3|$9|127.0.0.1|:7380|$40|{two}|*3|$9|127.0.0.1|:7379|$40|{one}",
+            $"*2|*3|:0|:8191|*3|$9|127.0.0.1|:7379|$40|{one}|*3|:8192|:16383|*3|$9|127.0.0.1|:7380|$40|{two}",
             await client.CallAsync("CLUSTER", "SLOTS"));
         string nodes = await client.CallAsync("CLUSTER", "NODES");
         Assert.Contains($"{one} 127.0.0.1:7379@4053 myself,master - 0 0 5 connected 0-8191\n", nodes);
@@ -134,6 +134,8 @@ public class ClusterCommandTests
         Assert.StartsWith("*2|*4|$5|slots|*2|:0|:8191|$5|nodes|*2|*14|$2|id|$40|11111111111111111111111111111111", shards);
         Assert.Contains("$4|role|$6|master|$18|replication-offset|:", shards);
         Assert.Contains("$6|health|$6|online", shards);
+        await client.CallAsync("HELLO", "3");
+        Assert.StartsWith("*2|%2|$5|slots|*2|:0|:8191|$5|nodes|*2|%7|$2|id|", await client.CallAsync("CLUSTER", "SHARDS"));
     }
 
     [Fact]
@@ -167,6 +169,43 @@ public class ClusterCommandTests
         Assert.Contains("node=node-1 away", text);
         Assert.EndsWith("level=0 required=0", text);
         Assert.Equal("-ERR expected CLUSTER LEVEL, or CLUSTER LEVEL RAISE", await client.CallAsync("CLUSTER", "LEVEL", "LOWER"));
+    }
+
+    [Theory]
+    [InlineData("MGET", "*2|$-1|$-1")]
+    [InlineData("DEL", ":0")]
+    [InlineData("UNLINK", ":0")]
+    [InlineData("EXISTS", ":0")]
+    [InlineData("TOUCH", ":0")]
+    public async Task Keys_of_several_shards_are_served_and_keys_of_one_are_redirected(string command, string reply)
+    {
+        await using var client = Redirecting();
+        Assert.Equal(reply, await client.CallAsync(command, "foo", "bar"));
+        Assert.Equal(reply, await client.CallAsync(command, "bar", "foo"));
+        Assert.Equal("-MOVED 12182 127.0.0.1:7380", await client.CallAsync(command, "foo", "{foo}2"));
+    }
+
+    [Theory]
+    [InlineData("MULTI,GET bar,GET foo", "+QUEUED", "-CROSSSLOT")]
+    [InlineData("WATCH bar,MULTI,GET foo", "+QUEUED", "-CROSSSLOT")]
+    [InlineData("WATCH foo bar,MULTI", "+OK", "-CROSSSLOT")]
+    [InlineData("MULTI,GET bar,DISCARD,MULTI,GET foo,GET foo", "-MOVED", "-EXECABORT")]
+    public async Task A_transaction_is_redirected_only_by_its_first_shard(string commands, string lastReply, string exec)
+    {
+        await using var client = Redirecting();
+        string reply = "";
+        foreach (string command in commands.Split(',')) reply = await client.CallAsync(command.Split(' '));
+        Assert.StartsWith(lastReply, reply);
+        Assert.StartsWith(exec, await client.CallAsync("EXEC"));
+    }
+
+    /// <summary>At the leader of "bar". The other node leads "foo".</summary>
+    private static RespClient Redirecting()
+    {
+        var shards = new FakeShards(2);
+        shards.Directory[0].Leadership = new ShardLeadership(3, One);
+        shards.Directory[1].Leadership = new ShardLeadership(4, Two);
+        return new RespClient(shards, Topology(Two), One, Routing.Redirect);
     }
 
     [Fact]

@@ -59,6 +59,14 @@ public class ConnectionTests
     }
 
     [Fact]
+    public async Task A_negative_argument_count_is_skipped()
+    {
+        await using var client = new RespClient(new FakeShards());
+        await client.SendAsync("*-10\r\nPING\r\n");
+        Assert.Equal("+PONG", await client.ReplyAsync());
+    }
+
+    [Fact]
     public async Task QUIT_answers_what_came_before_and_nothing_after()
     {
         await using var client = new RespClient(new FakeShards());
@@ -107,6 +115,26 @@ public class ConnectionTests
         client.Abort();
         shards.LetGo(0);
         await client.Ended;
+    }
+
+    [Theory]
+    [InlineData(false, "$1|1")]
+    [InlineData(true, "$-1")]
+    public async Task The_pipeline_of_a_client_that_is_gone_runs_on_unless_a_command_was_dropped(bool defers, string last)
+    {
+        var shards = new FakeShards(4);
+        await using var client = new RespClient(shards);
+        shards.Hold(2);
+        // WATCH waits for its reply, so the node knows that the client is gone when it reads on.
+        client.CloseInput();
+        await client.SendAsync("WATCH hello\r\nGET foo\r\nWATCH hello\r\nSET hello 1\r\n");
+        client.CloseOutput();
+        Assert.True(await shards.ArrivedAsync());
+        if (defers) shards.DeferOldest(2);
+        else shards.AnswerOldest(2);
+        await client.Ended;
+        await using var reader = new RespClient(shards);
+        Assert.Equal(last, await reader.CallAsync("GET", "hello"));
     }
 
     [Fact]

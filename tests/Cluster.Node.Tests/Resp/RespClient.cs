@@ -19,7 +19,6 @@ internal sealed class RespClient : IAsyncDisposable
 
     private readonly Pipe _toServer = new(new PipeOptions(pauseWriterThreshold: 1 << 20, resumeWriterThreshold: 1 << 19, useSynchronizationContext: false));
     private readonly Pipe _toClient = new(new PipeOptions(pauseWriterThreshold: 1 << 16, resumeWriterThreshold: 1 << 15, useSynchronizationContext: false));
-    private readonly CancellationTokenSource _closed = new();
     private readonly CancellationTokenSource _stopping = new();
     private readonly Task _server;
 
@@ -63,7 +62,7 @@ internal sealed class RespClient : IAsyncDisposable
         {
             try
             {
-                await connection.RunAsync(_closed.Token, _stopping.Token);
+                await connection.RunAsync(_stopping.Token);
             }
             finally
             {
@@ -77,7 +76,11 @@ internal sealed class RespClient : IAsyncDisposable
     /// <summary>Completes when the server has ended the connection.</summary>
     public Task Ended => _server.WaitAsync(Patience);
 
-    public void Abort() => _closed.Cancel();
+    public void Abort()
+    {
+        _toServer.Writer.Complete();
+        _toClient.Reader.Complete();
+    }
 
     /// <summary>As a node does that stops.</summary>
     public void Stop() => _stopping.Cancel();
@@ -89,6 +92,8 @@ internal sealed class RespClient : IAsyncDisposable
 
     /// <summary>Writes until the server stops taking; true if it did.</summary>
     public bool TrySend(string bytes) => _toServer.Writer.WriteAsync(Encoding.Latin1.GetBytes(bytes)).IsCompleted;
+
+    public void CloseInput() => _toClient.Reader.Complete();
 
     public void CloseOutput() => _toServer.Writer.Complete();
 
@@ -123,7 +128,7 @@ internal sealed class RespClient : IAsyncDisposable
             case '$' or '=' when header != "-1":
                 text.Append(await TakeAsync(int.Parse(header) + 2));
                 break;
-            case '*':
+            case '*' or '~':
                 for (int i = int.Parse(header); i > 0; i--) await ReplyAsync(text);
                 break;
             case '%':
@@ -161,9 +166,7 @@ internal sealed class RespClient : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        _closed.Cancel();
-        _toServer.Writer.Complete();
-        _toClient.Reader.Complete();
+        Abort();
         await Ended;
     }
 

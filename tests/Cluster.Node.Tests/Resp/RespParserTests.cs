@@ -25,7 +25,7 @@ public class RespParserTests
     {
         { "*x\r\n", "invalid multibulk length" },
         { "*\r\n", "invalid multibulk length" },
-        { "*-5\r\n", "invalid multibulk length" },
+        { "*-0\r\n", "invalid multibulk length" },
         { "*1048577\r\n", "invalid multibulk length" },
         { "*99999999999999999999\r\n", "invalid multibulk length" },
         { "*1" + new string('0', 40), "invalid multibulk length" },

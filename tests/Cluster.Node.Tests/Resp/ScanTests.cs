@@ -1,4 +1,5 @@
 using System.Text;
+using Cluster.Actors.Shards;
 using Xunit;
 
 namespace Cluster.Node.Tests.Resp;
@@ -61,11 +62,31 @@ public class ScanTests
         }
     }
 
+    [Fact]
+    public void The_largest_cursor_fits_a_double_and_keeps_its_fields()
+    {
+        var cursor = new ScanCursor(uint.MaxValue - ScanCursor.PositionStep + 1, ScanCursor.EpochMask, Shard: 1023, ScanCursor.ScopeMax);
+        Assert.Equal((1UL << 53) - 1, cursor.Value);
+        Assert.Equal(cursor, ScanCursor.Of((ulong)(double)cursor.Value));
+    }
+
+    [Fact]
+    public async Task An_empty_pattern_matches_only_the_empty_name()
+    {
+        await using var live = new LiveShards(1);
+        await using var client = live.Connect();
+        await client.CallAsync("SET", "a", "1");
+        Assert.Equal("*2|$1|0|*0", await client.CallAsync("SCAN", "0", "MATCH", ""));
+        await client.CallAsync("SET", "", "1");
+        Assert.Equal("*2|$1|0|*1|$0", await client.CallAsync("SCAN", "0", "MATCH", ""));
+    }
+
     [Theory]
     [InlineData("SCAN abc", "-ERR invalid cursor")]
     [InlineData("SCAN -1", "-ERR invalid cursor")]
     [InlineData("SCAN 18446744073709551616", "-ERR invalid cursor")]
     [InlineData("SCAN 18446744073709551615", "-ERR invalid cursor")]
+    [InlineData("SCAN 9007199254740992", "-ERR invalid cursor")]
     [InlineData("SCAN 5", "-ERR invalid cursor")]
     [InlineData("SCAN 0 COUNT 0", "-ERR syntax error")]
     [InlineData("SCAN 0 COUNT -1", "-ERR syntax error")]
@@ -98,6 +119,7 @@ public class ScanTests
         // *2|$n|cursor|*m|$n|key|$n|key …
         string[] parts = (await client.CallAsync(["SCAN", cursor, .. options])).Split('|');
         Assert.Equal("*2", parts[0]);
+        Assert.InRange(ulong.Parse(parts[2]), 0UL, (1UL << 53) - 1);
         return (parts[2], [.. parts[4..].Where((_, i) => i % 2 == 1)]);
     }
 }

@@ -160,6 +160,9 @@ public enum CommandFlags : byte
     /// <summary>Of Transaction: no command of it is a write.</summary>
     ReadsOnly = 1,
 
+    /// <summary>Of GetExpire with the invalid time 0: the client's time was no integer.</summary>
+    NotANumber = 1,
+
     /// <summary>Of Get: it belongs to the same MGET as the command before it.</summary>
     Joined = 128,
 }

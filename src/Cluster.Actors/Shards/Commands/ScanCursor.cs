@@ -1,19 +1,29 @@
 namespace Cluster.Actors.Shards;
 
 /// <summary>
-/// A cursor of SCAN in the 64 bits that clients keep: `32 bits position, 18 bits epoch, 14 bits shard`. 0 is the beginning and the end. The position is that of
-/// <see cref="Cluster.Storage.ShardStore.TakeScanPage"/>; the epoch tells whether the same process gave it,
-/// for another one has another order (then the shard is begun anew: keys may be told twice, none that stays is missed).
+/// A cursor of SCAN: `20 bits position, 18 bits epoch, 5 bits scope, 10 bits shard`. It stays below 2^53, because some clients keep it in
+/// a double. 0 is the beginning and the end.
 /// </summary>
-public readonly record struct ScanCursor(uint Position, int Epoch, int Shard)
+/// <param name="Position">Of <see cref="Cluster.Storage.ShardStore.TakeScanPage"/>; a multiple of <see cref="PositionStep"/>.</param>
+/// <param name="Epoch">Names the store that gave the position. Another store has another order and starts the shard again.</param>
+/// <param name="Scope">0 for a scan of all shards. Any other value has a meaning for the client's node only.</param>
+public readonly record struct ScanCursor(uint Position, int Epoch, int Shard, int Scope = 0)
 {
-    public const int EpochMask = (1 << EpochBits) - 1;
+    public const ulong ValueMax = (1UL << 53) - 1;
+    public const uint PositionStep = 1 << 12;
+    public const int EpochMask = (1 << (PositionShift - EpochShift)) - 1;
+    public const int ScopeMax = (1 << (EpochShift - ScopeShift)) - 1;
 
-    private const int ShardBits = 14;
-    private const int EpochBits = 18;
+    private const int ScopeShift = 10;
+    private const int EpochShift = 15;
+    private const int PositionShift = 33;
 
-    public static ScanCursor Of(ulong cursor) =>
-        new((uint)(cursor >> (ShardBits + EpochBits)), (int)((cursor >> ShardBits) & EpochMask), (int)(cursor & ((1 << ShardBits) - 1)));
+    public static ScanCursor Of(ulong cursor) => new(
+        Position: (uint)(cursor >> PositionShift) * PositionStep,
+        Epoch: (int)((cursor >> EpochShift) & EpochMask),
+        Shard: (int)(cursor & ((1 << ScopeShift) - 1)),
+        Scope: (int)((cursor >> ScopeShift) & ScopeMax));
 
-    public ulong Value => ((ulong)Position << (ShardBits + EpochBits)) | ((ulong)Epoch << ShardBits) | (uint)Shard;
+    public ulong Value =>
+        ((ulong)(Position / PositionStep) << PositionShift) | ((ulong)Epoch << EpochShift) | (uint)((Scope << ScopeShift) | Shard);
 }

@@ -71,6 +71,14 @@ internal sealed partial class CommandEvaluator
         }
 
         long at = expires ? ReadTime(batch.Value(index)) : 0;
+        if (expires && at == 0)
+        {
+            batch.SetDataError(index, (batch[index].Flags & CommandFlags.NotANumber) != 0
+                ? "ERR value is not an integer or out of range"u8
+                : "ERR invalid expire time in 'getex' command"u8);
+            return ReplyDependency.Look(lookup.PendingLsn);
+        }
+
         AnswerOld(batch, index, hasOld: true);
         var result = expires && at <= clock.Now ? Remove(batch, index) : Put(batch, index, _value.Written, at);
         if (!Appended(batch, index, result)) return ReplyDependency.None;

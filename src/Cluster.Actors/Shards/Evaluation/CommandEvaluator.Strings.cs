@@ -41,11 +41,6 @@ internal sealed partial class CommandEvaluator
         var more = batch.Value(index);
         if (!lookup.Found) return PutAndCount(batch, index, lookup, more, more.Length);
         int length = lookup.ValueLength(key.Length);
-        if (more.IsEmpty)
-        {
-            batch.SetInteger(index, length);
-            return ReplyDependency.Look(lookup.PendingLsn);
-        }
 
         if (IsTooLong(batch, index, (long)length + more.Length)) return ReplyDependency.Look(lookup.PendingLsn);
         if (!TryReadValue(key, ref lookup)) return ReplyDependency.None;

@@ -31,8 +31,8 @@ internal sealed partial class CommandEvaluator
         }
 
         // A key past its time is gone before it is watched, or its end would be a change.
-        if (!TryFind(batch, index, out _)) return ReplyDependency.None;
-        _watched.Watch(store.HashOf(batch.Key(index)), store.LastLsn);
+        if (!TryFind(batch, index, out var lookup)) return ReplyDependency.None;
+        _watched.Watch(store.HashOf(batch.Key(index)), store.LastLsn, lookup.Found);
         new WatchToken(_term.Value, store.LastLsn.Value).Write(batch.SetBulk(index, WatchToken.Bytes));
         // It says nothing about data: if this replica leads no more, the token is worth nothing.
         return ReplyDependency.None;

@@ -6,8 +6,8 @@ namespace Cluster.Actors.Shards;
 
 /// <summary>
 /// Carries out one <see cref="CommandKind.Scan"/>. Its evaluation fixes the keys; a worker reads their names.
-/// Command value: `u32 position, i32 epoch, i32 count, pattern`; an empty pattern matches all. Reply: a bulk of `u32 position (0: the shard is done),
-/// i32 epoch`, then per key `i32 length, key`. Little-endian.
+/// Command value: `u32 position, i32 epoch, i32 count, pattern`; an empty pattern matches all.
+/// Reply: a bulk of `u32 position (0: the shard is done), i32 epoch`, then per key `i32 length, key`. Little-endian.
 /// </summary>
 internal static class ScanReader
 {
@@ -32,7 +32,7 @@ internal static class ScanReader
         int left = BatchKeysMax;
         foreach (var earlier in cold) left -= earlier.Page?.Count ?? 0;
         int count = Math.Max(1, Math.Min(BinaryPrimitives.ReadInt32LittleEndian(arguments[8..]), left));
-        cold.Add(new ColdValue(index, default, Pin: null, now, store.TakeScanPage(from, count, withPending)));
+        cold.Add(new ColdValue(index, default, Pin: null, now, store.TakeScanPage(from, count, withPending, ScanCursor.PositionStep)));
     }
 
     /// <summary>Blocks. The reply ends early when the batch has no <paramref name="steps"/> left.</summary>
@@ -64,10 +64,14 @@ internal static class ScanReader
         var page = scan.Page!;
         var keys = page.InOrder();
         byte[] name = new byte[256];
+        uint previous = uint.MaxValue;
         foreach (var (position, location) in keys)
         {
-            uint? resumeAt = position > keys[0].Position ? position : null;
-            if (steps < 0 || mustEnd() || (resumeAt is not null && reply.Length >= ReplyBytesAim)) return resumeAt;
+            uint stepBegin = position - position % ScanCursor.PositionStep;
+            uint? resumeAt = stepBegin > keys[0].Position ? stepBegin : null;
+            bool beginsStep = stepBegin > previous;
+            previous = position;
+            if (steps < 0 || mustEnd() || (beginsStep && reply.Length >= ReplyBytesAim)) return resumeAt;
             var outcome = page.ReadKey(location, name, out int length, scan.Now);
             if (outcome == ValueReadOutcome.Copied && length > name.Length)
             {
@@ -79,7 +83,8 @@ internal static class ScanReader
             if (outcome != ValueReadOutcome.Copied) continue;
             var key = name.AsSpan(0, length);
             steps -= length;
-            bool matches = pattern.IsEmpty || GlobPattern.Matches(pattern, key, ref steps);
+            // As in Redis, not even "**" matches the empty name. A single star arrives as no pattern.
+            bool matches = pattern.IsEmpty || (length > 0 && GlobPattern.Matches(pattern, key, ref steps));
             if (steps < 0) return resumeAt;
             if (!matches) continue;
             BinaryPrimitives.WriteInt32LittleEndian(reply.Reserve(sizeof(int)), length);

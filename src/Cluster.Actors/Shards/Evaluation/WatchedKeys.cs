@@ -19,32 +19,35 @@ internal sealed class WatchedKeys
     private Lsn _allChanged;
     private long _rotatedAt;
 
-    private readonly record struct Entry(Lsn Since, Lsn Changed);
+    /// <param name="AbsentSince">The key has not existed from there on, so FLUSHALL has not changed it. Null: it may exist.</param>
+    private readonly record struct Entry(Lsn Since, Lsn Changed, Lsn? AbsentSince);
 
     /// <summary>Nothing is watched: changes need not be told.</summary>
     public bool IsEmpty => _newer.Count == 0 && _older.Count == 0;
 
     /// <param name="last">The newest record of the shard: changes up to there are what the client sees.</param>
-    public void Watch(in KeyHash key, Lsn last)
+    public void Watch(in KeyHash key, Lsn last, bool exists)
     {
-        if (_newer.ContainsKey(key)) return;
+        if (_newer.TryGetValue(key, out var entry))
+        {
+            if (!exists) _newer[key] = entry with { AbsentSince = entry.AbsentSince ?? last };
+            return;
+        }
+
         if (_newer.Count >= GenerationKeysMax) Rotate();
-        _newer.Add(key, new Entry(last, Lsn.None));
+        _newer.Add(key, new Entry(last, Lsn.None, exists ? null : last));
     }
 
     public void Changed(in KeyHash key, Lsn lsn)
     {
-        if (_newer.TryGetValue(key, out var newer)) _newer[key] = newer with { Changed = Lsn.Max(newer.Changed, lsn) };
-        if (_older.TryGetValue(key, out var older)) _older[key] = older with { Changed = Lsn.Max(older.Changed, lsn) };
+        if (_newer.TryGetValue(key, out var newer)) _newer[key] = newer with { Changed = Lsn.Max(newer.Changed, lsn), AbsentSince = null };
+        if (_older.TryGetValue(key, out var older)) _older[key] = older with { Changed = Lsn.Max(older.Changed, lsn), AbsentSince = null };
     }
 
     public void AllChanged(Lsn lsn) => _allChanged = lsn;
 
     /// <summary>The key is as it was at that LSN of this leadership, for certain.</summary>
-    public bool IsUnchanged(in KeyHash key, Lsn since) =>
-        _allChanged <= since
-        && ((_newer.TryGetValue(key, out var newer) && newer.Since <= since && newer.Changed <= since)
-            || (_older.TryGetValue(key, out var older) && older.Since <= since && older.Changed <= since));
+    public bool IsUnchanged(in KeyHash key, Lsn since) => IsUnchanged(_newer, key, since) || IsUnchanged(_older, key, since);
 
     /// <summary>Forgets what is old. Monotonic µs.</summary>
     public void Tick(long now)
@@ -60,6 +63,10 @@ internal sealed class WatchedKeys
         _older.Clear();
         _allChanged = Lsn.None;
     }
+
+    private bool IsUnchanged(Dictionary<KeyHash, Entry> generation, in KeyHash key, Lsn since) =>
+        generation.TryGetValue(key, out var entry) && entry.Since <= since && entry.Changed <= since
+        && (_allChanged <= since || entry.AbsentSince <= since);
 
     private void Rotate()
     {

@@ -11,12 +11,18 @@ internal sealed partial class ShardReplica
     /// <summary>Which lane is resumed first: with few bytes to give, another one each time.</summary>
     private int _resumed;
 
-    private ReadOnlySpan<byte> WhyHeld => _brake.IsOn ? ShardErrors.WritersSlowed : _quorum.IsOn ? ShardErrors.QuorumSlow : ShardErrors.ReadersBusy;
+    private ReadOnlySpan<byte> WhyHeld =>
+        _brake.IsOn ? ShardErrors.WritersSlowed
+        : _quorum.IsOn ? ShardErrors.QuorumSlow
+        : !_store.IsCongested ? ShardErrors.ReadersBusy
+        : _store.Log.IsNearlyFull ? ShardErrors.LogFull
+        : ShardErrors.PendingFull;
 
     private bool IsBraking => _brake.IsOn || _quorum.IsOn;
 
     private bool MayWrite()
     {
+        if (_store.IsCongested) return false;
         if (!IsBraking) return true;
         long now = _clock.Now;
         return _brake.MayWrite(_store.Log.AppendedBytes, now) && _quorum.MayWrite(_store.Log.AppendedBytes, now);

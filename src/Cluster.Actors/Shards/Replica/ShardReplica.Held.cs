@@ -90,7 +90,7 @@ internal sealed partial class ShardReplica
     private void ResumeHeld()
     {
         var lanes = _held.ReadyLanes();
-        int from = IsBraking && lanes.Count > 0 ? (int)((uint)_resumed++ % lanes.Count) : 0;
+        int from = lanes.Count > 0 ? (int)((uint)_resumed++ % lanes.Count) : 0;
         for (int i = 0; i < lanes.Count; i++) ResumeLane(lanes[(from + i) % lanes.Count]);
     }
 

@@ -10,19 +10,22 @@ internal static class ClientCommands
 
     public static void Client(CommandRouter router, CommandArguments arguments)
     {
-        var session = router.Session;
-        if (arguments.Is(1, "ID"u8) && arguments.Count == 2) Integer(router, session.Id);
-        else if (arguments.Is(1, "GETNAME"u8) && arguments.Count == 2) Bulk(router, session.Name);
-        else if (arguments.Is(1, "SETNAME"u8) && arguments.Count == 3) SetName(router, arguments);
+        if (arguments.Is(1, "SETNAME"u8) && arguments.Count == 3) SetName(router, arguments);
         else if (arguments.Is(1, "SETINFO"u8) && arguments.Count == 4) SetInfo(router, arguments);
-        else if (arguments.Is(1, "INFO"u8) && arguments.Count == 2) Bulk(router, Line(session));
-        else if (arguments.Is(1, "LIST"u8)) Bulk(router, List(router.Services.Clients));
-        else if (arguments.Is(1, "NO-EVICT"u8) || arguments.Is(1, "NO-TOUCH"u8)) router.Ok();
-        else router.Fail($"ERR unknown subcommand or wrong number of arguments for '{arguments.Text(1)}' of CLIENT");
+        else Answer(router, arguments);
+    }
+
+    /// <summary>False if the command is answered with an error.</summary>
+    public static bool TryClientName(CommandRouter router, ReadOnlySpan<byte> bytes, out string? name)
+    {
+        if (TryName(bytes, out name)) return true;
+        if (bytes.Length > NameBytesMax) router.Fail($"ERR a client name has at most {NameBytesMax} bytes");
+        else router.Fail("ERR Client names cannot contain spaces, newlines or special characters.");
+        return false;
     }
 
     /// <summary>False if the name is too long or holds blanks, line ends or other unprintable bytes: it would break CLIENT LIST.</summary>
-    public static bool TryName(ReadOnlySpan<byte> bytes, out string? name)
+    private static bool TryName(ReadOnlySpan<byte> bytes, out string? name)
     {
         name = null;
         if (bytes.Length > NameBytesMax) return false;
@@ -34,13 +37,9 @@ internal static class ClientCommands
 
     private static void SetName(CommandRouter router, CommandArguments arguments)
     {
-        if (TryName(arguments[2], out string? name))
-        {
-            router.Session.Name = name!;
-            router.Ok();
-        }
-        else if (arguments[2].Length > NameBytesMax) router.Fail($"ERR a client name has at most {NameBytesMax} bytes");
-        else router.Fail("ERR Client names cannot contain spaces, newlines or special characters.");
+        if (!TryClientName(router, arguments[2], out string? name)) return;
+        router.Session.Name = name!;
+        router.Ok();
     }
 
     private static void SetInfo(CommandRouter router, CommandArguments arguments)
@@ -60,35 +59,25 @@ internal static class ClientCommands
         else router.Fail($"ERR Unrecognized option '{arguments.Text(2)}'");
     }
 
-    private static string List(ClientRegistry clients)
+    private static void Answer(CommandRouter router, CommandArguments arguments)
     {
-        var text = new StringBuilder();
-        foreach (var session in clients.All) text.Append(Line(session));
-        return text.ToString();
-    }
-
-    private static string Line(ClientSession session)
-    {
-        long age = (long)(TimeProvider.System.GetUtcNow() - session.Since).TotalSeconds;
-        string flags = session.ReadOnly ? "r" : "N";
-        return $"id={session.Id} addr={session.Remote} laddr={session.Local} name={session.Name} age={age} flags={flags} db=0 resp={session.Protocol} " +
-               $"lib-name={session.LibraryName} lib-ver={session.LibraryVersion}\n";
-    }
-
-    private static void Integer(CommandRouter router, long value)
-    {
+        var session = router.Session;
         int from = router.Round.LocalLength;
         var output = router.Round.BeginLocal();
-        output.Integer(value);
-        output.Flush();
-        router.Round.EndLocal(from);
-    }
-
-    private static void Bulk(CommandRouter router, string text)
-    {
-        int from = router.Round.LocalLength;
-        var output = router.Round.BeginLocal();
-        output.Bulk(text);
+        if (arguments.Is(1, "ID"u8) && arguments.Count == 2) output.Integer(session.Id);
+        else if (arguments.Is(1, "GETNAME"u8) && arguments.Count == 2)
+        {
+            if (session.Name.Length == 0) output.Nil();
+            else output.Bulk(session.Name);
+        }
+        else if (arguments.Is(1, "INFO"u8) && arguments.Count == 2) ClientList.Info(ref output, session);
+        else if (arguments.Is(1, "LIST"u8)) ClientList.List(ref output, router, arguments);
+        else if ((arguments.Is(1, "NO-EVICT"u8) || arguments.Is(1, "NO-TOUCH"u8)) && arguments.Count == 3)
+        {
+            if (arguments.Is(2, "ON"u8) || arguments.Is(2, "OFF"u8)) output.Ok();
+            else output.Error("ERR syntax error"u8);
+        }
+        else Subcommands.HelpOrRefuse(ref output, "client", arguments);
         output.Flush();
         router.Round.EndLocal(from);
     }

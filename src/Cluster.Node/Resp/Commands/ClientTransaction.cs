@@ -42,6 +42,9 @@ internal sealed class ClientTransaction
     /// <summary>A command could not be queued: EXEC will refuse.</summary>
     public bool IsBroken { get; set; }
 
+    /// <summary>With `routing = redirect`: the shard of the first key after MULTI.</summary>
+    public int? FirstShard { get; set; }
+
     public List<WatchedKey> Watches { get; } = [];
 
     public int Count => _commands.Count;
@@ -98,6 +101,7 @@ internal sealed class ClientTransaction
     public void Reset()
     {
         IsOpen = IsBroken = false;
+        FirstShard = null;
         _commands.Clear();
         _ranges.Clear();
         if (_ranges.Capacity > KeptEntriesMax) _ranges.Capacity = _commands.Capacity = 0;

@@ -22,10 +22,11 @@ internal static class ClusterCommands
         if (arguments.Is(1, "KEYSLOT"u8) && arguments.Count == 3) output.Integer(HashSlot.Of(arguments[2]));
         else if (arguments.Is(1, "MYID"u8) && arguments.Count == 2) output.Bulk(NodeIdText(router.Services.NodeId));
         else if (arguments.Is(1, "INFO"u8) && arguments.Count == 2) output.Text(Info(router.Services));
-        else if (arguments.Is(1, "NODES"u8) && arguments.Count == 2) output.Text(Nodes(router.Services));
+        else if (arguments.Is(1, "NODES"u8) && arguments.Count == 2) Nodes(ref output, router);
+        else if (arguments.Is(1, "SCOPE"u8)) Scope(ref output, router.Session, arguments);
         else if (arguments.Is(1, "SLOTS"u8) && arguments.Count == 2) Slots(ref output, router.Services.Topology.Current);
         else if (arguments.Is(1, "SHARDS"u8) && arguments.Count == 2) ShardsReply.Write(ref output, router.Services.Topology.Current);
-        else output.Error($"ERR unknown subcommand or wrong number of arguments for '{arguments.Text(1)}' of CLUSTER");
+        else Subcommands.HelpOrRefuse(ref output, "cluster", arguments);
         output.Flush();
         router.Round.EndLocal(from);
     }
@@ -41,19 +42,43 @@ internal static class ClusterCommands
         return led;
     }
 
-    /// <summary>Per shard with a leader: [first slot, last slot, leader, other replicas …], a node being [host, port, id].</summary>
+    /// <summary>CLUSTER SCOPE [NODE | CLUSTER]</summary>
+    private static void Scope(ref RespOutput output, ClientSession session, CommandArguments arguments)
+    {
+        if (arguments.Count == 2) output.Bulk(session.HasNodeScope ? "node"u8 : "cluster"u8);
+        else if (arguments.Count == 3 && (arguments.Is(2, "NODE"u8) || arguments.Is(2, "CLUSTER"u8)))
+        {
+            session.Scope = arguments.Is(2, "NODE"u8) ? KeyScope.Node : KeyScope.Cluster;
+            output.Ok();
+        }
+        else output.Error("ERR expected CLUSTER SCOPE, CLUSTER SCOPE NODE or CLUSTER SCOPE CLUSTER"u8);
+    }
+
+    private static void Nodes(ref RespOutput output, CommandRouter router)
+    {
+        router.Session.BeganWithNodes |= !router.Session.HasUsedShards;
+        router.Session.MapSeenAt = Environment.TickCount64;
+        output.Text(Nodes(router.Services));
+    }
+
+    /// <summary>
+    /// Per shard with a leader: [first slot, last slot, leader, replicas …], a node being [host, port, id]. Clients keep one role for a
+    /// node, so a node that leads any shard is never listed as a replica.
+    /// </summary>
     private static void Slots(ref RespOutput output, TopologyView topology)
     {
         int served = 0;
         foreach (var shard in topology.Shards)
             if (Leader(topology, shard) is not null) served++;
         output.ArrayHeader(served);
+        var leaders = topology.Shards.Select(shard => shard.Leader).ToHashSet();
         foreach (var shard in topology.Shards)
         {
             if (Leader(topology, shard) is not { } leader) continue;
             var others = new List<NodeView>();
             foreach (var replica in shard.Replicas)
-                if (replica.Node != leader.Id && replica.State is ShardState.Replicating or ShardState.Leading && topology.Find(replica.Node) is { Status: NodeStatus.Up } node) others.Add(node);
+                if (!leaders.Contains(replica.Node) && replica.State is ShardState.Replicating or ShardState.Leading
+                    && topology.Find(replica.Node) is { Status: NodeStatus.Up } node) others.Add(node);
             output.ArrayHeader(3 + others.Count);
             output.Integer(HashSlot.FirstOf(shard.Shard, topology.Shards.Length));
             output.Integer(HashSlot.FirstOf(shard.Shard + 1, topology.Shards.Length) - 1);

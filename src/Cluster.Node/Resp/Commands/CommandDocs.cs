@@ -61,6 +61,16 @@ internal static class CommandDocs
         ["flushall"] = (Server, "Deletes all keys, shard by shard."),
     };
 
+    /// <summary>The ACL category of the command's group, if it has one.</summary>
+    public static string? CategoryOf(CommandSpec spec) => Lines[spec.Name].Group switch
+    {
+        Strings => "@string",
+        Generic => "@keyspace",
+        Transactions => "@transaction",
+        Connection => "@connection",
+        _ => null,
+    };
+
     public static void Write(ref RespOutput output, CommandArguments arguments)
     {
         var wanted = new List<CommandSpec>();
@@ -73,13 +83,15 @@ internal static class CommandDocs
         {
             var (group, summary) = Lines[spec.Name];
             output.Bulk(spec.NameBytes);
-            output.MapHeader(3);
+            var syntax = CommandSyntax.Of(spec);
+            output.MapHeader(syntax.Length == 0 ? 3 : 4);
             output.Bulk("summary"u8);
             output.Bulk(summary);
             output.Bulk("since"u8);
             output.Bulk("1.0.0"u8);
             output.Bulk("group"u8);
             output.Bulk(group);
+            if (syntax.Length > 0) CommandSyntax.Write(ref output, syntax);
         }
     }
 }

@@ -60,10 +60,11 @@ internal sealed partial class CommandRouter(RespServices services, ClientSession
         var open = Transaction is { IsOpen: true } ? Transaction : null;
         if (spec is null) Unknown(arguments);
         else if (!session.IsKnown && (spec.Traits & CommandTraits.NoAuth) == 0) Fail("NOAUTH Authentication required."u8);
-        else if (!spec.Accepts(arguments.Count)) Fail($"ERR wrong number of arguments for '{spec.Name}' command");
+        else if (!spec.Accepts(arguments.Count)) FailArity(spec);
         else if (Backend is null && (spec.Traits & CommandTraits.Loading) == 0) FailLoading(spec);
         else if (open is null || (spec.Traits & CommandTraits.EndsQueueing) != 0)
         {
+            Count(spec);
             if (session.NextWrite.IsPresent && (spec.Traits & CommandTraits.Write) != 0) ExecuteNamed(spec, arguments);
             else spec.Handler(this, arguments);
             // A named write is never deferred, so it would pass a deferred read before it.
@@ -71,7 +72,8 @@ internal sealed partial class CommandRouter(RespServices services, ClientSession
             return;
         }
         else if (TryQueue(open, spec, arguments)) return;
-        if (open is not null) open.IsBroken = true;
+        if (spec is not null) session.Counts[spec].Rejected++;
+        if (open is { IsOpen: true }) open.IsBroken = true;
     }
 
     /// <summary>
@@ -103,10 +105,11 @@ internal sealed partial class CommandRouter(RespServices services, ClientSession
     private bool TryQueue(ClientTransaction transaction, CommandSpec spec, CommandArguments arguments)
     {
         if ((spec.Traits & CommandTraits.NoMulti) != 0) Fail("ERR Command not allowed inside a transaction"u8);
-        else if (spec.FirstKey > 0 && Redirected(arguments[spec.FirstKey], read: false)) return false;
+        else if (spec.FirstKey > 0 && RedirectedQueued(transaction, arguments[spec.FirstKey])) return false;
         else if (!transaction.TryQueue(spec, arguments)) Fail("ERR the transaction is too large"u8);
         else
         {
+            Count(spec);
             Local("+QUEUED\r\n"u8);
             return true;
         }
@@ -169,6 +172,7 @@ internal sealed partial class CommandRouter(RespServices services, ClientSession
         if (batch != None && _round.Batch(batch).Count < BatchCommandsMax) return batch;
         batch = _round.NewBatch(shard, readOnly, session.Policy);
         _round.Batch(batch).Session = session.Repeatable;
+        session.HasUsedShards = true;
         if (readOnly) _round.Batch(batch).MaxStalenessMicros = (long)session.MaxStaleness.TotalMicroseconds;
         return batch;
     }
@@ -210,21 +214,17 @@ internal sealed partial class CommandRouter(RespServices services, ClientSession
         _round.AddSingle(batch, _round.Batch(batch).AddWithNumber(kind, key, number, value, flags));
     }
 
-    /// <summary>
-    /// With `routing = redirect`: answers MOVED and returns true if another node leads the key's shard. While no leader is
-    /// known the command is forwarded like any other, and waits.
-    /// </summary>
-    public bool Redirected(ReadOnlySpan<byte> key, bool read)
+    private void Count(CommandSpec spec)
     {
-        // The keys of a transaction were judged when its commands were queued.
-        if (services.Routing == Routing.Forward || _collecting) return false;
-        int slot = HashSlot.Of(key);
-        var cell = Backend!.Directory[HashSlot.ToShard(slot, Backend.Router.Shards)];
-        if (read && session.ReadOnly && cell.HasLocalReplica) return false;
-        if (cell.Leadership.Leader is not { } leader || leader == services.NodeId) return false;
-        if (services.Topology.Current.Find(leader) is not { } node) return false;
-        Fail($"MOVED {slot} {node.Resp}");
-        return true;
+        session.Counts[spec].Calls++;
+        session.LastCommand = spec.Number;
+    }
+
+    private void FailArity(CommandSpec spec)
+    {
+        string reason = $"wrong number of arguments for '{spec.Name}' command";
+        if (spec.Name == "exec") TransactionCommands.Abort(this, reason);
+        else Fail("ERR " + reason);
     }
 
     private void FailLoading(CommandSpec spec)

@@ -34,5 +34,8 @@ internal sealed record CommandSpec(string Name, int Arity, CommandTraits Traits,
 {
     public byte[] NameBytes { get; } = Encoding.ASCII.GetBytes(Name);
 
+    /// <summary>Its index in <see cref="CommandTable.All"/>.</summary>
+    public int Number { get; set; }
+
     public bool Accepts(int arguments) => Arity >= 0 ? arguments == Arity : arguments >= -Arity;
 }

@@ -26,8 +26,8 @@ internal static class CommandTable
         new("readonly", 1, Early | CommandTraits.NoMulti, 0, 0, 0, ConnectionCommands.ReadOnly),
         new("readwrite", 1, Early | CommandTraits.NoMulti, 0, 0, 0, ConnectionCommands.ReadWrite),
         new("client", -2, Early, 0, 0, 0, ClientCommands.Client),
-        new("command", -1, Early, 0, 0, 0, ServerCommands.Command),
-        new("config", -2, CommandTraits.Admin | CommandTraits.Loading, 0, 0, 0, ServerCommands.Config),
+        new("command", -1, Early, 0, 0, 0, CommandCatalog.Command),
+        new("config", -2, CommandTraits.Admin | CommandTraits.Loading, 0, 0, 0, ConfigCommand.Config),
         new("info", -1, CommandTraits.Loading, 0, 0, 0, InfoCommand.Info),
         new("cluster", -2, CommandTraits.Loading | CommandTraits.NoMulti, 0, 0, 0, ClusterCommands.Cluster),
         new("get", 2, Read, 1, 1, 1, KeyCommands.Get),
@@ -90,6 +90,7 @@ internal static class CommandTable
         var table = new CommandSpec?[Buckets];
         foreach (var spec in All)
         {
+            spec.Number = Array.IndexOf(All, spec);
             int at = HashOf(spec.NameBytes);
             while (table[at] is not null) at = (at + 1) & (Buckets - 1);
             table[at] = spec;

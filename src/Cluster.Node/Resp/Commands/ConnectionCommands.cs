@@ -1,3 +1,5 @@
+using Cluster.Actors.Shards;
+
 namespace Cluster.Node.Resp;
 
 /// <summary>Commands about the connection itself.</summary>
@@ -28,7 +30,9 @@ internal static class ConnectionCommands
         {
             if (arguments[1].Length != 1 || arguments[1][0] is not ((byte)'2' or (byte)'3'))
             {
-                router.Fail("NOPROTO unsupported protocol version");
+                router.Fail(StrictInteger.TryParse(arguments[1], out _)
+                    ? "NOPROTO unsupported protocol version"
+                    : "ERR Protocol version is not an integer or out of range");
                 return;
             }
 
@@ -40,7 +44,11 @@ internal static class ConnectionCommands
         bool known = router.Session.IsKnown;
         while (next < arguments.Count)
         {
-            if (arguments.Is(next, "SETNAME"u8) && next + 1 < arguments.Count && ClientCommands.TryName(arguments[next + 1], out name)) next += 2;
+            if (arguments.Is(next, "SETNAME"u8) && next + 1 < arguments.Count)
+            {
+                if (!ClientCommands.TryClientName(router, arguments[next + 1], out name)) return;
+                next += 2;
+            }
             else if (arguments.Is(next, "AUTH"u8) && next + 2 < arguments.Count)
             {
                 if (!IsPassword(router, arguments[next + 1], arguments[next + 2])) return;
@@ -49,7 +57,7 @@ internal static class ConnectionCommands
             }
             else
             {
-                router.Fail($"ERR syntax error in HELLO option '{arguments.Text(next)}'");
+                router.Fail($"ERR Syntax error in HELLO option '{arguments.Text(next)}'");
                 return;
             }
         }
@@ -76,6 +84,13 @@ internal static class ConnectionCommands
             return;
         }
 
+        if (arguments.Count == 2 && !router.Services.Passwords.AreNeeded)
+        {
+            router.Fail("ERR AUTH <password> called without any password configured for the default user. "u8
+                + "Are you sure your configuration is correct?"u8);
+            return;
+        }
+
         if (!IsPassword(router, arguments.Count == 3 ? arguments[1] : "default"u8, arguments[^1])) return;
         router.Session.IsKnown = true;
         router.Ok();
@@ -85,14 +100,9 @@ internal static class ConnectionCommands
     private static bool IsPassword(CommandRouter router, ReadOnlySpan<byte> user, ReadOnlySpan<byte> password)
     {
         var passwords = router.Services.Passwords;
-        if (!passwords.AreNeeded)
-        {
-            router.Fail("ERR AUTH <password> called without any password configured for the default user. Are you sure your configuration is correct?"u8);
-            return false;
-        }
 
         // Both are looked at in any case: the time says nothing about which was wrong.
-        if (passwords.Contain(password) & user.SequenceEqual("default"u8)) return true;
+        if ((!passwords.AreNeeded || passwords.Contain(password)) & user.SequenceEqual("default"u8)) return true;
         router.Fail("WRONGPASS invalid username-password pair or user is disabled."u8);
         return false;
     }
@@ -122,7 +132,8 @@ internal static class ConnectionCommands
 
     public static void Select(CommandRouter router, CommandArguments arguments)
     {
-        if (arguments[1].SequenceEqual("0"u8)) router.Ok();
+        if (!StringCommands.TryInteger(router, arguments, 1, out long database)) return;
+        if (database == 0) router.Ok();
         else router.Fail("ERR SELECT is not allowed in cluster mode");
     }
 

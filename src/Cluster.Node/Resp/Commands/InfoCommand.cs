@@ -10,7 +10,8 @@ internal static class InfoCommand
     /// <summary>The Redis whose behaviour clients may expect; the node's own version has its own line.</summary>
     public const string RedisVersion = "7.2.0";
 
-    private static readonly string[] Sections = ["server", "clients", "memory", "persistence", "stats", "replication", "cluster", "keyspace"];
+    private static readonly string[] Sections =
+        ["server", "clients", "memory", "persistence", "stats", "replication", "cpu", "commandstats", "cluster", "keyspace"];
 
     public static void Info(CommandRouter router, CommandArguments arguments)
     {
@@ -19,7 +20,8 @@ internal static class InfoCommand
         {
             if (!Wanted(section, arguments)) continue;
             if (text.Length > 0) text.Append("\r\n");
-            text.Append("# ").Append(char.ToUpperInvariant(section[0])).Append(section.AsSpan(1)).Append("\r\n");
+            string title = section == "cpu" ? "CPU" : char.ToUpperInvariant(section[0]) + section[1..];
+            text.Append("# ").Append(title).Append("\r\n");
             Append(section, text, router);
         }
 
@@ -32,11 +34,12 @@ internal static class InfoCommand
 
     private static bool Wanted(string section, CommandArguments arguments)
     {
-        if (arguments.Count == 1) return true;
+        bool isDefault = section != "commandstats";
+        if (arguments.Count == 1) return isDefault;
         for (int i = 1; i < arguments.Count; i++)
         {
             string asked = arguments.Text(i).ToLowerInvariant();
-            if (asked == section || asked is "all" or "everything" or "default") return true;
+            if (asked == section || asked is "all" or "everything" || (asked == "default" && isDefault)) return true;
         }
 
         return false;
@@ -47,13 +50,14 @@ internal static class InfoCommand
     {
         if (services.Backend is not { } backend) return;
         int parked = 0, replicas = 0, behind = 0, stale = 0, copying = 0, slowed = 0;
-        long partial = 0, full = 0, copyIn = 0, copyOut = 0;
+        long committed = 0, partial = 0, full = 0, copyIn = 0, copyOut = 0;
         long elections = 0, changes = 0, transfers = 0, errors = 0, divergences = 0, lagRecords = 0, lagMicros = 0, waiting = 0;
         for (int shard = 0; shard < backend.Directory.Shards; shard++)
         {
             var cell = backend.Directory[shard];
             var counters = cell.Counters;
             if (cell.Parked) parked++;
+            committed += cell.CommitLsn;
             elections += counters.Elections;
             changes += counters.LeaderChanges;
             transfers += counters.Transfers;
@@ -88,6 +92,7 @@ internal static class InfoCommand
             if (Math.Abs(link.SkewMicros) > Math.Abs(skew)) skew = link.SkewMicros;
         }
 
+        line("master_repl_offset", committed);
         line("shards_parked", parked);
         line("connected_slaves", links);
         line("replicas_of_led_shards", replicas);
@@ -111,6 +116,40 @@ internal static class InfoCommand
         line("max_clock_skew_ms", skew / 1000);
     }
 
+    private static void Memory(Action<string, object> line)
+    {
+        long used = GC.GetTotalMemory(false);
+        line("used_memory", used);
+        line("used_memory_human", string.Create(CultureInfo.InvariantCulture, $"{used / (double)(1 << 20):F2}M"));
+        line("used_memory_rss", Environment.WorkingSet);
+        line("maxmemory", 0);
+        line("maxmemory_policy", "noeviction");
+    }
+
+    private static void CommandStats(CommandCounts counts, Action<string, object> line)
+    {
+        foreach (var spec in CommandTable.All)
+        {
+            var (calls, rejected) = counts[spec];
+            if (calls + rejected > 0) line("cmdstat_" + spec.Name, $"calls={calls},rejected_calls={rejected}");
+        }
+    }
+
+    /// <summary>From the replicas on this node: INFO has to answer also without a majority.</summary>
+    private static void Keyspace(CommandRouter router, Action<string, object> line)
+    {
+        if (router.Backend is not { Directory: var directory }) return;
+        long keys = 0, expiring = 0;
+        for (int shard = 0; shard < directory.Shards; shard++)
+        {
+            if (!directory[shard].HasLocalReplica || (router.Session.HasNodeScope && !router.Leads(shard))) continue;
+            keys += directory[shard].Keys;
+            expiring += directory[shard].ExpiringKeys;
+        }
+
+        if (keys > 0) line("db0", $"keys={keys},expires={expiring},avg_ttl=0");
+    }
+
     private static void Append(string section, StringBuilder text, CommandRouter router)
     {
         var services = router.Services;
@@ -125,15 +164,19 @@ internal static class InfoCommand
                 Line("os", Environment.OSVersion);
                 Line("process_id", Environment.ProcessId);
                 Line("run_id", ClusterCommands.NodeIdText(services.NodeId));
-                Line("uptime_in_seconds", (long)(TimeProvider.System.GetUtcNow() - services.StartedAt).TotalSeconds);
+                Line("arch_bits", IntPtr.Size * 8);
+                Line("tcp_port", ClusterCommands.Split(router.Session.Local).Port);
+                var uptime = TimeProvider.System.GetUtcNow() - services.StartedAt;
+                Line("uptime_in_seconds", (long)uptime.TotalSeconds);
+                Line("uptime_in_days", uptime.Days);
                 break;
             case "clients":
                 Line("connected_clients", services.Clients.Count);
                 Line("maxclients", services.Guard.Limits.ConnectionsMax);
+                Line("blocked_clients", 0); // no command blocks
                 break;
             case "memory":
-                Line("used_memory", GC.GetTotalMemory(false));
-                Line("used_memory_rss", Environment.WorkingSet);
+                Memory(Line);
                 break;
             case "persistence":
                 Line("loading", services.Backend is null ? 1 : 0);
@@ -142,6 +185,7 @@ internal static class InfoCommand
             case "stats":
                 Line("total_connections_received", services.Metrics.Connections);
                 Line("rejected_connections", services.Metrics.RejectedConnections);
+                Line("evicted_keys", 0);
                 Line("evicted_clients", services.Metrics.EvictedClients);
                 Line("total_commands_processed", services.Metrics.Commands);
                 Line("total_net_input_bytes", services.Metrics.BytesIn);
@@ -151,6 +195,16 @@ internal static class InfoCommand
                 Line("role", "master");
                 Line("shards_led", ClusterCommands.ShardsLed(services));
                 Replication(services, Line);
+                break;
+            case "cpu":
+                Line("used_cpu_sys", Environment.CpuUsage.PrivilegedTime.TotalSeconds.ToString("F6", CultureInfo.InvariantCulture));
+                Line("used_cpu_user", Environment.CpuUsage.UserTime.TotalSeconds.ToString("F6", CultureInfo.InvariantCulture));
+                break;
+            case "commandstats":
+                CommandStats(services.Clients.CountCommands(), Line);
+                break;
+            case "keyspace":
+                Keyspace(router, Line);
                 break;
             case "cluster":
                 Line("cluster_enabled", 1);

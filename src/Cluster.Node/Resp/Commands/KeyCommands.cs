@@ -52,7 +52,7 @@ internal static class KeyCommands
 
     public static void Size(CommandRouter router, CommandArguments arguments)
     {
-        PerShard(router, CommandKind.Count, read: true);
+        PerShard(router, CommandKind.Count, read: true, onlyLed: router.Session.HasNodeScope);
         router.Round.EndSum();
     }
 
@@ -65,16 +65,14 @@ internal static class KeyCommands
             return;
         }
 
-        PerShard(router, CommandKind.FlushAll, read: false);
+        PerShard(router, CommandKind.FlushAll, read: false, onlyLed: false);
         router.Round.EndAllOk();
     }
 
     /// <summary>False if the command was answered already.</summary>
     private static bool PerKey(CommandRouter router, CommandArguments arguments, CommandKind kind, bool read)
     {
-        // Redirecting clients take care of the shards themselves: the first key that is led elsewhere names the way.
-        for (int i = 1; i < arguments.Count; i++)
-            if (router.Redirected(arguments[i], read)) return false;
+        if (router.RedirectedAll(arguments, read)) return false;
 
         var round = router.Round;
         round.BeginParts();
@@ -93,12 +91,13 @@ internal static class KeyCommands
         return true;
     }
 
-    private static void PerShard(CommandRouter router, CommandKind kind, bool read)
+    private static void PerShard(CommandRouter router, CommandKind kind, bool read, bool onlyLed)
     {
         var round = router.Round;
         round.BeginParts();
         for (int shard = 0; shard < router.Backend!.Router.Shards; shard++)
         {
+            if (onlyLed && !router.Leads(shard)) continue;
             int batch = router.BatchFor(shard, read);
             round.ArgumentBytes += RespLimits.KeyOverheadBytes;
             round.AddPart(batch, round.Batch(batch).Add(kind));

@@ -11,7 +11,8 @@ internal static class ScanCommand
 {
     public static void Scan(CommandRouter router, CommandArguments arguments)
     {
-        if (!Utf8Parser.TryParse(arguments[1], out ulong value, out int used) || used != arguments[1].Length || ScanCursor.Of(value).Shard >= router.Backend!.Router.Shards)
+        bool isNumber = Utf8Parser.TryParse(arguments[1], out ulong value, out int used) && used == arguments[1].Length;
+        if (!isNumber || value > ScanCursor.ValueMax || ScanCursor.Of(value).Shard >= router.Backend!.Router.Shards)
         {
             router.Fail("ERR invalid cursor"u8);
             return;
@@ -45,10 +46,11 @@ internal static class ScanCommand
             return;
         }
 
-        var cursor = ScanCursor.Of(value);
+        var (cursor, afterShard) = new ScanRoute(router).From(ScanCursor.Of(value));
         int batch = router.BatchFor(cursor.Shard, read: true);
         var only = pattern == 0 || arguments[pattern] is [(byte)'*'] ? default : arguments[pattern];
         router.Round.ArgumentBytes += only.Length;
-        router.Round.AddScan(batch, router.Round.Batch(batch).AddScan(cursor, (int)Math.Min(count, int.MaxValue), only), router.Backend!.Router.Shards);
+        int index = router.Round.Batch(batch).AddScan(cursor, (int)Math.Min(count, int.MaxValue), only);
+        router.Round.AddScan(batch, index, cursor.Scope, afterShard, emptyNameOnly: pattern > 0 && arguments[pattern].IsEmpty);
     }
 }

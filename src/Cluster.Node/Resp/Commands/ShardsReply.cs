@@ -11,7 +11,7 @@ internal static class ShardsReply
         output.ArrayHeader(topology.Shards.Length);
         foreach (var shard in topology.Shards)
         {
-            output.ArrayHeader(4);
+            output.MapHeader(2);
             output.Bulk("slots");
             output.ArrayHeader(2);
             output.Integer(HashSlot.FirstOf(shard.Shard, topology.Shards.Length));
@@ -26,7 +26,7 @@ internal static class ShardsReply
     private static void Node(ref RespOutput output, NodeView node, ReplicaStatus replica, bool leads)
     {
         var (host, port) = ClusterCommands.Split(node.Resp);
-        output.ArrayHeader(14);
+        output.MapHeader(7);
         output.Bulk("id");
         output.Bulk(ClusterCommands.NodeIdText(node.Id));
         output.Bulk("port");

@@ -20,7 +20,7 @@ internal static class StringCommands
             else if (arguments.Is(i, "XX"u8) && (flags & CommandFlags.IfAbsent) == 0) flags |= CommandFlags.IfPresent;
             else if (arguments.Is(i, "GET"u8)) flags |= CommandFlags.ReturnOld;
             else if (arguments.Is(i, "KEEPTTL"u8) && time == 0) flags |= CommandFlags.KeepExpiry;
-            else if (time == 0 && (flags & CommandFlags.KeepExpiry) == 0 && i + 1 < arguments.Count && ExpiryTimes.TryUnit(arguments, i, out unit)) time = ++i;
+            else if ((flags & CommandFlags.KeepExpiry) == 0 && IsTimeOption(arguments, i, isRepeated: time > 0, ref unit)) time = ++i;
             else
             {
                 router.Fail("ERR syntax error"u8);
@@ -54,13 +54,31 @@ internal static class StringCommands
     /// <summary>GETEX key [EX seconds | PX ms | EXAT seconds | PXAT ms | PERSIST]; without an option a GET.</summary>
     public static void GetExpire(CommandRouter router, CommandArguments arguments)
     {
-        if (arguments.Count == 2) router.Single(CommandKind.Get, arguments[1]);
-        else if (arguments.Count == 3 && arguments.Is(2, "PERSIST"u8)) router.Single(CommandKind.GetExpire, arguments[1]);
-        else if (arguments.Count == 4 && ExpiryTimes.TryUnit(arguments, 2, out var unit))
+        int time = 0;
+        bool persists = false;
+        ExpiryUnit unit = default;
+        for (int i = 2; i < arguments.Count; i++)
         {
-            if (ExpiryTimes.TryRead(router, arguments, 3, unit, "getex", out long at)) router.SingleWithNumber(CommandKind.GetExpire, arguments[1], at, default, CommandFlags.Expires);
+            if (time == 0 && arguments.Is(i, "PERSIST"u8)) persists = true;
+            else if (!persists && IsTimeOption(arguments, i, isRepeated: time > 0, ref unit)) time = ++i;
+            else
+            {
+                router.Fail("ERR syntax error"u8);
+                return;
+            }
         }
-        else router.Fail("ERR syntax error"u8);
+
+        if (time == 0)
+        {
+            router.Single(persists ? CommandKind.GetExpire : CommandKind.Get, arguments[1]);
+            return;
+        }
+
+        // A wrong time is an error only if the key exists, so the shard reports it.
+        var flags = CommandFlags.Expires;
+        if (!StrictInteger.TryParse(arguments[time], out long given)) flags |= CommandFlags.NotANumber;
+        if (flags != CommandFlags.Expires || given <= 0 || !ExpiryTimes.TryConvert(given, unit, out long at)) at = 0;
+        router.SingleWithNumber(CommandKind.GetExpire, arguments[1], at, default, flags);
     }
 
     public static void Increment(CommandRouter router, CommandArguments arguments) => router.SingleWithNumber(CommandKind.Increment, arguments[1], 1);
@@ -106,6 +124,13 @@ internal static class StringCommands
         if (StrictInteger.TryParse(arguments[index], out value)) return true;
         router.Fail(NotAnInteger);
         return false;
+    }
+
+    /// <summary>A time may be repeated in the same unit. The last one counts.</summary>
+    private static bool IsTimeOption(CommandArguments arguments, int index, bool isRepeated, ref ExpiryUnit unit)
+    {
+        var earlier = unit;
+        return index + 1 < arguments.Count && ExpiryTimes.TryUnit(arguments, index, out unit) && (!isRepeated || unit == earlier);
     }
 
     private static void SetExpiring(CommandRouter router, CommandArguments arguments, ExpiryUnit unit, string name)

@@ -59,8 +59,7 @@ internal static class TransactionCommands
             return;
         }
 
-        for (int i = 1; i < arguments.Count; i++)
-            if (router.Redirected(arguments[i], read: false)) return;
+        if (router.IsOfTransactionShard(transaction, arguments[1]) && router.RedirectedAll(arguments, read: false)) return;
 
         var round = router.Round;
         round.BeginParts();
@@ -92,6 +91,14 @@ internal static class TransactionCommands
         else Run(router, transaction);
         router.EndNamed();
         transaction.Reset();
+    }
+
+    /// <summary>An EXEC that is refused ends the transaction too.</summary>
+    public static void Abort(CommandRouter router, string reason)
+    {
+        if (router.Transaction is { IsOpen: true }) router.Session.NextWrite = default;
+        router.Transaction?.Reset();
+        router.Fail("EXECABORT Transaction discarded because of: " + reason);
     }
 
     private static void Run(CommandRouter router, ClientTransaction transaction)

@@ -1,0 +1,53 @@
+using Cluster.Actors.Shards;
+
+namespace Cluster.Node.Resp;
+
+/// <summary>
+/// The shards that a SCAN visits. A client in <see cref="KeyScope.Node"/> scans the nodes of its slot map one after the other, and no
+/// shard may fall between them when leaders change. In doubt a node therefore scans more than it leads:
+///   S1 it includes shards without a known leader, and those that the client's map may still show as its own;
+///   S2 a node that leads nothing scans all shards: it may have restarted and forgotten what it led;
+///   S3 a scan during which any term changes starts again over all shards. The cursor's scope is a checksum of the terms.
+/// </summary>
+internal readonly struct ScanRoute(CommandRouter router)
+{
+    /// <summary>By how much a client's slot map may be older than its connection.</summary>
+    private const long MapAgeMillisMax = 10 * 60_000;
+
+    private ShardDirectory Directory => router.Backend!.Directory;
+
+    /// <summary>Where this step reads, and where the scan goes on once that shard is finished.</summary>
+    public (ScanCursor At, ScanCursor AfterShard) From(ScanCursor given)
+    {
+        var at = given == default ? First() : given;
+        if (at.Scope != 0 && at.Scope != TermChecksum()) at = default; // S3
+        return (at, StartOf(at.Shard + 1, at.Scope));
+    }
+
+    private ScanCursor First()
+    {
+        if (!router.Session.HasNodeScope) return default;
+        for (int shard = 0; shard < Directory.Shards; shard++)
+            if (router.Leads(shard)) return StartOf(0, TermChecksum());
+        return default; // S2
+    }
+
+    private ScanCursor StartOf(int firstShard, int scope)
+    {
+        for (int shard = firstShard; shard < Directory.Shards; shard++)
+            if (scope == 0 || Includes(shard)) return new ScanCursor(0, 0, shard, scope);
+        return default;
+    }
+
+    private bool Includes(int shard) => // S1
+        router.Leads(shard)
+        || Directory[shard].Leadership.Leader is null
+        || Directory[shard].LedUntil >= router.Session.MapSeenAt - MapAgeMillisMax;
+
+    private int TermChecksum()
+    {
+        long sum = 0;
+        for (int shard = 0; shard < Directory.Shards; shard++) sum += Directory[shard].Leadership.Term;
+        return 1 + (int)(sum % ScanCursor.ScopeMax);
+    }
+}

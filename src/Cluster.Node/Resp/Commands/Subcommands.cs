@@ -1,0 +1,35 @@
+namespace Cluster.Node.Resp;
+
+/// <summary>The names of subcommands, for HELP and COMMAND LIST.</summary>
+internal static class Subcommands
+{
+    public static string[] Of(string command) => command switch
+    {
+        "client" => ["getname", "help", "id", "info", "list", "no-evict", "no-touch", "setinfo", "setname"],
+        "command" => ["count", "docs", "getkeys", "help", "info", "list"],
+        "config" => ["get", "help", "resetstat"],
+        "cluster" =>
+        [
+            "addvoter", "archive", "bookmark", "drain", "forget", "help", "info", "keyslot", "level", "maxstaleness", "myid", "nodes",
+            "placement", "policy", "rebalance", "removevoter", "replace", "replicas", "replslot", "scope", "session", "shards", "slots",
+            "staleness", "transfer", "waitbookmark",
+        ],
+        _ => [],
+    };
+
+    /// <summary>Answers what the command's handler has not recognized.</summary>
+    public static void HelpOrRefuse(ref RespOutput output, string command, CommandArguments arguments)
+    {
+        string name = command.ToUpperInvariant();
+        if (arguments.Count != 2 || !arguments.Is(1, "HELP"u8))
+        {
+            output.Error($"ERR unknown subcommand or wrong number of arguments for '{arguments.Text(1)}' of {name}");
+            return;
+        }
+
+        string[] all = Of(command);
+        output.ArrayHeader(1 + all.Length);
+        output.Simple($"{name} <subcommand> [argument ...], with one of these subcommands:");
+        foreach (string subcommand in all) output.Simple(subcommand.ToUpperInvariant());
+    }
+}

@@ -1,0 +1,14 @@
+namespace Cluster.Node.Resp;
+
+/// <summary>Which keys DBSIZE, SCAN and INFO keyspace cover.</summary>
+public enum KeyScope
+{
+    /// <summary><see cref="Node"/> for a connection that introduces itself as a cluster client, else <see cref="Cluster"/>.</summary>
+    Auto,
+
+    /// <summary>All shards: for clients that ask one node.</summary>
+    Cluster,
+
+    /// <summary>The shards that this node leads: for clients that ask every master.</summary>
+    Node,
+}

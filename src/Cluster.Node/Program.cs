@@ -1,1 +1,3 @@
-return await Cluster.Node.CommandLine.ClusterProgram.RunAsync(args, Console.Out, Console.Error);
+using Cluster.Node.CommandLine;
+
+return await StandardStreams.RunAsync(() => ClusterProgram.RunAsync(args, Console.Out, Console.Error));

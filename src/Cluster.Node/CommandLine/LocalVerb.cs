@@ -23,9 +23,12 @@ internal static class LocalVerb
         {
             int count = parsed.GetValue(nodes);
             if (count is < 1 or > 9) throw new SettingsException($"--nodes: expected a number from 1 to 9, got {count}");
-            using var signals = new StopSignals();
+            using var signals = new StopSignals(stopsAtHangUp: true);
             var plan = LocalPlan.Create(count, parsed.GetValue(definitions)!, parsed.GetValue(data));
-            await using var cluster = new LocalCluster(plan, parsed.InvocationConfiguration.Output, parsed.InvocationConfiguration.Error);
+            var console = parsed.InvocationConfiguration;
+            using var output = new ServerOutput(console.Output, console.Error);
+            using var errors = new ServerOutput(console.Error, console.Error);
+            await using var cluster = new LocalCluster(plan, output, errors);
             return await cluster.RunAsync(signals.Asked).ConfigureAwait(false);
         });
         return command;

@@ -23,14 +23,15 @@ internal static class NodeVerb
         command.SetAction(parsed =>
         {
             var loaded = SettingsLoader.Load(parsed.GetValue(config)!, parsed.GetValue(definitions)!, parsed.GetValue(data));
-            return RunAsync(loaded, parsed.GetValue(withParent), parsed.InvocationConfiguration.Output);
+            return RunAsync(loaded, parsed.GetValue(withParent), parsed.InvocationConfiguration);
         });
         return command;
     }
 
-    private static async Task<int> RunAsync(LoadedSettings loaded, bool withParent, TextWriter output)
+    private static async Task<int> RunAsync(LoadedSettings loaded, bool withParent, InvocationConfiguration console)
     {
         using var signals = new StopSignals(withParent);
+        using var output = new ServerOutput(console.Output, console.Error);
         if (withParent) ParentWatch.Start();
         await using var host = new NodeHost(loaded, output);
         await host.StartAsync().ConfigureAwait(false);

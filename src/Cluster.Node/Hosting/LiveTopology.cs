@@ -45,10 +45,13 @@ internal sealed class LiveTopology : ITopologyView
         }
 
         var shards = ImmutableArray.CreateBuilder<ShardView>(directory.Shards);
+        var availability = new ShardAvailability(node, directory);
         for (int shard = 0; shard < directory.Shards; shard++)
         {
             var cell = directory[shard];
             var leadership = cell.Leadership;
+            // Clients ask for the leaders while this node's replicas still open.
+            if (leadership.Leader is null && availability.LeaderOf(cell) is { } leader) leadership = new(node.Members[shard].Term, leader);
             shards.Add(new ShardView(shard, leadership.Term, leadership.Leader, cell.CommitLsn, cell.HasLocalReplica ? [.. cell.Replicas] : Hearsay(node.Members[shard])));
         }
 

@@ -18,7 +18,7 @@ using Microsoft.Extensions.Logging;
 namespace Cluster.Node.Hosting;
 
 /// <summary>
-/// The life of a node's process: data folder → listeners (they answer LOADING) → ActorSystem → topology and shards known →
+/// The life of a node's process: data folder → listeners (clients wait) → ActorSystem → topology and shards known →
 /// ready; and the same way back. Storage and listeners live as long as the process, the ActorSystem may be replaced.
 /// </summary>
 internal sealed class NodeHost : INodeHost, IAsyncDisposable
@@ -41,6 +41,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
     private readonly NodeClocks _clocks;
     private readonly TaskCompletionSource<string> _refused = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource<NodeEntry> _ready = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource _admission = new(TaskCreationOptions.RunContinuationsAsynchronously);
     /// <summary>Of everything that shards measure.</summary>
     private readonly TimeProvider _time = BootClock.Instance ?? TimeProvider.System;
     private readonly FeatureRange _levels = FeatureRange.OfThisProcess();
@@ -109,6 +110,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
             _health.Certificate = _certificate;
         }
 
+        _resp.Admission = _admission.Task;
         _listeners = await Listeners.StartAsync(_settings, _resp, _health, _logs).ConfigureAwait(false);
         if (_settings.SecretFile.Length > 0) _secretFile = new WatchedFile(TakeUpSecrets, _settings.SecretFile);
         _actors = new ActorSystemRunner(_settings, _loaded.AkkaConfig, _certificate, _logs, Populate);
@@ -149,6 +151,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         if (_resp!.Backend is not null) return;
         _health.NotReadyBecause = text;
         _resp.Loading = "LOADING " + text;
+        _admission.TrySetResult();
     }
 
     void INodeHost.Started(TopologyContent topology)
@@ -238,6 +241,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         _stopping = true;
+        _admission.TrySetResult();
         _secretFile?.Dispose();
         _certificate?.Dispose();
         _health.NotReadyBecause = "stopping";
@@ -274,15 +278,17 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
     {
         long since = TimeProvider.System.GetTimestamp();
         using var timer = new PeriodicTimer(LeaderPoll);
-        while (!_stopping && LeaderlessShards(shards.Directory) > 0 && TimeProvider.System.GetElapsedTime(since) < _settings.WriteTimeout)
+        var availability = _health.Shards = new ShardAvailability(_node!, shards.Directory);
+        var queues = Enumerable.Range(ShardId.Meta, shards.Directory.Shards + 1).Select(shards.Router.QueueOf);
+        bool MayWait() => !_stopping && TimeProvider.System.GetElapsedTime(since) < _settings.WriteTimeout;
+        while (MayWait() && !(availability.KnowsAllLeaders && queues.All(queue => queue.IsServed)))
             await timer.WaitForNextTickAsync().ConfigureAwait(false);
         if (_stopping) return;
-        int leaderless = LeaderlessShards(shards.Directory);
-        if (leaderless > 0) _log.LogWarning("{Count} of {Shards} shards have no leader yet: a majority of their replicas is needed. `cluster placement` shows which nodes are silent: start them", leaderless, shards.Directory.Shards);
         _resp!.Backend = new RespBackend(shards.Router, shards.Directory)
         {
             Links = _node!.Links, Archive = shards.Archive, Changes = new ChangeFeed(_node, new SlotClient(shards.Router)), Slots = new SlotManagerClient(_node),
         };
+        _admission.TrySetResult();
         // From here on the other nodes' replicas serve clients that come here; this node is ready when its own are open.
         while (!_stopping && shards is HostedShards { Opening: > 0 and var opening })
         {
@@ -290,10 +296,13 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
             await timer.WaitForNextTickAsync().ConfigureAwait(false);
         }
 
+        while (MayWait() && LeaderlessShards(shards.Directory) > 0) await timer.WaitForNextTickAsync().ConfigureAwait(false);
         // Others may be stopped as soon as this node says that it is ready: then it gets their shards. A failure costs them time, no more.
         await prepared.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (prepared.Exception is { } failure) _log.LogWarning(failure.GetBaseException(), "what a leader runs could not be compiled beforehand: the first writers of each shard wait for it");
         if (_stopping) return;
+        if (availability.Problem() is { } problem)
+            _log.LogWarning("started, but /health/ready answers 503: {Problem}. `cluster placement` lists unreachable nodes", problem);
         _health.NotReadyBecause = null;
         _ready.SetResult(_node.Contact.Self);
         await _output.WriteLineAsync($"ready name={_settings.NodeName} resp={RespAddress} http={HttpAddress} remoting={remoting}").ConfigureAwait(false);

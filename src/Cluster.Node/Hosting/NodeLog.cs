@@ -26,6 +26,9 @@ internal static class NodeLog
             logging.AddConsole(console =>
             {
                 console.LogToStandardErrorThreshold = LogLevel.Trace;
+                // A log that nobody reads must not block the node. The logger says later how many lines it has dropped.
+                console.QueueFullMode = ConsoleLoggerQueueFullMode.DropWrite;
+                console.MaxQueueLength = 10_000;
                 console.FormatterName = LineFormatter.FormatterName;
             });
             logging.AddConsoleFormatter<LineFormatter, ConsoleFormatterOptions>();

@@ -13,14 +13,17 @@ internal sealed class StopSignals : IDisposable
     /// Under `cluster local` one Ctrl-C arrives twice, from the terminal and from the parent. So no signal ends such a node at once.
     /// A second Ctrl-C ends the parent, and the node with it.
     /// </param>
-    public StopSignals(bool hasParent = false)
+    /// <param name="stopsAtHangUp">
+    /// `cluster local` ends with its terminal. A node ignores SIGHUP, which log rotation and service managers send as "reload".
+    /// </param>
+    public StopSignals(bool hasParent = false, bool stopsAtHangUp = false)
     {
         _hasParent = hasParent;
         _registrations =
         [
             PosixSignalRegistration.Create(PosixSignal.SIGTERM, Handle),
             PosixSignalRegistration.Create(PosixSignal.SIGINT, Handle),
-            PosixSignalRegistration.Create(PosixSignal.SIGHUP, Handle),
+            PosixSignalRegistration.Create(PosixSignal.SIGHUP, stopsAtHangUp ? Handle : static context => context.Cancel = true),
         ];
     }
 

@@ -4,7 +4,7 @@ using Cluster.Storage.Log;
 
 namespace Cluster.Node.Http;
 
-/// <summary>Whether the node accepts clients, and if not, what it is doing instead.</summary>
+/// <summary>Whether the node should get clients, and if not, why.</summary>
 public sealed class NodeHealth
 {
     private volatile string? _notReadyBecause = "starting";
@@ -12,8 +12,11 @@ public sealed class NodeHealth
     /// <summary>Null until the shards are known, and where nothing is archived.</summary>
     internal RestoreEndpoint? Restore { get; set; }
 
-    /// <summary>Null = ready.</summary>
-    public string? NotReadyBecause { get => _notReadyBecause; set => _notReadyBecause = value; }
+    /// <summary>Null until the shards are known.</summary>
+    internal ShardAvailability? Shards { get; set; }
+
+    /// <summary>Null = ready. The host sets it while the node starts or stops; in between the shards decide.</summary>
+    public string? NotReadyBecause { get => _notReadyBecause ?? Shards?.Problem(); set => _notReadyBecause = value; }
 
     /// <summary>Of remoting; null without one of our settings.</summary>
     internal NodeCertificate? Certificate { get; set; }

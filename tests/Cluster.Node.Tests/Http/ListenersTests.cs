@@ -168,7 +168,8 @@ public class ListenersTests
         foreach (string line in (await response.Content.ReadAsStringAsync()).Split('\n', StringSplitOptions.RemoveEmptyEntries))
         {
             if (line.StartsWith("# TYPE ", StringComparison.Ordinal)) Assert.True(typed.Add(line.Split(' ')[2]), $"declared twice: {line}");
-            if (line.Split(' ') is ["#", "TYPE", var name, "histogram"]) typed.UnionWith([$"{name}_bucket", $"{name}_sum", $"{name}_count"]);
+            if (line.Split(' ') is ["#", "TYPE", var name, "histogram"])
+                typed.UnionWith([$"{name}_bucket", $"{name}_sum", $"{name}_count"]);
             if (line[0] == '#') continue;
             Assert.Matches(@"^[a-z_]+(\{[a-z_]+=""[^""]*""(,[a-z_]+=""[^""]*"")?\})? -?[0-9][0-9.E+-]*$", line);
             Assert.Contains(line.Split('{', ' ')[0], typed);

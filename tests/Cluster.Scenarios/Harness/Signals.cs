@@ -4,6 +4,7 @@ namespace Cluster.Scenarios.Harness;
 
 internal enum Signal
 {
+    HangUp = 1,
     Kill = 9,
     Terminate = 15,
     Continue = 18,

@@ -1,0 +1,58 @@
+using System.Collections.Concurrent;
+using System.Text;
+
+namespace Cluster.Node.CommandLine;
+
+/// <summary>
+/// The lines that a server prints. It must serve and stop also when they cannot be written or nobody reads them.
+/// So a thread of its own writes them, and lines are dropped while too many wait.
+/// </summary>
+internal sealed class ServerOutput : TextWriter
+{
+    private const int LinesMax = 10_000;
+
+    private static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(2);
+
+    private readonly BlockingCollection<string> _lines = new(LinesMax);
+    private readonly Thread _thread;
+
+    /// <param name="to">Gets the lines.</param>
+    /// <param name="errors">Gets the cause if standard output fails.</param>
+    public ServerOutput(TextWriter to, TextWriter errors)
+    {
+        Encoding = to.Encoding;
+        _thread = new Thread(() => Pump(to, errors)) { IsBackground = true, Name = "output" };
+        _thread.Start();
+    }
+
+    public override Encoding Encoding { get; }
+
+    public override void Write(char value) => Write(value.ToString());
+
+    public override void Write(string? value) => _lines.TryAdd(value ?? "");
+
+    public override void WriteLine(string? value) => Write(value + NewLine);
+
+    protected override void Dispose(bool disposing)
+    {
+        _lines.CompleteAdding();
+        if (_thread.Join(DrainTimeout)) _lines.Dispose();
+        base.Dispose(disposing);
+    }
+
+    private void Pump(TextWriter to, TextWriter errors)
+    {
+        foreach (string line in _lines.GetConsumingEnumerable())
+        {
+            try
+            {
+                to.Write(line);
+                to.Flush();
+            }
+            catch (StandardOutputException e)
+            {
+                errors.WriteLine($"cluster: {e.Message}. The line was: {line.TrimEnd()}");
+            }
+        }
+    }
+}

@@ -1,0 +1,75 @@
+using System.Runtime.InteropServices;
+
+namespace Cluster.Node.CommandLine;
+
+/// <summary>No IOException, so that a verb does not take it for a fault of its own files or connections.</summary>
+internal sealed class StandardOutputException(string cause) : Exception($"standard output cannot be written: {cause}");
+
+/// <summary>Standard output and error may be closed, or lie on a full disk. Neither ends the process with a stack trace.</summary>
+internal static partial class StandardStreams
+{
+    private const int GetDescriptorFlags = 1;
+
+    /// <summary>Replaces the writers of the console, then runs the program. A verb whose output is lost fails.</summary>
+    public static async Task<int> RunAsync(Func<Task<int>> program)
+    {
+        Console.SetOut(Open(1, Console.OpenStandardOutput, static cause => throw new StandardOutputException(cause)));
+        // There is no place left to report this failure. The next line is tried again.
+        Console.SetError(Open(2, Console.OpenStandardError, static _ => { }));
+        try
+        {
+            return await program().ConfigureAwait(false);
+        }
+        catch (StandardOutputException e)
+        {
+            await Console.Error.WriteLineAsync($"cluster: {e.Message}").ConfigureAwait(false);
+            return ExitCode.Failed;
+        }
+    }
+
+    private static StreamWriter Open(int descriptor, Func<Stream> open, Action<string> failed)
+    {
+        // The runtime reuses the number of a closed descriptor for its own files. Those close on exec; an inherited one does not.
+        bool isInherited = Control(descriptor, GetDescriptorFlags) == 0;
+        return new StreamWriter(new GuardedStream(isInherited ? open() : null, failed), Console.OutputEncoding) { AutoFlush = true };
+    }
+
+    [LibraryImport("libc", EntryPoint = "fcntl")]
+    private static partial int Control(int descriptor, int command);
+
+    private sealed class GuardedStream(Stream? inner, Action<string> failed) : Stream
+    {
+        public override bool CanRead => false;
+
+        public override bool CanSeek => false;
+
+        public override bool CanWrite => true;
+
+        public override long Length => throw new NotSupportedException();
+
+        public override long Position { get => throw new NotSupportedException(); set => throw new NotSupportedException(); }
+
+        public override void Write(byte[] buffer, int offset, int count) => Write(buffer.AsSpan(offset, count));
+
+        public override void Write(ReadOnlySpan<byte> buffer)
+        {
+            try
+            {
+                if (inner is null) failed("it is closed");
+                else inner.Write(buffer);
+            }
+            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+            {
+                failed(e.GetBaseException().Message);
+            }
+        }
+
+        public override void Flush() => inner?.Flush();
+
+        public override int Read(byte[] buffer, int offset, int count) => throw new NotSupportedException();
+
+        public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException();
+
+        public override void SetLength(long value) => throw new NotSupportedException();
+    }
+}

@@ -1,0 +1,40 @@
+using Cluster.Actors;
+using Cluster.Actors.Shards;
+using Cluster.Actors.Topology;
+using Cluster.Node.Hosting;
+using Xunit;
+
+namespace Cluster.Node.Tests.Hosting;
+
+public sealed class ShardAvailabilityTests
+{
+    private readonly NodeEntry _leader = new(Guid.NewGuid(), "leader", "akka.tcp://c@h:1", "", "", "");
+    private readonly ShardDirectory _directory = new(1);
+    private readonly NodeContext _node = new()
+    {
+        Contact = null!, BootstrapStore = null!, Clocks = null!, Host = null!, OpenShards = null!, Time = null!, Membership = null!,
+    };
+
+    [Theory]
+    [InlineData(false, ShardState.Recovering, true, null)]
+    [InlineData(false, ShardState.Recovering, false, "no leader is reachable (shard 0)")]
+    [InlineData(true, ShardState.Recovering, true, null)]
+    [InlineData(true, ShardState.Replicating, false, null)]
+    [InlineData(true, ShardState.Fenced, true, "the replica on this node has failed (shard 0)")]
+    public void Only_a_running_replica_vouches_for_a_silent_leader(bool hasReplica, ShardState state, bool isHeard, string? problem)
+    {
+        (_directory[0].HasLocalReplica, _directory[0].State, _directory[0].Leadership) = (hasReplica, state, new(1, _leader.Id));
+        _node.Members.SetCount(1);
+        _node.Members.Take(new NodeReport(_leader.Id, 1, 1, 0, 1, [new LedShard(0, 1, true, [_leader.Id], [])]), 1, (_, _) => { });
+        _node.Topology = new TopologySnapshot(1, TopologyContent.Initial(Guid.NewGuid(), 1, 1, [_leader]), [NodeStatus.Up])
+        {
+            Levels = [isHeard ? FeatureRange.Unsaid : null],
+        };
+        Assert.Equal(problem, new ShardAvailability(_node, _directory).Problem());
+    }
+
+    [Fact]
+    public void A_long_list_of_shards_is_cut_short() => Assert.Equal(
+        "no leader is reachable (shards 0, 1, 2, 3, 4, 5, 6, 7 and 1016 more)",
+        new ShardAvailability(_node, new ShardDirectory(1024)).Problem());
+}

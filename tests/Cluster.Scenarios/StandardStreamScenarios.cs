@@ -1,0 +1,57 @@
+using System.Diagnostics;
+using Cluster.Scenarios.Harness;
+using Xunit;
+
+namespace Cluster.Scenarios;
+
+public sealed class StandardStreamScenarios : IDisposable
+{
+    private readonly Folder _folder = new();
+
+    [Theory]
+    [InlineData("")]
+    [InlineData("exec >/dev/full 2>&1")]
+    [InlineData("exec >&- 2>&-")]
+    [InlineData("mkfifo unread; exec 1<>unread 2>&1; timeout 0.2 cat /dev/zero")]
+    public async Task A_node_survives_SIGHUP_and_stops_cleanly_wherever_its_output_goes(string redirection)
+    {
+        using var node = new Member("lone", Path.Combine(_folder.Path, "data"), 0) { Program = ProgramAfter(redirection) };
+        var process = node.Start();
+        using var http = new HttpClient { BaseAddress = new Uri($"http://127.0.0.1:{node.HttpPort}") };
+        await Poll.UntilAsync("the node is ready", async () =>
+            await http.GetStringAsync("/health/ready") == "ready\n" ? null : "not ready");
+        for (int i = 0; i < 20; i++)
+        {
+            process.Send(Signal.HangUp);
+            using var client = node.Connect();
+            Assert.True((await client.CallAsync("SET", "a", "1")).IsOk);
+        }
+
+        process.Send(Signal.Terminate);
+        Assert.Equal(0, await process.ExitCodeAsync());
+        Assert.False(File.Exists(Path.Combine(node.Folder, "node.pid")));
+        Assert.DoesNotContain(process.Errors, line => line.Contains(" warn ", StringComparison.Ordinal));
+    }
+
+    [Theory]
+    [InlineData("exec >/dev/full", "version", 1, "cluster: standard output cannot be written: No space left on device\n")]
+    [InlineData("exec >&-", "--help", 1, "cluster: standard output cannot be written: it is closed\n")]
+    [InlineData("exec 2>/dev/full", "--no-such-flag", 2, "")]
+    public async Task A_verb_that_cannot_print_fails_without_a_stack_trace(string redirection, string verb, int code, string errors)
+    {
+        using var process = Process.Start(new ProcessStartInfo(ProgramAfter(redirection), verb) { RedirectStandardError = true })!;
+        Assert.Equal(errors, await process.StandardError.ReadToEndAsync());
+        await process.WaitForExitAsync();
+        Assert.Equal(code, process.ExitCode);
+    }
+
+    public void Dispose() => _folder.Dispose();
+
+    private string ProgramAfter(string commands)
+    {
+        string script = Path.Combine(_folder.Path, "start");
+        File.WriteAllText(script, $"#!/bin/sh\ncd '{_folder.Path}'\n{commands}\nexec '{NodeProcess.DefaultProgram}' \"$@\"\n");
+        if (OperatingSystem.IsLinux()) File.SetUnixFileMode(script, UnixFileMode.UserRead | UnixFileMode.UserExecute);
+        return script;
+    }
+}

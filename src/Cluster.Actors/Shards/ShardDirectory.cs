@@ -54,6 +54,7 @@ public sealed class ShardCell(int shard)
     private int _snapshotsSent;
     private long _freshAt;
     private long _ledUntil = long.MinValue;
+    private volatile bool _hasLedKeys;
     private long _keys;
     private long _expiringKeys;
     private volatile bool _diskFull;
@@ -89,6 +90,7 @@ public sealed class ShardCell(int shard)
         internal set
         {
             if (value == State) return;
+            if (State == ShardState.Leading && Keys > 0) _hasLedKeys = true;
             if (value == ShardState.Leading) Volatile.Write(ref _ledUntil, long.MaxValue);
             else if (State == ShardState.Leading) Volatile.Write(ref _ledUntil, Environment.TickCount64);
             Volatile.Write(ref _state, (int)value);
@@ -97,6 +99,9 @@ public sealed class ShardCell(int shard)
 
     /// <summary>When this node last led the shard, as <see cref="Environment.TickCount64"/>. The maximum while it leads.</summary>
     public long LedUntil => Volatile.Read(ref _ledUntil);
+
+    /// <summary>A leadership of this node has ended while the shard had keys.</summary>
+    public bool HasLedKeys => _hasLedKeys;
 
     /// <summary>The local replica is open and takes part in its shard.</summary>
     public bool IsRunning => HasLocalReplica && State is ShardState.CatchingUp or ShardState.Replicating or ShardState.Leading;

@@ -18,7 +18,14 @@ internal sealed class ClientSession(long id, EndPoint? remote, EndPoint? local)
     /// <summary>It has said a password, or needs none.</summary>
     public bool IsKnown { get; set; }
 
-    public string Name { get; set; } = "";
+    public string Name
+    {
+        get;
+        set => (field, IsNamedPerNode) = (value, value.EndsWith(":per-node", StringComparison.OrdinalIgnoreCase));
+    } = "";
+
+    /// <summary>Its name declares it a cluster client. Every client library can send a name on all its connections.</summary>
+    public bool IsNamedPerNode { get; private set; }
 
     public string LibraryName { get; set; } = "";
 
@@ -43,9 +50,7 @@ internal sealed class ClientSession(long id, EndPoint? remote, EndPoint? local)
     /// <summary>When it connected, or last sent CLUSTER NODES: <see cref="Environment.TickCount64"/>.</summary>
     public long MapSeenAt { get; set; } = Environment.TickCount64;
 
-    /// <summary>A name is the one thing that every client library can send on all its connections.</summary>
-    public bool HasNodeScope =>
-        Scope == KeyScope.Auto ? BeganWithNodes || Name.EndsWith(":per-node", StringComparison.OrdinalIgnoreCase) : Scope == KeyScope.Node;
+    public bool HasNodeScope => Scope == KeyScope.Auto ? BeganWithNodes || IsNamedPerNode : Scope == KeyScope.Node;
 
     /// <summary>2, or 3 after HELLO 3.</summary>
     public int Protocol { get; set; } = 2;

@@ -199,13 +199,22 @@ public class ClusterCommandTests
         Assert.StartsWith(exec, await client.CallAsync("EXEC"));
     }
 
+    [Fact]
+    public async Task A_forwarding_node_redirects_only_a_client_that_is_named_per_node()
+    {
+        await using var client = Redirecting(Routing.Forward);
+        Assert.Equal("$-1", await client.CallAsync("GET", "foo"));
+        await client.CallAsync("CLIENT", "SETNAME", "app:per-node");
+        Assert.Equal("-MOVED 12182 127.0.0.1:7380", await client.CallAsync("GET", "foo"));
+    }
+
     /// <summary>At the leader of "bar". The other node leads "foo".</summary>
-    private static RespClient Redirecting()
+    private static RespClient Redirecting(Routing routing = Routing.Redirect)
     {
         var shards = new FakeShards(2);
         shards.Directory[0].Leadership = new ShardLeadership(3, One);
         shards.Directory[1].Leadership = new ShardLeadership(4, Two);
-        return new RespClient(shards, Topology(Two), One, Routing.Redirect);
+        return new RespClient(shards, Topology(Two), One, routing);
     }
 
     [Fact]

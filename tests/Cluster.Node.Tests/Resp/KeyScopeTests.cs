@@ -121,6 +121,7 @@ public sealed class KeyScopeTests : IAsyncLifetime
         foreach (var node in _nodes)
         {
             var cell = node.Backend!.Directory[shard];
+            cell.Keys = Keys.Length / Shards;
             cell.Leadership = new ShardLeadership(cell.Leadership.Term + 1, _nodes[leader].NodeId);
             cell.State = node == _nodes[leader] ? ShardState.Leading : ShardState.Replicating;
         }

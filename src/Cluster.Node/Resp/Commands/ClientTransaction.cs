@@ -42,7 +42,7 @@ internal sealed class ClientTransaction
     /// <summary>A command could not be queued: EXEC will refuse.</summary>
     public bool IsBroken { get; set; }
 
-    /// <summary>With `routing = redirect`: the shard of the first key after MULTI.</summary>
+    /// <summary>For redirects: the shard of the first key after MULTI.</summary>
     public int? FirstShard { get; set; }
 
     public List<WatchedKey> Watches { get; } = [];

@@ -3,16 +3,19 @@ namespace Cluster.Node.Resp;
 // MOVED names a node only if that node will take the command. Otherwise a client would go in a circle.
 internal sealed partial class CommandRouter
 {
+    /// <summary>A client that lists keys node by node needs a current slot map, and most refresh theirs only after MOVED.</summary>
+    private bool Redirects => services.Routing == Routing.Redirect || session.IsNamedPerNode;
+
     public bool Leads(int shard) => Backend!.Directory[shard].Leadership.Leader == services.NodeId;
 
     /// <summary>
-    /// With `routing = redirect`: answers MOVED and returns true if another node leads the key's shard. While no leader is
+    /// With <see cref="Redirects"/>: answers MOVED and returns true if another node leads the key's shard. While no leader is
     /// known the command is forwarded like any other, and waits.
     /// </summary>
     public bool Redirected(ReadOnlySpan<byte> key, bool read)
     {
         // The keys of a transaction were judged when its commands were queued.
-        if (services.Routing == Routing.Forward || _collecting) return false;
+        if (!Redirects || _collecting) return false;
         int slot = HashSlot.Of(key);
         var cell = Backend!.Directory[HashSlot.ToShard(slot, Backend.Router.Shards)];
         if (read && session.ReadOnly && cell.HasLocalReplica) return false;
@@ -25,7 +28,7 @@ internal sealed partial class CommandRouter
     /// <summary>For a command whose arguments are all keys. Keys of several shards have no common leader and are forwarded.</summary>
     public bool RedirectedAll(CommandArguments arguments, bool read)
     {
-        if (services.Routing == Routing.Forward) return false;
+        if (!Redirects) return false;
         int shard = ShardOf(arguments[1]);
         for (int i = 2; i < arguments.Count; i++)
             if (ShardOf(arguments[i]) != shard) return false;
@@ -41,5 +44,5 @@ internal sealed partial class CommandRouter
     }
 
     private bool RedirectedQueued(ClientTransaction transaction, ReadOnlySpan<byte> key) =>
-        services.Routing == Routing.Redirect && IsOfTransactionShard(transaction, key) && Redirected(key, read: false);
+        Redirects && IsOfTransactionShard(transaction, key) && Redirected(key, read: false);
 }

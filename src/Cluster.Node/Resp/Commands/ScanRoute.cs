@@ -11,7 +11,7 @@ namespace Cluster.Node.Resp;
 /// </summary>
 internal readonly struct ScanRoute(CommandRouter router)
 {
-    /// <summary>By how much a client's slot map may be older than its connection.</summary>
+    /// <summary>By how much a client's slot map may be older than its connection. A new, empty cluster settles without it.</summary>
     private const long MapAgeMillisMax = 10 * 60_000;
 
     private ShardDirectory Directory => router.Backend!.Directory;
@@ -42,7 +42,7 @@ internal readonly struct ScanRoute(CommandRouter router)
     private bool Includes(int shard) => // S1
         router.Leads(shard)
         || Directory[shard].Leadership.Leader is null
-        || Directory[shard].LedUntil >= router.Session.MapSeenAt - MapAgeMillisMax;
+        || Directory[shard].LedUntil >= router.Session.MapSeenAt - (Directory[shard].HasLedKeys ? MapAgeMillisMax : 0);
 
     private int TermChecksum()
     {

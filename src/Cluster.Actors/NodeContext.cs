@@ -43,6 +43,8 @@ public sealed class NodeContext
     /// <summary>Opens or creates the shards that a topology places on this node. Blocks; called once per process, off the dispatchers.</summary>
     public required Func<TopologyContent, NodeShards> OpenShards { get; init; }
 
+    internal NodeAddresses Addresses { get; } = new();
+
     /// <summary>The links to other nodes, for operators.</summary>
     public LinkDirectory Links { get; } = new();
 

@@ -14,6 +14,7 @@ namespace Cluster.Actors.Membership;
 /// B3 A node holds at most one proposal; it takes another only when every member of the first has refused that one.
 /// B4 Whoever has refused a proposal never confirms or commits it. So two proposals that share a node never both commit.
 /// B5 A node's own refusal says nothing about the others: it may have confirmed before, and the proposer may have committed.
+/// B6 A node that has heard a member of a cluster makes no new proposal: it joins.
 /// A crash leaves either the state before or after a save; every message is repeated by <see cref="Tick"/> until it is moot.
 /// </summary>
 public sealed class BootstrapCore
@@ -67,13 +68,13 @@ public sealed class BootstrapCore
     /// <summary>For the console: whom and what the node is waiting for. Empty when it waits for nothing.</summary>
     public string Waiting { get; private set; } = "";
 
-    /// <summary>Ids of the nodes without a cluster heard lately, this one included, in order.</summary>
+    /// <summary>Ids of the possible founders heard lately, this one included, in order.</summary>
     public ImmutableArray<Guid> Sees(long now)
     {
         var seen = ImmutableArray.CreateBuilder<Guid>();
         seen.Add(_self.Id);
         foreach (var (id, contact) in _contacts)
-            if (now - contact.At <= SeenMicros && contact.Info.ClusterId == Guid.Empty) seen.Add(id);
+            if (now - contact.At <= SeenMicros && IsFounder(contact.Info)) seen.Add(id);
         seen.Sort();
         return seen.ToImmutable();
     }
@@ -94,7 +95,9 @@ public sealed class BootstrapCore
             Abandon(_state.Stored!);
     }
 
-    public void Tick(long now)
+    /// <param name="now">Monotonic µs.</param>
+    /// <param name="silentSeed">A seed node whose answer is still awaited: nothing new is proposed.</param>
+    public void Tick(long now, string? silentSeed = null)
     {
         if (_state.Committed is not null)
         {
@@ -109,6 +112,8 @@ public sealed class BootstrapCore
         }
 
         var seen = Sees(now);
+        // Of several nodes that would each found a cluster alone, the lowest does. The others join it.
+        if (_expect == 1 && seen[0] == _self.Id) seen = [_self.Id];
         bool agreed = _expect > 0 && seen.Length == _expect && AllSee(seen);
         if (_state.Stored is { } held)
         {
@@ -119,10 +124,14 @@ public sealed class BootstrapCore
             return;
         }
 
-        if (_expect == 0) Waiting = "waiting for a node of a cluster to join, at the configured seed nodes";
+        var member = _contacts.Values.Select(contact => contact.Info).FirstOrDefault(info => info.ClusterId != Guid.Empty);
+        if (member is not null) Waiting = $"waiting to be admitted to the cluster of {member.Node.Name} at {member.Node.Remote}";
+        else if (_expect == 0) Waiting = "waiting for a node of a cluster to join, at the configured seed nodes";
+        else if (_expect == 1 && !agreed) Waiting = $"waiting for {Names([seen[0]])} to found the cluster";
         else if (!agreed) Waiting = $"waiting for {_expect} nodes with bootstrap-expect = {_expect} that see each other; seen: {Names(seen)}";
         else if (seen[0] != _self.Id) Waiting = $"waiting for the proposal of {Names([seen[0]])}";
         else if (CommonLevel(seen) is not { } level) Waiting = $"the builds of {Names(seen)} have no feature level in common (`cluster version` prints them): start the same one on all";
+        else if (silentSeed is not null) Waiting = $"waiting for the seed node {silentSeed}; if it stays silent, a new cluster is founded";
         else ProposeTo(seen, level);
     }
 
@@ -207,6 +216,9 @@ public sealed class BootstrapCore
 
     /// <summary>The others of its cluster have given this node up. Durable when this returns: it holds also where nobody is left to say it.</summary>
     public void GivenUpBy(ClusterLineage newer) => Save(_state with { SupersededBy = newer });
+
+    /// <summary>A node that only joins holds up nobody. A sole founder yields only to another sole founder.</summary>
+    private bool IsFounder(ContactInfo info) => info.ClusterId == Guid.Empty && (_expect == 1 ? info.Expect == 1 : info.Expect > 0);
 
     /// <summary>The cluster is that of the proposal held here, or the proposer has refused that proposal (B2, B5).</summary>
     private bool MayJoin(Guid cluster) =>

@@ -62,6 +62,7 @@ public sealed partial class ContactActor : ReceiveActor, IWithTimers
 
         Receive<Tick>(_ => OnTick());
         Receive<ContactInfo>(OnContact);
+        Receive<NodesMoved>(OnNodesMoved);
         Receive<Propose>(OnPropose);
         Receive<ProposalConfirmed>(OnConfirmed);
         Receive<ProposalConflict>(OnConflict);
@@ -100,11 +101,12 @@ public sealed partial class ContactActor : ReceiveActor, IWithTimers
         if (_phase == Phase.Asking && (EverybodyAnswered() || now - _startedAt >= _settings.IdentityWait.TotalMicroseconds))
         {
             _phase = Phase.Forming;
+            foreach (var (info, at) in _contacts.Values) _bootstrap.Heard(info, at);
         }
 
         if (_phase == Phase.Forming)
         {
-            _bootstrap.Tick(now);
+            _bootstrap.Tick(now, now - _startedAt < _settings.SeedWait.TotalMicroseconds ? _settings.Seeds.FirstOrDefault(IsSilent) : null);
             Flush();
             Report(_bootstrap.Waiting);
             SettleIfCommitted();
@@ -154,6 +156,7 @@ public sealed partial class ContactActor : ReceiveActor, IWithTimers
         }
 
         _contacts[info.Node.Id] = (info, now);
+        FollowAddress(info, now);
         _join.Heard(info, now);
         if (_phase == Phase.Asking) return;
         _bootstrap.Heard(info, now);
@@ -176,7 +179,7 @@ public sealed partial class ContactActor : ReceiveActor, IWithTimers
         if (Topology is { } topology)
         {
             foreach (var node in topology.Nodes)
-                if (node.Remote != NodeEntry.NoAddress) remotes.Add(InOwnScheme(node.Remote));
+                if (node.Remote != NodeEntry.NoAddress) remotes.Add(AddressOf(node));
         }
 
         foreach (var (_, contact) in _contacts) remotes.Add(contact.Info.Node.Remote);
@@ -191,12 +194,9 @@ public sealed partial class ContactActor : ReceiveActor, IWithTimers
         return string.Concat(own.AsSpan(0, own.IndexOf("://", StringComparison.Ordinal)), remote.AsSpan(remote.IndexOf("://", StringComparison.Ordinal)));
     }
 
-    private bool EverybodyAnswered()
-    {
-        foreach (string remote in ContactPoints())
-            if (!_answered.Contains(remote)) return false;
-        return true;
-    }
+    private bool EverybodyAnswered() => !ContactPoints().Any(IsSilent);
+
+    private bool IsSilent(string remote) => remote != _settings.Self.Remote && !_answered.Contains(remote);
 
     // Bootstrap
 
@@ -318,7 +318,8 @@ public sealed partial class ContactActor : ReceiveActor, IWithTimers
         if (leader is null) return;
         if (leader != _settings.Self.Id)
         {
-            if (Topology.Find(leader.Value) is { } node && !message.Forwarded) At(InOwnScheme(node.Remote)).Tell(message with { Forwarded = true }, Sender);
+            if (Topology.Find(leader.Value) is { } node && !message.Forwarded)
+                At(AddressOf(node)).Tell(message with { Forwarded = true }, Sender);
             return;
         }
 
@@ -326,8 +327,12 @@ public sealed partial class ContactActor : ReceiveActor, IWithTimers
         foreach (var holder in Topology.Nodes)
         {
             if (holder.Name != message.Node.Name || holder.Id == message.Node.Id) continue;
-            bool lives = holder.Id == _settings.Self.Id || (_contacts.TryGetValue(holder.Id, out var contact) && now - contact.At <= NameHeldMicros);
-            if (!lives) continue;
+            // A holder that runs under another name now has given this one up.
+            bool holds = holder.Id == _settings.Self.Id
+                ? _settings.Self.Name == holder.Name
+                : _contacts.TryGetValue(holder.Id, out var contact) && now - contact.At <= NameHeldMicros
+                    && contact.Info.Node.Name == holder.Name;
+            if (!holds) continue;
             Sender.Tell(new AnnounceRefused($"the name {holder.Name} belongs to the living node {holder.Id} at {holder.Remote}: give this node another cluster.node-name"), Self);
             return;
         }
@@ -345,6 +350,8 @@ public sealed partial class ContactActor : ReceiveActor, IWithTimers
 
     private void FollowJoinRule(long now)
     {
+        // A member that leaves is not Up any more, and would join again.
+        if (CoordinatedShutdown.Get(Context.System).ShutdownReason is not null) return;
         AnnounceIfMoved(now);
         var topology = Topology!;
         var joined = JoinedNodes(out _);

@@ -42,6 +42,15 @@ public sealed record ContactInfo(
     public ClusterLineage? Lineage => ClusterId == Guid.Empty ? null : new ClusterLineage(ClusterId, RecoveryGeneration, Recovery);
 }
 
+/// <summary>Follows the answer to a contact: addresses of nodes that the sender's topology still lists elsewhere.</summary>
+public sealed record NodesMoved(ImmutableArray<string> Remotes) : IControlMessage;
+
+/// <summary>A node was heard at another address. From ContactActor to TopologyActor; local.</summary>
+internal sealed class AddressesChanged
+{
+    public static readonly AddressesChanged Instance = new();
+}
+
 /// <summary>A first topology, by the lowest of the nodes that it names. Committed once all of them have confirmed it.</summary>
 public sealed record Proposal(Guid Id, Guid Proposer, TopologyContent Content)
 {

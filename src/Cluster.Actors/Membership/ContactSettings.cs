@@ -30,6 +30,12 @@ public sealed record ContactSettings
     /// <summary>At which this process can run.</summary>
     public FeatureRange Levels { get; init; } = FeatureRange.OfThisBuild;
 
+    /// <summary>
+    /// How long a silent seed node delays a new cluster: it may be in one already.
+    /// A sole founder that names only other nodes most likely means to join them, and a second cluster cannot be undone.
+    /// </summary>
+    public TimeSpan SeedWait => TimeSpan.FromSeconds(Expect == 1 && !Seeds.Contains(Self.Remote) ? 60 : 10);
+
     /// <summary>How long a start waits for a word of a living node with the same identity, if there is anybody to ask.</summary>
     public TimeSpan IdentityWait { get; init; } = TimeSpan.FromMilliseconds(700);
 }

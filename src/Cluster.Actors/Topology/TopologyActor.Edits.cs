@@ -92,7 +92,9 @@ public sealed partial class TopologyActor
             if (node.Id != _node.Contact.Self.Id && !members.Voters.Contains(node.Id)) Push(node);
     }
 
-    private void Push(NodeEntry node) => Context.ActorSelection($"{node.Remote}/user/node/{ContactActor.Name}").Tell(new TopologyCommitted(_content), Self);
+    private void Push(NodeEntry node) =>
+        Context.ActorSelection($"{_node.Addresses.RemoteOf(node)}/user/node/{ContactActor.Name}")
+            .Tell(new TopologyCommitted(_content), Self);
 
     private void LogChanges(TopologyContent next)
     {

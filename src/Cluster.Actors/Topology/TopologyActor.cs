@@ -59,6 +59,7 @@ public sealed partial class TopologyActor : ReceiveActor, IWithTimers
         _version = node.Topology?.Version ?? 0;
         Receive<Tick>(_ => OnTick());
         Receive<TopologyKnown>(m => TakeUp(m.Content));
+        Receive<AddressesChanged>(_ => TellPeers());
         Receive<TopologyRecordCommitted>(OnRecord);
         Receive<TopologyProposed>(OnProposed);
         Receive<TopologyStored>(OnStored);
@@ -166,7 +167,8 @@ public sealed partial class TopologyActor : ReceiveActor, IWithTimers
         var peers = new List<PeerAddress>(_content.Nodes.Length);
         // Encryption is switched on or off for all nodes at once, while none runs: until each has announced itself again the topology has the former scheme.
         string scheme = AkkaCluster.Get(Context.System).SelfAddress.Protocol;
-        foreach (var node in _content.Nodes) peers.Add(new PeerAddress(node.Id, node.Name, Address.Parse(node.Remote).WithProtocol(scheme)));
+        foreach (var node in _content.Nodes)
+            peers.Add(new PeerAddress(node.Id, node.Name, Address.Parse(_node.Addresses.RemoteOf(node)).WithProtocol(scheme)));
         _gate.Tell(new PeersChanged(peers));
     }
 

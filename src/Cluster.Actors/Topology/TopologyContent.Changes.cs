@@ -34,7 +34,9 @@ public sealed partial record TopologyContent
             if (nodes[i].Id == announced.Id) at = i;
             else if (nodes[i].Name == announced.Name)
             {
-                if (nodes[i].Remote == announced.Remote) life = (life ?? ClusterLife.Begin(this)).With(MarkOf(nodes[i].Id) with { Duty = NodeDuty.GivenUp });
+                // Two members that exchange their names and addresses have lost nothing.
+                if (nodes[i].Remote == announced.Remote && Find(announced.Id) is null)
+                    life = (life ?? ClusterLife.Begin(this)).With(MarkOf(nodes[i].Id) with { Duty = NodeDuty.GivenUp });
                 nodes[i] = nodes[i].Displaced();
             }
         }

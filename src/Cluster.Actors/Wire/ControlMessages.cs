@@ -35,6 +35,7 @@ public static class ControlMessages
         ("hello-challenge", typeof(HelloChallenge)),
         ("hello-proof", typeof(HelloProof)),
         ("secret-refused", typeof(SecretRefused)),
+        ("nodes-moved", typeof(NodesMoved)),
     ];
 
     private static readonly FrozenDictionary<string, RecordShape> ByName = Table.ToFrozenDictionary(x => x.Name, x => RecordShape.Of(x.Type));

@@ -18,6 +18,49 @@ public sealed class BootstrapTests
         Assert.Equal(16, run.Nodes[0].Core.Committed!.ShardCount);
     }
 
+    [Theory]
+    [InlineData(1)]
+    [InlineData(3)]
+    public void Nodes_that_could_found_a_cluster_join_the_one_that_they_hear(int expect)
+    {
+        for (int seed = 1; seed <= 30; seed++)
+        {
+            var run = new Run(seed, expect);
+            run.Settle(20);
+            for (int i = 0; i < expect; i++) run.Add();
+            run.AwaitSeeds();
+            run.Settle(20);
+            run.Admits = true;
+            run.Settle(20);
+            run.CheckOneCluster();
+            Assert.All(run.Nodes, node => Assert.NotNull(node.Core.Committed));
+        }
+    }
+
+    [Fact]
+    public void Sole_founders_that_start_together_form_one_cluster()
+    {
+        for (int seed = 1; seed <= 30; seed++)
+        {
+            var run = new Run(seed, nodes: 1) { Admits = true };
+            for (int i = 0; i <= seed % 3; i++) run.Add();
+            run.AwaitSeeds();
+            run.Settle(20);
+            run.CheckOneCluster();
+            Assert.All(run.Nodes, node => Assert.NotNull(node.Core.Committed));
+        }
+    }
+
+    [Fact]
+    public void A_node_that_only_joins_does_not_hold_up_a_founder()
+    {
+        var founder = new Run(seed: 1, nodes: 1).Nodes[0];
+        var joiner = founder.Entry with { Id = Guid.Empty };
+        founder.Core.Heard(new ContactInfo(false, joiner, 1, 1, false, Guid.Empty, Expect: 0, [], "", [], 0), now: 1);
+        founder.Core.Tick(now: 1);
+        Assert.NotNull(founder.Core.Committed);
+    }
+
     [Fact]
     public void A_node_alone_of_three_forms_nothing_and_says_for_whom_it_waits()
     {
@@ -215,6 +258,7 @@ public sealed class BootstrapTests
         private readonly List<(string From, string To, object Message)> _wire = [];
         private readonly int _expect;
         private long _now = 1_000_000_000;
+        private string? _silentSeed;
 
         public Run(int seed, int nodes)
         {
@@ -255,6 +299,14 @@ public sealed class BootstrapTests
 
         public void Wipe(int index) => Nodes[index] = NewNode(index);
 
+        /// <summary>The step in which the first contacts are still on their way.</summary>
+        public void AwaitSeeds()
+        {
+            _silentSeed = "a seed";
+            Step(0, 0);
+            _silentSeed = null;
+        }
+
         public void Settle(int steps)
         {
             for (int i = 0; i < steps; i++) Step(0, 0);
@@ -279,7 +331,7 @@ public sealed class BootstrapTests
                         false, node.Entry, 1, 1, node.Core.Committed is not null, node.Core.Committed?.ClusterId ?? Guid.Empty, _expect, node.Core.Sees(_now), "", [], 0, Levels: LevelsOf(node.Entry.Name))));
                 }
 
-                node.Core.Tick(_now);
+                node.Core.Tick(_now, _silentSeed);
                 Collect(node);
             }
 

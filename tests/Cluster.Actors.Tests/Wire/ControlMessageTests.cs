@@ -31,7 +31,8 @@ public sealed class ControlMessageTests(ControlFixture fixture) : IClassFixture<
     [Fact]
     public void A_message_of_plain_fields_comes_back_equal()
     {
-        foreach (var sample in ControlSamples.All.Where(s => s is not (ContactInfo or Propose or ProposalConflict or TopologyCommitted or NodeReport)))
+        foreach (var sample in ControlSamples.All.Where(s =>
+            s is not (ContactInfo or NodesMoved or Propose or ProposalConflict or TopologyCommitted or NodeReport)))
             Assert.Equal(sample, fixture.Serializer.FromBinary(fixture.Serializer.ToBinary(sample), fixture.Serializer.Manifest(sample)));
     }
 

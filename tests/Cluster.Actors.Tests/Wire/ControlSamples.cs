@@ -19,6 +19,7 @@ internal static class ControlSamples
         new Hello(1, Guid.NewGuid(), 2, Guid.NewGuid(), "x", 3, Guid.NewGuid(), 4, Levels: new FeatureRange(1, 2), RequiredLevel: 2),
         new HelloAccepted(Guid.NewGuid(), 1, 2, Levels: new FeatureRange(1, 2)),
         new HelloRefused(HelloRefusal.Cluster, "no", 3),
+        new NodesMoved(["akka.tcp://c@h:1", "akka.tcp://c@h:2"]),
         new ContactInfo(true, Node, 1, 2, true, Guid.NewGuid(), 3, [Guid.NewGuid()], "akka.tcp://c@h:1", [Guid.NewGuid(), Guid.NewGuid()], 9),
         new Propose(Proposal, [Guid.NewGuid()]),
         new ProposalConfirmed(Guid.NewGuid(), Guid.NewGuid()),

@@ -35,7 +35,8 @@ internal sealed class ReplicaRegistry(int shard, Guid self, IShardPeers peers)
 
     /// <summary>From the replica itself.</summary>
     public void Tell(Guid node, ReplicaStatusMessage status, long now) =>
-        _heard[node] = new Heard(status.State, status.Applied, status.Durable, status.ApplyErrors, status.Divergences, now, status.IsDiskFull);
+        _heard[node] =
+            new Heard(status.State, status.Applied, status.Durable, status.ApplyErrors, status.Divergences, now, status.IsDiskFull);
 
     /// <summary>From its pulls and acks; also of one that is gone before it has said more of itself.</summary>
     public void Progress(Guid node, long applied, long durable, long now) =>

@@ -1,0 +1,36 @@
+using System.Collections.Immutable;
+using Akka.Actor;
+using Akka.Event;
+using Cluster.Actors.Topology;
+
+namespace Cluster.Actors.Membership;
+
+// Nodes that are not where the topology says. Each node passes on the new addresses that it knows, so one right seed node is enough.
+// An address that was passed on is only probed: links follow what a node says of itself.
+public sealed partial class ContactActor
+{
+    private void FollowAddress(ContactInfo info, long now)
+    {
+        if (Topology is not { } topology || info.Lineage is null) return;
+        if (topology.Find(info.Node.Id) is { } listed && _node.Addresses.Heard(listed, info.Node.Remote, now))
+        {
+            _log.Info("{0} is now at {1}", listed.Name, info.Node.Remote);
+            // A topology actor that starts later reads the addresses by itself.
+            Context.ActorSelection($"/user/node/{TopologyActor.Name}").Tell(AddressesChanged.Instance, Self);
+        }
+
+        if (info.IsAnswer) return;
+        var moved = topology.Nodes.Where(node => node.Id != info.Node.Id && _node.Addresses.RemoteOf(node) != node.Remote);
+        if (moved.Select(_node.Addresses.RemoteOf).ToImmutableArray() is { IsEmpty: false } remotes)
+            Sender.Tell(new NodesMoved(remotes), Self);
+    }
+
+    private void OnNodesMoved(NodesMoved message)
+    {
+        if (_ended || Topology is not { } topology) return;
+        foreach (string remote in message.Remotes.Take(topology.Nodes.Length).Except(ContactPoints()))
+            if (remote != _settings.Self.Remote) At(remote).Tell(OwnInfo(isAnswer: false, Now), Self);
+    }
+
+    private string AddressOf(NodeEntry node) => InOwnScheme(_node.Addresses.RemoteOf(node));
+}

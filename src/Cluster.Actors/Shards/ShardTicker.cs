@@ -1,35 +1,46 @@
+using Cluster.Actors.Dispatch;
 using Cluster.Storage.Log;
 
 namespace Cluster.Actors.Shards;
 
 /// <summary>
 /// The one timer of all shards of a node. A shard says when it wants its next tick; at every interval those that are due are told,
-/// and only if their last tick has been taken. An idle shard costs one comparison per interval.
+/// and only if their last tick has been taken. While no shard is due, the timer skips intervals.
 /// </summary>
 public sealed class ShardTicker : IDisposable
 {
     private const long LateMicros = 50_000;
+
+    /// <summary>A full disk is noticed within this time.</summary>
+    private const long SleepMicrosMax = 250_000;
 
     private readonly MonotonicClock _clock;
     private readonly ITimer _timer;
     private readonly Lock _changes = new();
     private readonly SpaceGuard? _space;
     private Entry[] _entries = [];
+    private readonly TimeSpan _interval;
+
+    /// <summary>0 while the timer runs at every interval.</summary>
+    private long _sleepsUntil;
+
     private volatile bool _wasDiskFull;
 
     /// <summary>When <paramref name="space"/> runs short or returns, parked shards get a tick too.</summary>
     public ShardTicker(TimeProvider time, TimeSpan interval, SpaceGuard? space = null)
     {
         _space = space;
+        _interval = interval;
         _clock = new MonotonicClock(time);
-        _timer = time.CreateTimer(static ticker => ((ShardTicker)ticker!).TickAll(), this, interval, interval);
+        lock (_changes) _timer = time.CreateTimer(static ticker => ((ShardTicker)ticker!).TickAll(), this, interval, interval);
     }
 
     /// <summary><paramref name="tick"/> is called on the timer's thread and only passes a message on.</summary>
     public Entry Add(Action tick)
     {
-        var entry = new Entry(tick);
+        var entry = new Entry(this, tick);
         lock (_changes) _entries = [.. _entries, entry];
+        EndSleep();
         return entry;
     }
 
@@ -49,6 +60,7 @@ public sealed class ShardTicker : IDisposable
 
     private void TickAll()
     {
+        using var loan = BatchingExecutor.LendThread();
         bool isDiskFull = _space?.Shortage is not null;
         if (isDiskFull != _wasDiskFull)
         {
@@ -58,9 +70,33 @@ public sealed class ShardTicker : IDisposable
 
         long now = _clock.Now;
         foreach (var entry in Volatile.Read(ref _entries)) entry.TickIfDue(now);
+        lock (_changes)
+        {
+            long until = Math.Min(EarliestDue(), now + SleepMicrosMax);
+            if (until <= now + 2 * _interval.TotalMicroseconds) until = 0;
+
+            // Either this second look sees an earlier time, or whoever sets it sees the sleep.
+            Interlocked.Exchange(ref _sleepsUntil, until);
+            if (until > 0 && EarliestDue() >= until) _timer.Change(TimeSpan.FromMicroseconds(until - now) + _interval / 4, _interval);
+        }
     }
 
-    public sealed class Entry(Action tick)
+    private long EarliestDue()
+    {
+        long earliest = long.MaxValue;
+        foreach (var entry in _entries) earliest = Math.Min(earliest, entry.DueAt);
+        return earliest;
+    }
+
+    private void EndSleep()
+    {
+        lock (_changes)
+        {
+            if (Interlocked.Exchange(ref _sleepsUntil, 0) > 0) _timer.Change(_interval, _interval);
+        }
+    }
+
+    public sealed class Entry(ShardTicker ticker, Action tick)
     {
         private long _dueAt;
         private int _told;
@@ -72,7 +108,15 @@ public sealed class ShardTicker : IDisposable
         public long LatenessAt(long now) => now - Volatile.Read(ref _toldAt);
 
         /// <summary>Monotonic µs; 0 at first, so that the first tick comes at once.</summary>
-        public long DueAt { set => Volatile.Write(ref _dueAt, value); }
+        public long DueAt
+        {
+            get => Volatile.Read(ref _dueAt);
+            set
+            {
+                Interlocked.Exchange(ref _dueAt, value);
+                if (value < Volatile.Read(ref ticker._sleepsUntil)) ticker.EndSleep();
+            }
+        }
 
         /// <summary>The shard has taken its tick; the next may come.</summary>
         public void Taken() => Volatile.Write(ref _told, 0);

@@ -35,6 +35,9 @@ internal static class NodeVerb
         if (withParent) ParentWatch.Start();
         await using var host = new NodeHost(loaded, output);
         await host.StartAsync().ConfigureAwait(false);
-        return await host.RunAsync(signals.Asked).ConfigureAwait(false);
+        var running = host.RunAsync(signals.Asked);
+        await Task.WhenAny(running, host.Ready).ConfigureAwait(false);
+        if (await Task.WhenAny(running, Task.Delay(StartupMemory.SettleTime)).ConfigureAwait(false) != running) StartupMemory.Release();
+        return await running.ConfigureAwait(false);
     }
 }

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using Akka.Actor;
+using Akka.Actor.Internal;
 using Akka.Actor.Setup;
 using Akka.Configuration;
 using Cluster.Actors.Peers.Security;
@@ -32,13 +33,19 @@ internal sealed class ActorSystemRunner(ClusterSettings settings, Config config,
     private Task _running = Task.CompletedTask;
     private RemotingCertificate? _remotingCertificate;
 
+    /// <summary>Builds the first ActorSystem, still without the node's actors.</summary>
     /// <exception cref="SettingsException">The remoting port is occupied.</exception>
-    public void Start()
+    public ActorSystem Open()
     {
         if (settings.EnableSsl) _remotingCertificate = new RemotingCertificate(_config, certificate, _log);
-        _system = Create();
-        populate(_system);
-        _running = KeepAsync(_system);
+        return _system = Create();
+    }
+
+    public void Start()
+    {
+        var system = _system ?? Open();
+        populate(system);
+        _running = KeepAsync(system);
     }
 
     /// <summary>Any thread: this ActorSystem is of no use any more.</summary>
@@ -119,7 +126,10 @@ internal sealed class ActorSystemRunner(ClusterSettings settings, Config config,
         try
         {
             TryPort();
-            var system = ActorSystem.Create(settings.Name, setup);
+
+            // ActorSystem.Create with a setup also reads app.config, which loads 4 MB of XML libraries.
+            var system = new ActorSystemImpl(settings.Name, _config, setup);
+            system.Start();
             if (settings.Remoting.Port == 0) KeepPort(system);
             return system;
         }

@@ -111,9 +111,18 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         }
 
         _resp.Admission = _admission.Task;
-        _listeners = await Listeners.StartAsync(_settings, _resp, _health, _logs).ConfigureAwait(false);
         if (_settings.SecretFile.Length > 0) _secretFile = new WatchedFile(TakeUpSecrets, _settings.SecretFile);
         _actors = new ActorSystemRunner(_settings, _loaded.AkkaConfig, _certificate, _logs, Populate);
+        var listening = Task.Run(() => Listeners.StartAsync(_settings, _resp, _health, _logs));
+        try
+        {
+            _actors.Open();
+        }
+        finally
+        {
+            _listeners = await listening.ConfigureAwait(false);
+        }
+
         _actors.Start();
         if (_resp.Guard.Limits.ConnectionsMax is var clients && clients < _settings.ClientLimits.ConnectionsMax)
             _log.LogWarning("cluster.resp.max-clients is lowered to {Clients}: raise the limit of open files (ulimit -n)", clients);
@@ -159,7 +168,9 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         _topology.Attach(_node!);
         _log.LogInformation("in cluster {Cluster}: {Nodes} nodes, {Shards} shards, topology {Epoch}", topology.ClusterId, topology.Nodes.Length, topology.ShardCount, topology.Epoch);
         if (Interlocked.Exchange(ref _started, 1) == 1) return; // a new ActorSystem on the same shards: clients never noticed
-        var prepared = Task.Factory.StartNew(FirstLeadership.Prepare, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+        var prepared = topology.Nodes.Length == 1
+            ? Task.CompletedTask // it leads at once
+            : Task.Factory.StartNew(FirstLeadership.Prepare, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
         _becomingReady = BecomeReadyAsync(_node!.Shards!, HostAndPort(_node.Contact.Self.Remote), prepared);
     }
 

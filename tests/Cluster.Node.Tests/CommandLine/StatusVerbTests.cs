@@ -1,0 +1,56 @@
+using System.Text.Json;
+using Cluster.Node.CommandLine;
+using Cluster.Node.Configuration;
+using Cluster.Node.Hosting;
+using Cluster.Node.Http;
+using Microsoft.Extensions.Logging.Abstractions;
+using Xunit;
+
+namespace Cluster.Node.Tests.CommandLine;
+
+public sealed class StatusVerbTests : IDisposable
+{
+    private readonly TemporaryFolder _folder = new();
+
+    public void Dispose() => _folder.Dispose();
+
+    [Fact]
+    public async Task A_full_disk_is_an_alarm_and_exit_code_1()
+    {
+        await using var node = await StartAsync("cluster.free-bytes-low=900000GiB", "cluster.free-bytes-high=900000GiB");
+        var self = await node.Ready.WaitAsync(TimeSpan.FromSeconds(60));
+        Assert.Contains("ALARM node-1: the disk is nearly full\n", await RunAsync(1, "status", "--http", self.Http));
+        Assert.Matches($@"^node +status.*\nnode-1 +\w+ +{self.Resp} .*\n$", await RunAsync(0, "nodes", "--http", self.Http));
+        using var json = JsonDocument.Parse(await RunAsync(1, "status", "--json", "--http", $"http://{self.Http}/"));
+        Assert.Equal(3, json.RootElement.GetProperty("shards").GetArrayLength());
+        Assert.Contains("--http takes the HTTP address", await RunAsync(2, "status", "--http", self.Resp));
+    }
+
+    [Fact]
+    public async Task A_node_on_all_addresses_announces_its_remoting_host_and_needs_the_secret()
+    {
+        await using var node = await StartAsync("cluster.http.host=0.0.0.0", $"cluster.secret={Guid.NewGuid():N}");
+        var self = await node.Ready.WaitAsync(TimeSpan.FromSeconds(60));
+        Assert.StartsWith("127.0.0.1:", self.Http);
+        Assert.Contains("CLUSTER_SECRET", await RunAsync(2, "status", "--http", self.Http));
+    }
+
+    [Fact]
+    public void An_alarm_of_many_shards_is_one_short_line() =>
+        Assert.Equal(["shards 0, 1, 2, 3, 4, 5, 6, 7 and 92 more: no leader"], NodeAlarms.OfShards("no leader", Enumerable.Range(0, 100)));
+
+    private async Task<NodeHost> StartAsync(params string[] definitions)
+    {
+        string[] all = ["cluster.resp.port=0", "cluster.http.port=0", "akka.remote.dot-netty.tcp.port=0", .. definitions];
+        var node = new NodeHost(SettingsLoader.Load([], all, _folder.Path), TextWriter.Null, NullLoggerFactory.Instance);
+        await node.StartAsync();
+        return node;
+    }
+
+    private static async Task<string> RunAsync(int exitCode, params string[] arguments)
+    {
+        var output = new StringWriter();
+        Assert.Equal(exitCode, await ClusterProgram.RunAsync(arguments, output, output));
+        return output.ToString();
+    }
+}

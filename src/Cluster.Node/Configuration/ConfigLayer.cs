@@ -1,5 +1,6 @@
 using System.Text.RegularExpressions;
 using Akka.Configuration;
+using Cluster.Node.Configuration.Hocon;
 
 namespace Cluster.Node.Configuration;
 
@@ -8,6 +9,11 @@ internal sealed partial record ConfigLayer(string Origin, Config Config)
 {
     /// <summary>Of a -D that sets a password or secret: its text, which HOCON never sees.</summary>
     public string? Credential { get; init; }
+
+    public bool IsFile { get; private init; }
+
+    /// <summary>" (line 3)" for a key of a file, else nothing.</summary>
+    public string LineOf(string key) => IsFile && Config.GetValue(key) is SourceValue value ? $" (line {value.Line})" : "";
 
     public static ConfigLayer FromFile(string path)
     {
@@ -23,7 +29,7 @@ internal sealed partial record ConfigLayer(string Origin, Config Config)
 
         // HOCON trims strings, and an empty password means none.
         if (BlankCredential().IsMatch(text)) throw new SettingsException($"{path}: a password or secret of blanks would mean none");
-        return new ConfigLayer(path, Parse(text, path));
+        return new ConfigLayer(path, Parse(text, path)) { IsFile = true };
     }
 
     [GeneratedRegex("""^[^#/\n]*\b(password|secret)\s*[=:]\s*"[ \t]+["]""", RegexOptions.Multiline)]
@@ -33,9 +39,9 @@ internal sealed partial record ConfigLayer(string Origin, Config Config)
     {
         try
         {
-            return ConfigurationFactory.ParseString(text, included => throw new SettingsException($"{origin}: include \"{included}\" is not supported; give several --config files"));
+            return HoconParser.Parse(text);
         }
-        catch (Exception e) when (e is FormatException or ConfigurationException)
+        catch (FormatException e)
         {
             throw new SettingsException($"{origin}: {e.Message}", e);
         }

@@ -2,11 +2,12 @@ using System.Globalization;
 using System.Text;
 using System.Text.RegularExpressions;
 using Akka.Configuration;
+using Cluster.Node.Configuration.Hocon;
 
 namespace Cluster.Node.Configuration;
 
 /// <summary>
-/// A `-D key=value` of the command line. The value is HOCON if it is a number, a boolean, a list, an object or a quoted string;
+/// A `-D key=value` of the command line. The value is HOCON if it is a list, an object or a quoted string;
 /// else it is taken as it stands, as text: paths, durations and addresses need no quotes.
 /// A password or secret is always text, unless it is a quoted string or, for clients, a list of quoted strings.
 /// </summary>
@@ -31,10 +32,11 @@ internal static partial class Definition
 
     public static Config Of(string key, string value)
     {
-        if (IsScalar(value)) return ConfigurationFactory.ParseString($"{key} = {value}");
         if (IsCompound(value) && TryParse($"{key} = {value}", out var compound)) return compound;
-        return ConfigurationFactory.ParseString($"{key} = {Quote(value)}");
+        return OfText(key, value);
     }
+
+    public static Config OfText(string key, string text) => ConfigLayer.Parse($"{key} = {Quote(text)}", $"-D {key}");
 
     public static string Quote(string text)
     {
@@ -49,12 +51,7 @@ internal static partial class Definition
         return quoted.Append('"').ToString();
     }
 
-    private static bool IsScalar(string value) =>
-        value is "true" or "false" or "on" or "off" || NumberPattern().IsMatch(value);
-
-    /// <summary>
-    /// Brackets and quotes have to be closed in the right order: the parser itself does not report a missing one.
-    /// </summary>
+    /// <summary>The value is exactly one list, object or quoted string.</summary>
     private static bool IsCompound(string value)
     {
         if (value.Length < 2 || value[0] is not ('[' or '{' or '"')) return false;
@@ -94,10 +91,10 @@ internal static partial class Definition
     {
         try
         {
-            config = ConfigurationFactory.ParseString(hocon);
+            config = HoconParser.Parse(hocon);
             return true;
         }
-        catch (Exception e) when (e is FormatException or ConfigurationException)
+        catch (FormatException)
         {
             config = Config.Empty;
             return false;
@@ -109,7 +106,4 @@ internal static partial class Definition
 
     [GeneratedRegex("""^\[\s*".*"\s*\]$""")]
     private static partial Regex QuotedListPattern();
-
-    [GeneratedRegex(@"^-?[0-9]+(\.[0-9]+)?([eE][+-]?[0-9]+)?$")]
-    private static partial Regex NumberPattern();
 }

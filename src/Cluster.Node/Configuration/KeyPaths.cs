@@ -6,23 +6,23 @@ namespace Cluster.Node.Configuration;
 /// <summary>The keys of a configuration, as full paths of its values; a list is a value.</summary>
 internal static class KeyPaths
 {
-    public static IEnumerable<string> Of(Config config)
+    public static IEnumerable<string> Of(Config config, bool withEmptyGroups = false)
     {
         if (config.IsEmpty) return [];
         var paths = new List<string>();
-        foreach (var (key, value) in config.AsEnumerable()) Collect(Element(key), value, paths);
+        foreach (var (key, value) in config.AsEnumerable()) Collect(Element(key), value, paths, withEmptyGroups);
         return paths;
     }
 
-    private static void Collect(string path, HoconValue value, List<string> paths)
+    private static void Collect(string path, HoconValue value, List<string> paths, bool withEmptyGroups)
     {
-        if (!value.IsObject())
+        if (!value.IsObject() || (withEmptyGroups && value.IsEmpty))
         {
             paths.Add(path);
             return;
         }
 
-        foreach (var (key, child) in value.GetObject().Items) Collect(path + "." + Element(key), child, paths);
+        foreach (var (key, child) in value.GetObject().Items) Collect(path + "." + Element(key), child, paths, withEmptyGroups);
     }
 
     /// <summary>A key with dots in it is one element of a path and has to be quoted there.</summary>

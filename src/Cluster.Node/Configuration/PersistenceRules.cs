@@ -21,9 +21,10 @@ internal static class PersistenceRules
         reader.Choice($"{plugin}.fsync", ("always", true), ("interval", true), ("os", true));
         reader.Size($"{plugin}.segment-bytes", 64L << 10, 1L << 30);
         reader.Size($"{plugin}.write-bytes-max", 1, RecordFormat.RecordBytesMax - 1024);
-        if (!IsActor(reader.Text($"{plugin}.class"))) throw reader.Wrong($"{plugin}.class", "a plugin's type, as \"Type, Assembly\"");
+        if (!typeof(ActorBase).IsAssignableFrom(AkkaRules.TypeOf(reader.Text($"{plugin}.class"))))
+            throw reader.Wrong($"{plugin}.class", "a plugin's type, as \"Type, Assembly\"");
         string dispatcher = reader.Text($"{plugin}.plugin-dispatcher");
-        if (dispatcher.Length > 0 && !IsAkkaDispatcher(dispatcher) && !reader.HasSection(dispatcher))
+        if (!AkkaKeys.IsDispatcher(dispatcher, reader))
             throw reader.Wrong($"{plugin}.plugin-dispatcher", "the path of a dispatcher's section");
         string folder = reader.Text($"{plugin}.folder");
         if (folder.Length == 0) return Path.Combine(dataDir, "persistence", name);
@@ -31,21 +32,5 @@ internal static class PersistenceRules
         for (string? path = folder; path is not null; path = Path.GetDirectoryName(path))
             if (File.Exists(path)) throw reader.Wrong($"{plugin}.folder", $"a folder ({path} is a file)");
         return folder;
-    }
-
-    private static bool IsAkkaDispatcher(string path) =>
-        Akka.Configuration.ConfigurationFactory.Default().HasPath(path) || Akka.Persistence.Persistence.DefaultConfig().HasPath(path)
-        || path is "akka.remote.default-remote-dispatcher" or "akka.remote.backoff-remote-dispatcher";
-
-    private static bool IsActor(string type)
-    {
-        try
-        {
-            return typeof(ActorBase).IsAssignableFrom(Type.GetType(type));
-        }
-        catch (Exception e) when (e is IOException or ArgumentException or BadImageFormatException)
-        {
-            return false;
-        }
     }
 }

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Akka.Configuration;
 using Cluster.Actors.Peers.Security;
 using Cluster.Actors.Shards.Core;
+using Cluster.Node.Configuration.Hocon;
 using Cluster.Node.Resp;
 using Cluster.Storage;
 using Cluster.Storage.Log;
@@ -36,14 +37,14 @@ public static class SettingsLoader
     public static LoadedSettings Load(IReadOnlyList<string> files, IReadOnlyList<string> definitions, string? dataDir) =>
         Load(files, definitions, dataDir, out _);
 
-    internal static Config Reference { get; } = ConfigurationFactory.FromResource("reference.conf", typeof(SettingsLoader).Assembly);
+    internal static Config Reference { get; } = ReadReference();
 
     internal static LoadedSettings Load(
         IReadOnlyList<string> files, IReadOnlyList<string> definitions, string? dataDir, out IReadOnlySet<string> keysRead)
     {
         // The strongest first.
         var layers = new List<ConfigLayer>();
-        if (dataDir is not null) layers.Add(new ConfigLayer("--data", ConfigurationFactory.ParseString($"cluster.data-dir = {Definition.Quote(dataDir)}")));
+        if (dataDir is not null) layers.Add(new ConfigLayer("--data", Definition.OfText("cluster.data-dir", dataDir)));
         layers.AddRange(definitions.Select(Definition.Parse).Reverse());
         layers.AddRange(files.Select(ConfigLayer.FromFile).Reverse());
 
@@ -52,16 +53,33 @@ public static class SettingsLoader
 
         var merged = Config.Empty;
         foreach (var layer in layers) merged = merged.SafeWithFallback(layer.Config);
-        merged = merged.SafeWithFallback(Reference);
+        string[] akkaKeys = [.. KeyPaths.Of(merged, withEmptyGroups: true).Where(key => key.StartsWith("akka.", StringComparison.Ordinal))];
+        merged = AkkaSpellings.Translate(merged, akkaKeys).SafeWithFallback(Reference);
 
         var reader = new SettingsReader(merged, layers) { Warnings = warnings };
+        PathRules.Check(reader);
         var settings = Read(reader);
+        Array.ForEach([.. akkaKeys.Except(reader.KeysRead)], new AkkaRules(reader).Check);
         PersistenceRules.Check(reader, settings.DataDir);
         keysRead = reader.KeysRead;
         SettingsRules.Check(settings, warnings);
         // Whoever prints the configuration of the ActorSystem does not print the secret.
-        var akka = ConfigurationFactory.ParseString($"{StoredFormats}\n{SeedNodesKey} = []\n{SecretKey} = \"\"\n{RespPasswordKey} = \"\"\n{TlsPasswordKey} = \"\"\n{EnableSslKey} = {(settings.EnableSsl ? "on" : "off")}").WithFallback(PersistenceFolders(merged, settings.DataDir)).WithFallback(merged);
-        return new LoadedSettings(settings, akka, [.. warnings]);
+        var akka = HoconParser.Parse($"""
+            {StoredFormats}
+            {SeedNodesKey} = []
+            {SecretKey} = ""
+            {RespPasswordKey} = ""
+            {TlsPasswordKey} = ""
+            {EnableSslKey} = {(settings.EnableSsl ? "on" : "off")}
+            """).WithFallback(PersistenceFolders(merged, settings.DataDir)).WithFallback(merged);
+        // One tree: Akka would merge a chain of fallbacks anew for every section that it reads.
+        return new LoadedSettings(settings, akka.Root.ToConfig(), [.. warnings]);
+    }
+
+    private static Config ReadReference()
+    {
+        using var resource = new StreamReader(typeof(SettingsLoader).Assembly.GetManifestResourceStream("reference.conf")!);
+        return HoconParser.Parse(resource.ReadToEnd());
     }
 
     private static ClusterSettings Read(SettingsReader reader)
@@ -134,8 +152,7 @@ public static class SettingsLoader
         {
             string key = $"cluster.persistence.{plugin}.folder";
             if (merged.GetString(key, "").Length > 0) continue;
-            string folder = Path.Combine(dataDir, "persistence", plugin).Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\"", "\\\"", StringComparison.Ordinal);
-            folders = folders.SafeWithFallback(ConfigurationFactory.ParseString($"{key} = \"{folder}\""));
+            folders = folders.SafeWithFallback(Definition.OfText(key, Path.Combine(dataDir, "persistence", plugin)));
         }
 
         return folders;
@@ -216,15 +233,17 @@ public static class SettingsLoader
         {
             if (path.StartsWith("akka.", StringComparison.Ordinal))
             {
-                if (!AkkaKeys.IsKnown(path) && !Reference.HasPath(path))
-                    warnings.Add($"{layer.Origin}: {path} is not a key that is known; the nearest is {AkkaKeys.Nearest(path)}");
+                if (!Reference.HasPath(path) && !AkkaKeys.IsKnown(path))
+                    warnings.Add(Located($"{path} is not a key that is known; the nearest is {AkkaKeys.Nearest(path)}"));
                 continue;
             }
 
             if (Known.Value.Contains(path)) continue;
             if (Known.Value.FirstOrDefault(known => known.StartsWith(path + ".", StringComparison.Ordinal)) is { } child)
-                throw new SettingsException($"{layer.Origin}: {path} is a group of keys, as {child}; it has no value of its own");
-            throw new SettingsException($"{layer.Origin}: unknown key {path}; did you mean {EditDistance.Nearest(path, Known.Value)}?");
+                throw new SettingsException(Located($"{path} is a group of keys, as {child}; it has no value of its own"));
+            throw new SettingsException(Located($"unknown key {path}; did you mean {EditDistance.Nearest(path, Known.Value)}?"));
+
+            string Located(string problem) => $"{layer.Origin}: {problem}{layer.LineOf(path)}";
         }
     }
 

@@ -11,6 +11,10 @@ internal sealed class SettingsReader(Config merged, IReadOnlyList<ConfigLayer> l
     /// <summary>One line each, for the log.</summary>
     public List<string> Warnings { get; init; } = [];
 
+    public bool Has(string key) => merged.HasPath(key);
+
+    public bool IsNull(string key) => merged.GetValue(key) is { } value && value.IsString() && value.GetString() is null;
+
     public bool IsList(string key) => merged.HasPath(key) && merged.GetValue(key) is { } value && !value.IsString() && !value.IsObject();
 
     public bool HasSection(string path) => merged.HasPath(path) && merged.GetValue(path).IsObject();
@@ -44,38 +48,23 @@ internal sealed class SettingsReader(Config merged, IReadOnlyList<ConfigLayer> l
 
     public TimeSpan Duration(string key, TimeSpan min, TimeSpan max)
     {
-        string expected = $"a duration from {Show(min)} to {Show(max)}, as 500ms or 5s";
-        try
+        string text = Text(key);
+        if (Quantities.Duration(text) is { } value)
         {
-            bool isBare = double.TryParse(Text(key), CultureInfo.InvariantCulture, out double number) && number > 0;
-            var value = merged.GetTimeSpan(key, null, allowInfinite: false);
+            bool isBare = char.IsAsciiDigit(text[^1]) && value > TimeSpan.Zero;
             if (isBare && BareDurations.IsMistake(key, value))
                 throw Wrong(key, "a duration with a unit, as 30s, 10m, 12h or 7d (a number alone means milliseconds)");
             if (isBare) Warnings.Add($"{key} has no unit and is read as milliseconds: {Show(value)}");
             if (value >= min && value <= max) return value;
         }
-        catch (Exception e) when (e is FormatException or ConfigurationException or OverflowException)
-        {
-            throw Wrong(key, expected);
-        }
 
-        throw Wrong(key, expected);
+        throw Wrong(key, $"a duration from {Show(min)} to {Show(max)}, as 500ms or 5s");
     }
 
     public long Size(string key, long min, long max)
     {
-        string expected = $"a size from {min} to {max} bytes, as 65536, 64KiB or 64MiB";
-        try
-        {
-            Text(key);
-            if (merged.GetByteSize(key) is { } value && value >= min && value <= max) return value;
-        }
-        catch (Exception e) when (e is FormatException or ConfigurationException or OverflowException)
-        {
-            throw Wrong(key, expected);
-        }
-
-        throw Wrong(key, expected);
+        if (Quantities.Size(Text(key)) is { } value && value >= min && value <= max) return value;
+        throw Wrong(key, $"a size from {min} to {max} bytes, as 65536, 64KiB or 64MiB");
     }
 
     public T Choice<T>(string key, params (string Name, T Value)[] choices)
@@ -98,7 +87,9 @@ internal sealed class SettingsReader(Config merged, IReadOnlyList<ConfigLayer> l
     {
         string shown = "nothing";
         if (merged.HasPath(key) && merged.GetValue(key) is { } value) shown = value.IsString() ? value.GetString() is { } text ? $"'{text}'" : "null" : value.IsObject() ? "an object" : "a list";
-        return new SettingsException($"{Origin(key)}{key}: expected {expected}, got {shown}");
+        string? line = layers.FirstOrDefault(layer => layer.Config.HasPath(key))?.LineOf(key);
+        shown = shown.Replace("\t", @"\t").Replace("\n", @"\n").Replace("\r", @"\r");
+        return new SettingsException($"{Origin(key)}{key}: expected {expected}, got {shown}{line}");
     }
 
     /// <summary>"FILE: " for a key that a file has set; a -D names its key anyway.</summary>

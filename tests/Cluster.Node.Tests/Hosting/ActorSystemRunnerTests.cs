@@ -10,7 +10,8 @@ public class ActorSystemRunnerTests
     [Fact]
     public async Task A_failed_start_frees_the_port_for_the_next_ActorSystem()
     {
-        var loaded = SettingsLoader.Load([], ["akka.remote.dot-netty.tcp.port=0", "akka.actor.provider=remote"], null);
+        var loaded = SettingsLoader.Load([], ["akka.remote.dot-netty.tcp.port=0"], null);
+        loaded = loaded with { AkkaConfig = "akka.actor.provider = remote" + loaded.AkkaConfig };
         var third = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         var ports = new List<int?>();
         var runner = new ActorSystemRunner(loaded.Settings, loaded.AkkaConfig, null, NullLoggerFactory.Instance, system =>

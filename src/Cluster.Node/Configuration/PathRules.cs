@@ -1,0 +1,23 @@
+namespace Cluster.Node.Configuration;
+
+/// <summary>Refuses paths with control characters: "C:\temp\new" holds a tab and a line feed.</summary>
+internal static class PathRules
+{
+    public static readonly string[] Keys =
+    [
+        "cluster.data-dir", "cluster.secret-file", "cluster.tls.certificate", "cluster.tls.key", "cluster.archive.url",
+        "cluster.archive.test-restore-identity", "cluster.persistence.journal.folder", "cluster.persistence.snapshot-store.folder",
+    ];
+
+    public static void Check(SettingsReader reader)
+    {
+        foreach (string key in Keys)
+        {
+            string path = reader.Text(key);
+            if (!path.Any(char.IsControl)) continue;
+            // A folder that has such a name already may hold data.
+            if (!Path.Exists(path)) throw reader.Wrong(key, @"a path without control characters (in quotes a backslash is written \\)");
+            reader.Warnings.Add($"{key} has a control character in its path: {Definition.Quote(path)}");
+        }
+    }
+}

@@ -1,0 +1,108 @@
+using Cluster.Node.Configuration;
+using Cluster.Node.Tests.Processes;
+using Xunit;
+
+namespace Cluster.Node.Tests.Configuration;
+
+public class AwkwardSettingTests
+{
+    [Theory]
+    [InlineData("akka.loglevel=verbose")]
+    [InlineData("akka.stdout-loglevel=[INFO]")]
+    [InlineData("akka.actor=1")]
+    [InlineData("akka.actor.provider=local")]
+    [InlineData("akka.actor.serialize-messages=on")]
+    [InlineData("akka.actor.default-dispatcher.throughput=many")]
+    [InlineData("akka.remote.default-remote-dispatcher.throughput=many")]
+    [InlineData("akka.actor.default-dispatcher.executor=fast")]
+    [InlineData("akka.loggers=[Serilog]")]
+    [InlineData("akka.cluster.log-info=maybe")]
+    [InlineData("akka.cluster.gossip-interval=0s")]
+    [InlineData("akka.cluster.gossip-interval=1sec")]
+    [InlineData("akka.cluster.use-dispatcher=mine")]
+    [InlineData("akka.cluster.failure-detector.threshold=8,5")]
+    [InlineData("akka.remote.enabled-transports=[]")]
+    [InlineData("akka.remote.dot-netty.tcp.send-buffer-size=1mb")]
+    [InlineData("akka.cluster.failure-detector.implementation-class=Akka.Actor.Props")]
+    [InlineData("akka.persistence.journal-plugin-fallback.replay-filter.window-size=0")]
+    [InlineData("akka.persistence.journal.auto-start-journals=[mine]")]
+    [InlineData("akka.coordinated-shutdown.phases.service-stop.depends-on=[cluster-leave]")]
+    [InlineData("akka.cluster.app-version=1.x.y.z")]
+    [InlineData("akka.cluster.role.a.min-nr-of-members=x")]
+    [InlineData("akka.coordinated-shutdown.phases.service-stop.timeout=x")]
+    [InlineData("akka.actor.deployment.a.router=x")]
+    [InlineData("akka.actor.serializers.x=System.String")]
+    [InlineData("cluster.write-timeout=5,000")]
+    [InlineData("cluster.write-timeout=NaN")]
+    [InlineData("cluster.wal-keep-bytes=16777217TiB")]
+    public void A_value_that_Akka_would_fail_on_or_misread_is_refused_by_key(string definition) =>
+        Assert.StartsWith($"-D {definition.Split('=')[0]}: expected ", Assert.Throws<SettingsException>(() => Load(definition)).Message);
+
+    [Theory]
+    [InlineData("akka.loglevel=warn", "WARNING")]
+    [InlineData("akka.log-dead-letters=5", "5")]
+    [InlineData("akka.cluster.allow-weakly-up-members=0s", "off")]
+    [InlineData("akka.remote.log-frame-size-exceeding=1MiB", "1MiB")]
+    [InlineData("akka.remote.dot-netty.tcp.transport-class=Akka.Remote.Transport.DotNetty.TcpTransport, Akka.Remote", "Cluster.")]
+    [InlineData("akka.actor.serializers.json=Akka.Serialization.DefaultJsonSerializer, Akka", "Cluster.")]
+    public void Another_spelling_reaches_Akka_in_a_form_that_it_reads(string definition, string start) =>
+        Assert.StartsWith(start, Load(definition).AkkaConfig.GetString(definition.Split('=')[0]));
+
+    [Fact]
+    public void A_thread_count_sizes_the_fork_join_executor()
+    {
+        const string executor = "akka.actor.default-dispatcher.fork-join-executor";
+        var config = Load($"{executor}.dedicated-thread-pool.thread-count=5").AkkaConfig.GetConfig(executor);
+        Assert.Equal((5, 5), (config.GetInt("parallelism-min"), config.GetInt("parallelism-max")));
+    }
+
+    [Fact]
+    public void Every_default_of_Akka_passes_the_rules()
+    {
+        var all = SettingsLoader.Reference.WithFallback(AkkaKeys.Defaults);
+        var reader = new SettingsReader(all, []);
+        Assert.All(KeyPaths.Of(AkkaKeys.Defaults), new AkkaRules(reader).Check);
+        Assert.Empty(reader.Warnings);
+    }
+
+    [Fact]
+    public void Every_setting_takes_or_refuses_every_awkward_value_in_one_line()
+    {
+        string[] values = ["", "null", "-1", "NaN", "99999999999999999999d", "[]", "[[a]]", "{}", "{a=1}", "a\nb", "a\0b", "a,b,=", "\""];
+        foreach (string key in KeyPaths.Of(SettingsLoader.Reference))
+            foreach (string value in values)
+            {
+                var error = Record.Exception(() => Load($"{key}={value}"));
+                Assert.True(error is null || (error is SettingsException && !error.Message.Any(char.IsControl)), $"{key}={value}: {error}");
+            }
+    }
+
+    [Fact]
+    public void A_path_with_control_characters_is_refused_unless_it_exists()
+    {
+        foreach (string key in PathRules.Keys)
+            Assert.Contains("backslash", Assert.Throws<SettingsException>(() => Load($"{key}=\"C:\\temp\\new\"")).Message);
+
+        using var folder = new TemporaryFolder();
+        string existing = Directory.CreateDirectory(Path.Combine(folder.Path, "C:\temp\new")).FullName;
+        var loaded = Load($"cluster.data-dir={existing}");
+        Assert.StartsWith(existing, loaded.AkkaConfig.GetString("cluster.persistence.journal.folder"));
+        Assert.Single(loaded.Warnings);
+    }
+
+    [Theory]
+    [InlineData("efd4fd4")]
+    [InlineData("fb15458")]
+    public async Task A_node_runs_on_all_settings_of_a_release(string release)
+    {
+        string file = Repository.Path("tests", "fixtures", "configuration", release + ".conf");
+        Assert.Empty(SettingsLoader.Load([file], [], null).Warnings);
+        using var folder = new TemporaryFolder();
+        using var node = NodeProcess.Start("node", "--config", file, "--data", folder.Path,
+            "-D", "cluster.resp.port=0", "-D", "cluster.http.port=0", "-D", "akka.remote.dot-netty.tcp.port=0");
+        using var http = new HttpClient();
+        Assert.Contains("maxBytes", await http.GetStringAsync($"http://{(await node.ReadyAsync()).Http}/api/slots?view=history"));
+    }
+
+    private static LoadedSettings Load(string definition) => SettingsLoader.Load([], [definition], null);
+}

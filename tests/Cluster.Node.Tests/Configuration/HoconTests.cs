@@ -1,0 +1,107 @@
+using System.Text;
+using Akka.Configuration;
+using Akka.Configuration.Hocon;
+using Cluster.Node.Configuration;
+using Cluster.Node.Configuration.Hocon;
+using Xunit;
+
+namespace Cluster.Node.Tests.Configuration;
+
+public class HoconTests
+{
+    [Theory]
+    [InlineData("", "{}")]
+    [InlineData("\ufeffa = 1\r\nb : 2 // c\r\n# d", "{a=1,b=2}")]
+    [InlineData("{ \"a\": { \"b\": [1, 2,] }, \"c\": null }", "{a={b=[1,2]},c=NULL}")]
+    [InlineData("a.b = 1\na { c = 2 }\na = { d = 3, b = 4 }", "{a={b=4,c=2,d=3}}")]
+    [InlineData("a { b = 1 }\na = 2\nc = 3\nc.d = 4", "{a=2,c={d=4}}")]
+    [InlineData("a = [1]\na =\n[2\n3] [4]", "{a=[2,3,4]}")]
+    [InlineData("a = x  \"y\\u00e4\" \"\"\"\\n\"\"\"", "{a=x  yä \\n}")]
+    [InlineData("a { b = /d/${a.c}/e, c = 1 }\na.c = 2", "{a={b=/d/2/e,c=2}}")]
+    [InlineData("a = ${b.x}\nb = ${c} \nc.x = [1]\nd = ${a} [2]", "{a=[1],b={x=[1]},c={x=[1]},d=[1,2]}")]
+    [InlineData("a.x = 1\nb = ${a}\nb.y = 2\nc = ${a} { z = 3 }", "{a={x=1},b={y=2},c={z=3}}")]
+    public void A_document_has_the_meaning_that_the_releases_gave_it(string hocon, string expected) =>
+        Assert.Equal(expected, Show(HoconParser.Parse(hocon).Root));
+
+    [Theory]
+    [InlineData("}", "closes nothing")]
+    [InlineData("a {", "never closed")]
+    [InlineData("a = \"x", "not closed")]
+    [InlineData("a = \"\"\"x", "never closed")]
+    [InlineData("a =", "value is missing")]
+    [InlineData("a = #hunter2", "value is missing")]
+    [InlineData("a = [1,,2]", "value is missing")]
+    [InlineData("a 1", "expected '='")]
+    [InlineData("a = 1 b = 2", "needs quotes")]
+    [InlineData("a = hunter2!", "needs quotes")]
+    [InlineData("a = \"C:\\data\"", "backslash")]
+    [InlineData("akka.\"\\\"\" = 1", "contain a quote")]
+    [InlineData("a += 1", "'+='")]
+    [InlineData("a = ${?HOME}", "environment")]
+    [InlineData("a = ${HOME}", "environment")]
+    [InlineData("a = ${a}", "itself")]
+    [InlineData("a { b = ${a} }", "itself")]
+    [InlineData("a = {} {}", "joined")]
+    [InlineData("a = [1] x", "joined")]
+    [InlineData("include \"other\"", "--config")]
+    [InlineData("include file(\"other\")", "--config")]
+    public void A_mistake_is_refused_with_file_and_line(string mistake, string cause)
+    {
+        using var folder = new TemporaryFolder();
+        string file = folder.File("a.conf", $"# comment\r\nx = 1\r\n{mistake}\r\ny = 2\r\n");
+        string message = Assert.Throws<SettingsException>(() => SettingsLoader.Load([file], [], null)).Message;
+        Assert.StartsWith($"{file}: line 3: ", message);
+        Assert.Contains(cause, message);
+        Assert.DoesNotContain("hunter2", message);
+    }
+
+    [Theory]
+    [InlineData("cluster.shards = many")]
+    [InlineData("cluster.shard = 3")]
+    [InlineData("akka.loglevel = verbose")]
+    public void A_wrong_key_or_value_names_its_line_also_in_UTF16(string setting)
+    {
+        using var folder = new TemporaryFolder();
+        string file = Path.Combine(folder.Path, "a.conf");
+        File.WriteAllText(file, $"\r\n{setting}\r\n", Encoding.Unicode);
+        Assert.EndsWith("(line 2)", Assert.Throws<SettingsException>(() => SettingsLoader.Load([file], [], null)).Message);
+    }
+
+    [Fact]
+    public void The_shipped_files_mean_the_same_to_Akka()
+    {
+        foreach (string text in Directory.GetFiles(Repository.Path("hocon"), "*.conf", SearchOption.AllDirectories).Select(File.ReadAllText))
+            Assert.Equal(Show(ConfigurationFactory.ParseString(text).Root), Show(HoconParser.Parse(text).Root));
+    }
+
+    [Fact]
+    public void Endless_nesting_and_doubling_are_refused()
+    {
+        string[] documents =
+        [
+            "a = " + new string('[', 100_000),
+            string.Concat(Enumerable.Repeat("a {", 100_000)),
+            "k0 = x\n" + string.Concat(Enumerable.Range(0, 60).Select(i => $"k{i + 1} = ${{k{i}}}${{k{i}}}\n")),
+            "k0 = x\n" + string.Concat(Enumerable.Range(0, 2000).Select(i => $"k{i + 1}.a = ${{k{i}}}\n")),
+        ];
+        Assert.All(documents, document => Assert.Throws<FormatException>(() => HoconParser.Parse(document)));
+    }
+
+    [Fact]
+    public void Random_tokens_are_parsed_or_refused_with_a_line()
+    {
+        string[] tokens = ["a", "b=", "a.", "=", "{", "}", "[", "]", ",", "\n", " ", "\"", "\"\"\"", "\\", "\\u", "${", "${b}", "#", "\0"];
+        var random = new Random(1);
+        for (int i = 0; i < 5000; i++)
+        {
+            string text = "a=" + string.Concat(random.GetItems(tokens, random.Next(10)));
+            var error = Record.Exception(() => Show(HoconParser.Parse(text).Root));
+            Assert.True(error is null || (error is FormatException && error.Message.StartsWith("line ")), $"{text}: {error}");
+        }
+    }
+
+    private static string Show(HoconValue value) =>
+        value.IsObject() ? $"{{{string.Join(',', value.GetObject().Items.Select(item => $"{item.Key}={Show(item.Value)}"))}}}"
+        : value.IsString() ? value.GetString() ?? "NULL"
+        : $"[{string.Join(',', value.GetArray().Select(Show))}]";
+}

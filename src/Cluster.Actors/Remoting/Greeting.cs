@@ -22,12 +22,13 @@ internal sealed record Greeting(int Version, Address? Origin)
 
     private static ReadOnlySpan<byte> Magic => "AKR1"u8;
 
-    /// <summary>Reads exactly one greeting. Null: the connection was closed before its first byte, as a probe does it.</summary>
+    /// <summary>Reads exactly one greeting. Null: the connection was closed without one, as a probe does it.</summary>
     /// <exception cref="InvalidDataException">The bytes are of another protocol.</exception>
     public static async Task<Greeting?> ReadAsync(Stream stream, CancellationToken cancellation)
     {
         var head = new byte[HeadBytes];
-        if (await stream.ReadAtLeastAsync(head, HeadBytes, throwOnEndOfStream: false, cancellation).ConfigureAwait(false) == 0) return null;
+        int count = await stream.ReadAtLeastAsync(head, HeadBytes, throwOnEndOfStream: false, cancellation).ConfigureAwait(false);
+        if (count < HeadBytes) return null;
         int restBytes = BinaryPrimitives.ReadInt32LittleEndian(head) - (HeadBytes - sizeof(int));
         if (restBytes is < 0 or > FrameBytesMax || !head.AsSpan(5).StartsWith(Magic))
             throw new InvalidDataException("it does not speak the protocol of the remoting port");

@@ -26,7 +26,7 @@ public static class FirstLeadership
     }
 
     /// <summary>Generic types and methods are left out: what they are used with is not to be seen from here.</summary>
-    internal static void Prepare(IEnumerable<Type> types)
+    public static void Prepare(IEnumerable<Type> types)
     {
         foreach (var type in types)
         {

@@ -2,6 +2,7 @@ using System.CommandLine;
 using Cluster.Actors.Membership;
 using Cluster.Node.CommandLine.Archive;
 using Cluster.Node.Configuration;
+using Cluster.Node.Hosting;
 using Cluster.Storage;
 
 namespace Cluster.Node.CommandLine;
@@ -11,6 +12,7 @@ internal static class ClusterProgram
 {
     public static async Task<int> RunAsync(string[] arguments, TextWriter output, TextWriter errors)
     {
+        if (WithVerb(arguments)[0] == "node") Preloading.Begin();
         var root = new RootCommand("A sharded, replicated, durable store that speaks the Redis protocol.") { HelpName = "cluster" };
         root.Add(NodeVerb.Create());
         root.Add(LocalVerb.Create());

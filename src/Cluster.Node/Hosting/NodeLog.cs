@@ -1,7 +1,7 @@
-using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Logging.Console;
+using Microsoft.Extensions.Options;
 
 namespace Cluster.Node.Hosting;
 
@@ -18,21 +18,30 @@ internal static class NodeLog
             "ERROR" => LogLevel.Error,
             _ => LogLevel.None,
         };
-        return LoggerFactory.Create(logging =>
+        var filters = new LoggerFilterOptions { MinLevel = least }
+            .AddFilter("Microsoft", least > LogLevel.Warning ? least : LogLevel.Warning)
+            .AddFilter("Microsoft.Extensions.Hosting", LogLevel.None); // a listener that does not start is reported by the node
+
+        // LoggerFactory.Create would build a service container: a tenth of a node's start.
+        var factory = new LoggerFactory([], filters);
+        factory.AddProvider(new ConsoleLoggerProvider(new ConsoleOptions(), [new LineFormatter()]));
+        return factory;
+    }
+
+    private sealed class ConsoleOptions : IOptionsMonitor<ConsoleLoggerOptions>
+    {
+        public ConsoleLoggerOptions CurrentValue { get; } = new()
         {
-            logging.SetMinimumLevel(least);
-            logging.AddFilter("Microsoft", least > LogLevel.Warning ? least : LogLevel.Warning);
-            logging.AddFilter("Microsoft.Extensions.Hosting", LogLevel.None); // a listener that does not start is reported by the node
-            logging.AddConsole(console =>
-            {
-                console.LogToStandardErrorThreshold = LogLevel.Trace;
-                // A log that nobody reads must not block the node. The logger says later how many lines it has dropped.
-                console.QueueFullMode = ConsoleLoggerQueueFullMode.DropWrite;
-                console.MaxQueueLength = 10_000;
-                console.FormatterName = LineFormatter.FormatterName;
-            });
-            logging.AddConsoleFormatter<LineFormatter, ConsoleFormatterOptions>();
-        });
+            LogToStandardErrorThreshold = LogLevel.Trace,
+            // A log that nobody reads must not block the node. The logger says later how many lines it has dropped.
+            QueueFullMode = ConsoleLoggerQueueFullMode.DropWrite,
+            MaxQueueLength = 10_000,
+            FormatterName = LineFormatter.FormatterName,
+        };
+
+        public ConsoleLoggerOptions Get(string? name) => CurrentValue;
+
+        public IDisposable? OnChange(Action<ConsoleLoggerOptions, string?> listener) => null;
     }
 
     /// <summary>"2026-01-31T12:00:00.000Z info  node: text", and an exception in further lines.</summary>

@@ -1,0 +1,38 @@
+using System.Linq.Expressions;
+using System.Runtime.CompilerServices;
+using System.Security.Cryptography;
+using Akka.Configuration;
+using Cluster.Actors;
+using Cluster.Actors.Membership;
+using Cluster.Actors.Shards;
+using Cluster.Actors.Shards.Core;
+using Cluster.Actors.Topology;
+using Cluster.Node.Resp;
+using Cluster.Storage;
+
+namespace Cluster.Node.Hosting;
+
+/// <summary>Loads on a second core what the start needs later, while the first reads the settings and opens the data folder.</summary>
+internal static class Preloading
+{
+    /// <summary>Nobody waits for it. What fails here fails again where it is needed, and is reported there.</summary>
+    public static void Begin()
+    {
+        if (Environment.ProcessorCount > 1) _ = Task.Factory.StartNew(Load, TaskCreationOptions.LongRunning);
+    }
+
+    private static void Load()
+    {
+        SHA256.HashData([]);
+        ConfigurationFactory.Default();
+        Expression<Func<object, bool>> handler = message => message is string;
+        handler.Compile();
+        FirstLeadership.Prepare(
+        [
+            typeof(Akka.Cluster.Cluster), typeof(NodeGuardian), typeof(ContactActor), typeof(BootstrapCore), typeof(HostedShards),
+            typeof(ShardActor), typeof(TopologyActor), typeof(ShardStore), typeof(ReplicaCore),
+            typeof(RespConnection), typeof(RespParser), typeof(ReplyRound), typeof(CommandRouter),
+        ]);
+        RuntimeHelpers.RunClassConstructor(typeof(CommandTable).TypeHandle);
+    }
+}

@@ -141,6 +141,11 @@ internal sealed class ActorSystemRunner(ClusterSettings settings, Config config,
         {
             throw new SettingsException($"akka.remote.dot-netty.tcp: cannot listen on {settings.Remoting.Host}:{settings.Remoting.Port}: {error}", e);
         }
+        catch (Exception e) when (e is not SettingsException)
+        {
+            _log.LogDebug(e, "Akka did not start");
+            throw new SettingsException($"Akka cannot start; check the akka.* settings: {e.GetBaseException().Message}", e);
+        }
     }
 
     /// <summary>So that an occupied port is one line of ours: remoting says it in twenty before it fails.</summary>

@@ -104,5 +104,15 @@ public class AwkwardSettingTests
         Assert.Contains("maxBytes", await http.GetStringAsync($"http://{(await node.ReadyAsync()).Http}/api/slots?view=history"));
     }
 
+    [Fact]
+    public async Task A_setting_that_only_Akka_finds_wrong_ends_the_start_without_a_stack_trace()
+    {
+        using var folder = new TemporaryFolder();
+        using var node = NodeProcess.StartNode(folder.Path, "akka.actor.serializers.mine=Akka.Serialization.SerializerWithStringManifest, Akka");
+        Assert.Equal(2, await node.ExitCodeAsync());
+        Assert.Contains("check the akka.* settings", node.Errors);
+        Assert.DoesNotContain("   at ", node.Errors);
+    }
+
     private static LoadedSettings Load(string definition) => SettingsLoader.Load([], [definition], null);
 }

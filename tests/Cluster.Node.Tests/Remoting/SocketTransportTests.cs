@@ -43,8 +43,8 @@ public sealed class SocketTransportTests : IAsyncLifetime, IAssociationEventList
     public async Task InitializeAsync()
     {
         const string tcp = "akka.remote.dot-netty.tcp";
-        string[] settings = [$"{tcp}.port=0", $"{tcp}.connection-timeout=100s", "akka.actor.provider=remote"];
-        _system = ActorSystem.Create("cluster", SettingsLoader.Load([], settings, null).AkkaConfig);
+        string[] settings = [$"{tcp}.port=0", $"{tcp}.connection-timeout=100s"];
+        _system = ActorSystem.Create("cluster", "akka.actor.provider = remote" + SettingsLoader.Load([], settings, null).AkkaConfig);
         _system.EventStream.Subscribe(_system.ActorOf(Props.Create(() => new Problems(_lines.Writer))), typeof(LogEvent));
         _transport = new SocketTransport(_system, _system.Settings.Config);
         (_address, var listener) = await _transport.Listen();

@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Globalization;
 using System.Text.Json;
 using Cluster.Node.CommandLine;
 using Cluster.Node.CommandLine.Archive;
@@ -15,6 +16,7 @@ namespace Cluster.Node.Http;
 /// <summary>
 /// <c>GET /api/archive/points</c>: to which moments the cluster's archive can be restored; <c>GET /api/archive/plan?time=T</c> (or <c>lsn=SHARD:LSN</c>, <c>only-shard=on</c>): what a restore would read.
 /// These read the archive's small objects for each answer; <c>GET /api/archive/verify</c> reads all of it, and answers when it has. One request at a time of either kind.
+/// Each takes <c>generation=N</c>. Without it a moment is planned in the generation that was current then, all else in the node's own.
 /// </summary>
 internal sealed class RestoreEndpoint(ArchiveTarget target, ArchiveRoot root, TestRestore? test)
 {
@@ -41,30 +43,56 @@ internal sealed class RestoreEndpoint(ArchiveTarget target, ArchiveRoot root, Te
             var store = target.OpenForReading(Retries);
             await using (store.ConfigureAwait(false))
             {
+                var generations = await GenerationsAsync(store, Text(request, "generation"), cancellation).ConfigureAwait(false);
+                var chosen = generations[^1];
                 if (request.Path.Value == PointsPath)
                 {
-                    var points = await RestorePoints.ReadAsync(store, root, Retries, cancellation).ConfigureAwait(false);
-                    Write(body, writer => RestorePointsJson.Write(writer, points));
+                    var points = await RestorePoints.ReadAsync(store, chosen, Retries, cancellation).ConfigureAwait(false);
+                    Write(body, writer =>
+                    {
+                        RestorePointsJson.Write(writer, points);
+                        writer.WriteStartArray("olderGenerations");
+                        foreach (var older in generations.SkipLast(1)) writer.WriteNumberValue(older.Generation);
+                        writer.WriteEndArray();
+                    });
                     return StatusCodes.Status200OK;
                 }
 
                 if (request.Path.Value == VerifyPath)
                 {
-                    var found = await ArchiveVerifier.VerifyAsync(store, root, new ArchiveVerifyOptions { Retries = Retries, Identities = target.TestRestoreIdentities }, cancellation).ConfigureAwait(false);
-                    Write(body, writer => VerificationJson.Write(writer, root, found));
+                    var options = new ArchiveVerifyOptions { Retries = Retries, Identities = target.TestRestoreIdentities };
+                    var found = await ArchiveVerifier.VerifyAsync(store, chosen, options, cancellation).ConfigureAwait(false);
+                    Write(body, writer => VerificationJson.Write(writer, chosen, found));
                     return StatusCodes.Status200OK;
                 }
 
                 var wanted = RestoreRequestText.Parse(latest: false, Text(request, "time"), Text(request, "lsn"), Text(request, "only-shard") is "on" or "true");
                 wanted = wanted with { IfUncertain = RestoreRequestText.ParseChoice(Text(request, "if-uncertain")) };
-                var catalog = await ArchiveCatalog.ReadAsync(store, root, Retries, cancellation).ConfigureAwait(false);
+                if (wanted.Time is { } time)
+                {
+                    chosen = await RestoreGeneration.AtAsync(store, generations, time, target.TestRestoreIdentities, Retries, cancellation)
+                        .ConfigureAwait(false);
+                }
+
+                var catalog = await ArchiveCatalog.ReadAsync(store, chosen, Retries, cancellation).ConfigureAwait(false);
 
                 // Which record a moment is lies in the records: without an identity the plan does without.
                 var planning = new RestorePlanning(store, catalog, target.TestRestoreIdentities, Retries);
                 var plan = await planning.PlanAsync(wanted, target.Recipients.Count == 0 || target.TestRestoreIdentities.Count > 0, cancellation).ConfigureAwait(false);
-                Write(body, writer => RestorePlanJson.Write(writer, wanted, plan, planning.Damage));
+                Write(body, writer =>
+                {
+                    writer.WriteNumber("generation", chosen.Generation);
+                    RestorePlanJson.Write(writer, wanted, plan, planning.Damage);
+                });
                 return StatusCodes.Status200OK;
             }
+        }
+        catch (RestoreFolderException e)
+        {
+            string advice = e.Message.Replace("--generation ", "generation=", StringComparison.Ordinal)
+                .Replace(" --if-uncertain ", "&if-uncertain=", StringComparison.Ordinal);
+            Write(body, writer => writer.WriteString("error", advice));
+            return StatusCodes.Status409Conflict;
         }
         catch (Exception e) when (e is NodeRefusedException or StorageException)
         {
@@ -75,6 +103,17 @@ internal sealed class RestoreEndpoint(ArchiveTarget target, ArchiveRoot root, Te
         {
             gate.Release();
         }
+    }
+
+    /// <summary>The one that is named, or else all up to the node's own, ascending.</summary>
+    private async Task<List<ArchiveRoot>> GenerationsAsync(IObjectStore store, string? named, CancellationToken cancellation)
+    {
+        var found = root.Generation == 0 ? [] : await ArchiveRoots.FindAsync(store, root.Prefix, cancellation).ConfigureAwait(false);
+        List<ArchiveRoot> all = [.. found.Where(other => other.Cluster == root.Cluster && other.Generation < root.Generation), root];
+        if (named is null) return all;
+        if (long.TryParse(named, CultureInfo.InvariantCulture, out long number) && all.Find(one => one.Generation == number) is { } meant)
+            return [meant];
+        throw new NodeRefusedException($"generation={named}: expected {string.Join(" or ", all.Select(static one => one.Generation))}");
     }
 
     private static string? Text(HttpRequest request, string key) => request.Query[key] is [{ Length: > 0 } text, ..] ? text : null;

@@ -42,8 +42,8 @@ internal sealed class ArchiveSource
         Func<OpenArchive, CancellationToken, Task<int>> action) => RunAsync(parsed, interrupted, cancellation, async (archive, token) =>
     {
         var root = request.Time is { } time
-            ? await RestoreGeneration.AtAsync(archive.Store, [.. archive.OlderGenerations, archive.Root], time, Retries, token)
-                .ConfigureAwait(false)
+            ? await RestoreGeneration.AtAsync(
+                archive.Store, [.. archive.OlderGenerations, archive.Root], time, archive.Identities, Retries, token).ConfigureAwait(false)
             : archive.Root;
         if (root != archive.Root)
         {

@@ -1,3 +1,4 @@
+using Cluster.Storage.Archive.Age;
 using Cluster.Storage.Archive.Layout;
 using Cluster.Storage.Archive.Stores;
 using Cluster.Storage.Archive.Verify;
@@ -12,9 +13,14 @@ public static class RestoreGeneration
 {
     private const long SkewMicros = 500_000;
 
+    /// <summary>Stores date objects in whole seconds.</summary>
+    private const long StoreSkewMicros = 2_000_000;
+
     /// <summary>Of the ascending generations of one cluster, the newest that had begun to archive by then, or else the oldest.</summary>
+    /// <exception cref="RestoreFolderException">A wrong clock leaves it open which one that is.</exception>
     public static async Task<ArchiveRoot> AtAsync(
-        IObjectStore store, IReadOnlyList<ArchiveRoot> generations, long time, RetryPolicy retries, CancellationToken cancellation)
+        IObjectStore store, IReadOnlyList<ArchiveRoot> generations, long time, IReadOnlyList<AgeIdentity> identities,
+        RetryPolicy retries, CancellationToken cancellation)
     {
         if (generations is [var only])
             return only;
@@ -25,7 +31,11 @@ public static class RestoreGeneration
             if (catalog.Objects.Count > 0)
                 newestOffset ??= LastOffset(catalog);
             if (i > 0 && !HadBegun(catalog, time))
+            {
+                if (MayHaveBegun(catalog, time) || await HasFrozenStampsAsync(catalog).ConfigureAwait(false))
+                    throw Undecided(generations[i - 1].Generation, generations[i].Generation, time);
                 continue;
+            }
 
             // A generation is dated by its last clock. That clock is in doubt if the time of day has leapt since.
             if (LastOffset(catalog) - newestOffset is not { } leap || Math.Abs(leap) <= SkewMicros)
@@ -35,6 +45,33 @@ public static class RestoreGeneration
                 $"the time of day has leapt by {leap / 1_000_000} s since generation {then} ended, so its dates are in doubt. "
                 + $"--generation {newest} knows the leap, and lacks the writes that the unsafe recovery lost. "
                 + $"--generation {then} --if-uncertain stamped has them, and goes by the clock of that time");
+        }
+
+        // A log whose stamps stand still without a leap before was ahead from its first record on, by an unknown amount.
+        async Task<bool> HasFrozenStampsAsync(ArchiveCatalog catalog)
+        {
+            var stamps = await new RestorePlanning(store, catalog, identities, retries).MetaStampsAsync(cancellation).ConfigureAwait(false);
+            var isDatedByUploads = catalog.Chains(-1).Times.Uncertain().Any();
+            return FrozenStamps.At(isDatedByUploads ? stamps : [(0, false), .. stamps], time) is not null;
+        }
+    }
+
+    private static RestoreFolderException Undecided(long older, long newer, long time) => new(
+        $"a clock was wrong, so generation {newer} may have begun before {RestorePlanner.Moment(time)} although it is dated later. "
+        + $"--generation {newer} has the writes since the unsafe recovery, and lacks those that it lost. "
+        + $"--generation {older} has the lost writes, and none since the recovery");
+
+    /// <summary>By the earliest time that an upload can have had, or by the store's own clock. Either only leads to a refusal.</summary>
+    private static bool MayHaveBegun(ArchiveCatalog catalog, long time)
+    {
+        var times = catalog.Shards.ToDictionary(static shard => shard, shard => catalog.Chains(shard).Times);
+        return catalog.Objects.Any(value => value.Kind != ArchiveObjectKind.Gap && catalog.IsUsable(value)
+            && (catalog.StoredAt(value) + StoreSkewMicros <= time || value.Ranges.All(range => MayPrecede(value, range))));
+
+        bool MayPrecede(ArchiveObject value, ArchiveRange range)
+        {
+            var (earliest, latest) = times[range.Shard].Of(range.Last, range.LastTime);
+            return earliest < latest && earliest + Math.Max(0, value.CreatedAt - range.LastTime) <= time;
         }
     }
 

@@ -89,13 +89,16 @@ public sealed class RestorePlanning(IObjectStore store, ArchiveCatalog catalog, 
     }
 
     /// <summary>Whether stamps around that moment are wrong although no side object shows it (<see cref="FrozenStamps"/>).</summary>
-    public async Task<bool> HasFrozenStampsAsync(long time, CancellationToken cancellation)
+    public async Task<bool> HasFrozenStampsAsync(long time, CancellationToken cancellation) =>
+        FrozenStamps.At(await MetaStampsAsync(cancellation).ConfigureAwait(false), time) is not null;
+
+    internal async Task<List<(long Stamp, bool IsTime)>> MetaStampsAsync(CancellationToken cancellation)
     {
         while (true)
         {
             try
             {
-                return await _resolver.FrozenAsync(Shards()[0], time, cancellation).ConfigureAwait(false) is not null;
+                return await _resolver.StampsAsync(Shards()[0], cancellation).ConfigureAwait(false);
             }
             catch (ArchiveException error)
             {

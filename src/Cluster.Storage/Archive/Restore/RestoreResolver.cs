@@ -46,8 +46,11 @@ public sealed class RestoreResolver(IObjectStore store, ArchiveRoot root, IReadO
         return plan.IsPossible ? await StampAsync(plan.Shards[0], lsn, cancellation).ConfigureAwait(false) : null;
     }
 
+    internal async Task<(long Lower, long Upper)?> FrozenAsync(ShardChains meta, long time, CancellationToken cancellation) =>
+        FrozenStamps.At(await StampsAsync(meta, cancellation).ConfigureAwait(false), time);
+
     /// <summary>Reads the meta shard's objects that may jump before its first clock record, for <see cref="FrozenStamps"/>.</summary>
-    internal async Task<(long Lower, long Upper)?> FrozenAsync(ShardChains meta, long time, CancellationToken cancellation)
+    internal async Task<List<(long Stamp, bool IsTime)>> StampsAsync(ShardChains meta, CancellationToken cancellation)
     {
         var records = new List<(long Stamp, bool IsTime)>();
         var last = Lsn.None;
@@ -66,7 +69,7 @@ public sealed class RestoreResolver(IObjectStore store, ArchiveRoot root, IReadO
             }
         }
 
-        return FrozenStamps.At(records, time);
+        return records;
 
         bool HasJumpAtEdge(ChainStep step) => meta.Times.JumpsAfter(step.After) || meta.Times.JumpsAfter(step.Through);
 

@@ -81,8 +81,8 @@ public sealed class RetainedHistoryTests
         newer.Finish();
         Assert.Empty((await ClearAsync(store, newer.Place)).Generations);
         var roots = await ArchiveRoots.FindAsync(store, "");
-        Assert.Equal(older.Place, await RestoreGeneration.AtAsync(store, roots, older.Now, ArchiveBench.Retries, default));
-        Assert.Equal(newer.Place, await RestoreGeneration.AtAsync(store, roots, newer.Now, ArchiveBench.Retries, default));
+        Assert.Equal(older.Place, await RestoreGeneration.AtAsync(store, roots, older.Now, [], ArchiveBench.Retries, default));
+        Assert.Equal(newer.Place, await RestoreGeneration.AtAsync(store, roots, newer.Now, [], ArchiveBench.Retries, default));
 
         // A node that was given up still archives.
         Live(older, periods: 1);
@@ -116,8 +116,8 @@ public sealed class RetainedHistoryTests
         newer.SetClockError(0);
         Live(newer, periods: 1);
         ArchiveRoot[] roots = [RealArchive.Root, newer.Place];
-        Assert.Equal(roots[0], await RestoreGeneration.AtAsync(store, roots, before, ArchiveBench.Retries, default));
-        Assert.Equal(roots[1], await RestoreGeneration.AtAsync(store, roots, after, ArchiveBench.Retries, default));
+        Assert.Equal(roots[0], await RestoreGeneration.AtAsync(store, roots, before, [], ArchiveBench.Retries, default));
+        Assert.Equal(roots[1], await RestoreGeneration.AtAsync(store, roots, after, [], ArchiveBench.Retries, default));
     }
 
     [Theory]
@@ -133,8 +133,51 @@ public sealed class RetainedHistoryTests
         newer.Pass(200);
         Live(newer, periods: 1);
         var refusal = await Assert.ThrowsAsync<RestoreFolderException>(() =>
-            RestoreGeneration.AtAsync(store, [older.Place, newer.Place], older.TrueNow, ArchiveBench.Retries, default));
+            RestoreGeneration.AtAsync(store, [older.Place, newer.Place], older.TrueNow, [], ArchiveBench.Retries, default));
         Assert.Contains($"has leapt by {-error} s", refusal.Message, StringComparison.Ordinal);
+    }
+
+    /// <summary>Without clock records. The older generation has the same leap at its end, so it seems to cover the moment.</summary>
+    [Theory]
+    [InlineData("uploads", true)]
+    [InlineData("uploads", false)]
+    [InlineData("frozen stamps", true)]
+    [InlineData("frozen stamps", false)]
+    [InlineData("the store's dates", false)]
+    public async Task A_moment_in_a_generation_begun_with_its_clock_ahead_is_not_taken_from_the_older_one(string evidence, bool reachesBack)
+    {
+        var store = new MemoryObjectStore();
+        using var older = new RealArchive(store, ArchiveEncoding.Plain, -1, 0) { RaisesStamps = true };
+        using var newer = new RealArchive(store, ArchiveEncoding.Plain, -1, 0)
+            { Place = new("", RealArchive.Cluster, 1), RaisesStamps = true };
+        store.Clock = evidence == "the store's dates" ? newer.TrueClock : null;
+        var early = older.TrueNow + 50_000_000;
+        Live(older, periods: 1);
+        older.SetClockError(900);
+        older.Upload(asTail: true);
+        newer.Pass(reachesBack ? 60 : 100);
+        newer.Idle(reachesBack ? 40 : 0);
+        newer.SetClockError(900);
+        newer.Pass(10);
+        Live(newer, periods: 1);
+        newer.Finish();
+        var moment = newer.TrueNow;
+        if (store.Clock is null)
+        {
+            newer.Pass(200);
+            newer.SetClockError(0);
+            newer.Idle(evidence == "uploads" ? 100 : 1200);
+            newer.Upload(asTail: false);
+        }
+
+        var catalog = await ArchiveCatalog.ReadAsync(store, newer.Place, ArchiveBench.Retries);
+        Assert.All(catalog.Objects, value => Assert.True(value.CreatedAt > moment));
+        ArchiveRoot[] roots = [older.Place, newer.Place];
+        var refusal = await Assert.ThrowsAsync<RestoreFolderException>(() =>
+            RestoreGeneration.AtAsync(store, roots, moment, [], ArchiveBench.Retries, default));
+        Assert.Contains("generation 1 may have begun", refusal.Message, StringComparison.Ordinal);
+        if (reachesBack || store.Clock is not null)
+            Assert.Equal(older.Place, await RestoreGeneration.AtAsync(store, roots, early, [], ArchiveBench.Retries, default));
     }
 
     /// <summary>Periods of 100 s, each of which begins with snapshots.</summary>

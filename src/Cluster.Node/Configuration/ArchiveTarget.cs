@@ -42,8 +42,12 @@ public sealed record ArchiveTarget
     /// <summary>Opens the store for an archiver.</summary>
     public async Task<IObjectStore> OpenAsync(RetryPolicy retries, CancellationToken cancellation)
     {
-        if (Address.Bucket is not { } bucket || AccessKey is null) return await Address.OpenAsync(retries, cancellation).ConfigureAwait(false);
-        var store = await S3ObjectStore.OpenAsync(bucket with { AccessKey = AccessKey, SecretKey = SecretKey, Retries = retries }, cancellation).ConfigureAwait(false);
+        if (Address.Bucket is not { } bucket) return await Address.OpenAsync(retries, cancellation).ConfigureAwait(false);
+        var options = bucket with
+        {
+            AccessKey = AccessKey, SecretKey = SecretKey, Retries = retries, Transport = Hosting.UploadSockets.CreateHandler,
+        };
+        var store = await S3ObjectStore.OpenAsync(options, cancellation).ConfigureAwait(false);
         return new RetryingObjectStore(store, retries);
     }
 

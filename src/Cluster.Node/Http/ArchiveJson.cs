@@ -30,6 +30,7 @@ internal static class ArchiveJson
             json.WriteNumber("snapshots", counters.Snapshots);
             json.WriteNumber("bytes", counters.Bytes);
             json.WriteNumber("failures", counters.Failures);
+            if (archive.Archiver.UploadBytesPerSecond is { } speed) json.WriteNumber("uploadBytesPerSecond", speed);
         }
 
         json.WriteStartArray("problems");

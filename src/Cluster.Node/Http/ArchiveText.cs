@@ -18,6 +18,8 @@ internal static class ArchiveText
         text.Append(CultureInfo.InvariantCulture, $"archive_address:{report.Address}\r\narchive_last_lag_ms:{counters.LastLag.TotalMilliseconds:F0}\r\n");
         text.Append(CultureInfo.InvariantCulture, $"archive_tails:{counters.Tails}\r\narchive_segments:{counters.Segments}\r\narchive_snapshots:{counters.Snapshots}\r\n");
         text.Append(CultureInfo.InvariantCulture, $"archive_bytes:{counters.Bytes}\r\narchive_failures:{counters.Failures}\r\n");
+        if (archive.Archiver.UploadBytesPerSecond is { } speed)
+            text.Append(CultureInfo.InvariantCulture, $"archive_upload_bytes_per_second:{speed}\r\n");
         foreach (string failure in report.Failures) text.Append(CultureInfo.InvariantCulture, $"archive_problem:{failure.ReplaceLineEndings(" ")}\r\n");
         foreach (var shard in report.Shards)
         {

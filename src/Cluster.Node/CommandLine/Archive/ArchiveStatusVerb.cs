@@ -130,6 +130,8 @@ internal static class ArchiveStatusVerb
         {
             string address = node.TryGetProperty("address", out var told) && told.GetString() is { } text ? $" to {text}" : "";
             output.WriteLine($"{node.GetProperty("node").GetString()}: {node.GetProperty("state").GetString()}{address}");
+            if (node.TryGetProperty("uploadBytesPerSecond", out var speed))
+                output.WriteLine(string.Create(CultureInfo.InvariantCulture, $"  upload speed: {speed.GetInt64() / 1000.0:N0} kB/s"));
             if (!node.TryGetProperty("problems", out var problems)) continue;
             foreach (var problem in problems.EnumerateArray()) output.WriteLine($"  PROBLEM: {problem.GetString()}");
         }

@@ -58,9 +58,11 @@ public static class ArchiveUpload
         }
         else if (await store.FindAsync(full, cancellation).ConfigureAwait(false) is null)
         {
-            // Without conditions another writer may come in between. One folder per term, node and shard keeps that from happening to us; reading back shows who was last.
-            await store.PutAsync(full, content, PutCondition.None, cancellation).ConfigureAwait(false);
-            await CompareAsync(store, full, name, content, retries, cancellation).ConfigureAwait(false);
+            // Without conditions another writer may come in between. One folder per term, node and shard keeps that from happening
+            // to us. The tag shows who was last.
+            var put = await store.PutAsync(full, content, PutCondition.None, cancellation).ConfigureAwait(false);
+            if (!store.Protections.ChecksUploads || (await store.FindAsync(full, cancellation).ConfigureAwait(false))?.Tag != put.Tag)
+                await CompareAsync(store, full, name, content, retries, cancellation).ConfigureAwait(false);
             return UploadOutcome.Stored;
         }
 

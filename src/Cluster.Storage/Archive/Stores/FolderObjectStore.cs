@@ -27,6 +27,7 @@ public sealed class FolderObjectStore : IObjectStore
 
     private readonly PosixFileLayer _files = new();
     private readonly string _root;
+    private readonly UploadMeter _meter = new(TimeProvider.System);
     private readonly bool _onlyReads;
 
     private FolderObjectStore(string root, StoreProtections protections, bool onlyReads = false)
@@ -35,6 +36,8 @@ public sealed class FolderObjectStore : IObjectStore
         _onlyReads = onlyReads;
         Protections = protections;
     }
+
+    public long? UploadBytesPerSecond => _meter.BytesPerSecond;
 
     public string Address => $"folder {_root}";
 
@@ -196,6 +199,7 @@ public sealed class FolderObjectStore : IObjectStore
 
     private void WriteTemporary(string temporary, string name, ObjectContent content, CancellationToken cancellation)
     {
+        using var upload = _meter.Begin(content.Length);
         using var source = content.Open();
         using var file = _files.Open(temporary, FileOpening.Create);
         ArchiveFileModes.Share(_root, temporary);
@@ -209,6 +213,7 @@ public sealed class FolderObjectStore : IObjectStore
                 cancellation.ThrowIfCancellationRequested();
                 hash.AppendData(buffer, 0, count);
                 file.Write(written, buffer.AsSpan(0, count));
+                upload?.Sent(count);
             }
 
             if (written != content.Length || !hash.GetHashAndReset().AsSpan().SequenceEqual(content.Sha256.Span))

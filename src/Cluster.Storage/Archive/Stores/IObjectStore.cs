@@ -7,6 +7,8 @@ namespace Cluster.Storage.Archive.Stores;
 /// O1. An object is seen with its whole content or not at all, also after a crash of the writer or the store; once <see cref="PutAsync"/> has returned it is durable.
 /// O2. A content that does not have the length and the SHA-256 that it was announced with is never published.
 /// O3. A condition decides atomically against other writers, or the store says at its opening that it cannot (<see cref="Protections"/>) and refuses the condition.
+///     Some S3 servers ignore the condition of an upload in parts, or a tag when the object is gone. These are checked just
+///     before the request, not atomically.
 /// O4. A download gives exactly the bytes of the object or throws: a connection that ends early is never the end of the object.
 /// O5. A listing names every object whose put had returned before it began, once, in no order, unless <see cref="StoreProtections.ListsAfterWrites"/> is missing.
 /// O6. Everything fails with <see cref="ObjectStoreException"/>, which says whether trying again can help; after a failed put the object may exist.
@@ -19,6 +21,12 @@ public interface IObjectStore : IAsyncDisposable
     string Address { get; }
 
     StoreProtections Protections { get; }
+
+    /// <summary>It gives up a call that stands still. A time limit from outside would only cut off calls that are slow.</summary>
+    bool DetectsStalls => false;
+
+    /// <summary>The recent speed of uploads. Null: not measured yet.</summary>
+    long? UploadBytesPerSecond => null;
 
     Task<PutResult> PutAsync(string name, ObjectContent content, PutCondition condition, CancellationToken cancellation = default);
 

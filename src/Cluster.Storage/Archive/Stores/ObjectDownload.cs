@@ -79,7 +79,7 @@ internal sealed class ExactStream(string name, Stream inner, long length) : Forw
         base.Dispose(disposing);
     }
 
-    private static bool IsBroken(Exception error) => error is IOException or HttpRequestException or OperationCanceledException or TimeoutException;
+    private static bool IsBroken(Exception error) => error is IOException or HttpRequestException or TimeoutException;
 
     private ObjectStoreException Broken(Exception error) =>
         new(ObjectStoreProblem.Unavailable, "read", name, $"the transfer broke off with {_left} bytes to come: {error.Message}", error);

@@ -10,13 +10,18 @@ public sealed record RetryPolicy
 
     public TimeSpan DelayMax { get; init; } = TimeSpan.FromSeconds(5);
 
-    /// <summary>One attempt; a download or a listing is given up when nothing comes for so long.</summary>
+    /// <summary>At least so long after a server has asked for a lower rate. Some allow one write a second to a name.</summary>
+    public TimeSpan BusyDelay { get; init; } = TimeSpan.FromSeconds(1.05);
+
+    /// <summary>An attempt is given up when nothing moves for so long.</summary>
     public TimeSpan AttemptTimeout { get; init; } = TimeSpan.FromSeconds(60);
 
-    /// <summary>An upload has the time that it takes at this speed on top.</summary>
-    public long UploadBytesPerSecondMin { get; init; } = 256 << 10;
+    /// <summary>Assumed where an upload's progress cannot be seen: a line of 50 kB/s that twelve uploads share.</summary>
+    public long UploadBytesPerSecondMin { get; init; } = 4 << 10;
 
     public TimeProvider Time { get; init; } = TimeProvider.System;
+
+    internal TimeSpan SlowestUpload(long bytes) => TimeSpan.FromSeconds(Math.Min((double)bytes / UploadBytesPerSecondMin, 30 * 86_400));
 
     internal TimeSpan DelayAfter(int attempt)
     {

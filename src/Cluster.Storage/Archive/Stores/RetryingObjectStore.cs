@@ -12,6 +12,10 @@ public sealed class RetryingObjectStore(IObjectStore inner, RetryPolicy policy) 
 
     public StoreProtections Protections => inner.Protections;
 
+    public bool DetectsStalls => true;
+
+    public long? UploadBytesPerSecond => inner.UploadBytesPerSecond;
+
     public async Task<PutResult> PutAsync(string name, ObjectContent content, PutCondition condition, CancellationToken cancellation = default)
     {
         var failed = false;
@@ -24,7 +28,7 @@ public sealed class RetryingObjectStore(IObjectStore inner, RetryPolicy policy) 
                 return failed ? attempt : Note(attempt);
             },
             cancellation,
-            policy.AttemptTimeout + TimeSpan.FromSeconds((double)content.Length / policy.UploadBytesPerSecondMin)).ConfigureAwait(false);
+            policy.AttemptTimeout + policy.SlowestUpload(content.Length)).ConfigureAwait(false);
         if (result.Written || !failed || condition == PutCondition.None)
             return result;
         return await IsStoredAsync(name, content, cancellation).ConfigureAwait(false) is { } stored ? new PutResult(true, stored.Tag) : result;
@@ -102,7 +106,7 @@ public sealed class RetryingObjectStore(IObjectStore inner, RetryPolicy policy) 
             using var both = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, cancellation);
             try
             {
-                return await action(both.Token, limit).ConfigureAwait(false);
+                return await action(inner.DetectsStalls ? cancellation : both.Token, limit).ConfigureAwait(false);
             }
             catch (ObjectStoreException error) when (error.MayPass && attempt < policy.Attempts)
             {

@@ -6,12 +6,24 @@ namespace Cluster.Storage.Archive.Stores;
 /// <summary>What a server's answer means to us.</summary>
 internal static class S3Errors
 {
-    /// <summary>The condition of a put did not hold, or another put to the name was under way.</summary>
+    /// <summary>The condition of a put did not hold.</summary>
     public static bool IsRefusedCondition(Exception error) =>
-        error is AmazonS3Exception { ErrorCode: "PreconditionFailed" or "ConditionalRequestConflict" } || StatusOf(error) == 412;
+        error is AmazonS3Exception { ErrorCode: "PreconditionFailed" } || StatusOf(error) == 412;
+
+    /// <summary>The request came too soon or collided with another one. That says nothing about its condition.</summary>
+    public static bool IsBusy(Exception error) =>
+        StatusOf(error) is 409 or 429 || error is AmazonS3Exception { ErrorCode: "SlowDown" or "SlowDownWrite" or "SlowDownRead" };
+
+    public static bool IsWrongRegion(Exception error) => StatusOf(error) == 301 || error is AmazonS3Exception
+    {
+        ErrorCode: "AuthorizationHeaderMalformed" or "InvalidRegion" or "InvalidRegionName" or "IllegalLocationConstraintException",
+    };
+
+    /// <summary>An upload in parts was completed, aborted or has expired. It has to begin again.</summary>
+    public static bool IsUploadGone(Exception error) => error is AmazonS3Exception { ErrorCode: "NoSuchUpload" };
 
     public static bool IsNotFound(Exception error) =>
-        StatusOf(error) == 404 && error is not AmazonS3Exception { ErrorCode: "NoSuchBucket" };
+        StatusOf(error) == 404 && error is not AmazonS3Exception { ErrorCode: "NoSuchBucket" or "NoSuchUpload" };
 
     /// <summary>The range that was asked for begins at or behind the end.</summary>
     public static bool IsEmptyRange(Exception error) => StatusOf(error) == 416;
@@ -32,8 +44,11 @@ internal static class S3Errors
     {
         var (problem, reason) = error switch
         {
+            AmazonS3Exception answer when IsWrongRegion(answer) => (
+                ObjectStoreProblem.Invalid, $"{answer.Message} ({answer.ErrorCode}); add the bucket's region to the address: region=NAME"),
             AmazonS3Exception answer => (ProblemOf(answer), $"{answer.Message} ({answer.ErrorCode}, {(int)answer.StatusCode})"),
-            OperationCanceledException or TimeoutException => (ObjectStoreProblem.Unavailable, "no answer in time"),
+            TimeoutException => (ObjectStoreProblem.Unavailable, error.Message),
+            OperationCanceledException => (ObjectStoreProblem.Unavailable, "no answer in time"),
             AmazonClientException { InnerException: HttpRequestException or IOException } or HttpRequestException or IOException => (ObjectStoreProblem.Unavailable, error.Message),
 
             // An answer that broke off, or one of something between here and the server.
@@ -51,16 +66,17 @@ internal static class S3Errors
     {
         "RequestTimeTooSkewed" or "RequestExpired" => ObjectStoreProblem.Clock,
         "BadDigest" or "InvalidDigest" or "XAmzContentSHA256Mismatch" or "IncompleteBody" or "XAmzContentChecksumMismatch" => ObjectStoreProblem.Mismatch,
-        "NoSuchBucket" or "InvalidBucketName" or "PermanentRedirect" or "AuthorizationHeaderMalformed" => ObjectStoreProblem.Invalid,
+        "NoSuchBucket" or "InvalidBucketName" => ObjectStoreProblem.Invalid,
         "QuotaExceeded" or "XMinioStorageFull" or "XMinioAdminBucketQuotaExceeded" or "InsufficientStorage" => ObjectStoreProblem.Full,
         "RequestTimeout" or "SlowDown" or "ServiceUnavailable" or "InternalError" or "OperationAborted" => ObjectStoreProblem.Unavailable,
+        "NoSuchUpload" or "ConditionalRequestConflict" => ObjectStoreProblem.Unavailable,
         _ => (int)answer.StatusCode switch
         {
             401 or 403 => ObjectStoreProblem.Denied,
             404 => ObjectStoreProblem.NotFound,
             501 => ObjectStoreProblem.Unsupported,
             507 => ObjectStoreProblem.Full,
-            0 or 408 or 429 or >= 500 => ObjectStoreProblem.Unavailable,
+            0 or 408 or 409 or 429 or >= 500 => ObjectStoreProblem.Unavailable,
             _ => ObjectStoreProblem.Invalid,
         },
     };

@@ -1,31 +1,35 @@
 using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
-using Amazon.Runtime;
 using Amazon.S3;
 using Amazon.S3.Model;
 
 namespace Cluster.Storage.Archive.Stores;
 
 /// <summary>
-/// Objects in a bucket. What the server does for us is found out at the opening by trying it (<see cref="S3Probe"/>): many that speak S3 take a condition and do
-/// not look at it. A put is compared with what the server says has arrived (its checksum, or an entity tag that is the content's MD5); a server that says neither is
-/// noted as such. An object in parts appears when the parts are put together, so O1 holds for it too; what a crash leaves of it is an
-/// upload that was not completed, which the bucket's life-cycle rule should remove.
+/// Objects in a bucket. What the server does for us is found out at the opening by trying it (<see cref="S3Probe"/>): many take a
+/// condition or a checksum and ignore it. An object in parts appears when the parts are put together, so O1 holds for it too.
+/// A crash leaves an upload that was not completed, which the bucket's life-cycle rule should remove.
 /// </summary>
 public sealed class S3ObjectStore : IObjectStore
 {
-    private readonly AmazonS3Client _client;
+    private readonly S3Connection _connection;
     private readonly S3Options _options;
 
-    private S3ObjectStore(AmazonS3Client client, S3Options options)
+    private S3ObjectStore(S3Options options)
     {
-        _client = client;
+        _connection = new S3Connection(options);
         _options = options;
     }
 
-    public string Address => $"bucket {_options.Bucket} at {_options.Endpoint?.ToString() ?? $"Amazon S3, {_options.Region}"}";
+    public string Address => $"bucket {_options.Bucket} at {_options.Endpoint?.ToString() ?? $"Amazon S3, {_connection.Region}"}";
 
     public StoreProtections Protections { get; private set; } = StoreProtections.All;
+
+    public bool DetectsStalls => true;
+
+    public long? UploadBytesPerSecond => _connection.Meter.BytesPerSecond;
+
+    internal S3Dialect Dialect { get; set; }
 
     /// <summary>Connects, and tries out what the server can. Throws <see cref="ObjectStoreException"/>.</summary>
     public static async Task<S3ObjectStore> OpenAsync(S3Options options, CancellationToken cancellation = default)
@@ -44,32 +48,7 @@ public sealed class S3ObjectStore : IObjectStore
     }
 
     /// <summary>Writes nothing, not even to try the server out, and connects with the first request: for whoever only reads, with credentials that allow no more.</summary>
-    public static S3ObjectStore OpenForReading(S3Options options)
-    {
-        var settings = new AmazonS3Config
-        {
-            ForcePathStyle = options.PathStyle,
-            MaxErrorRetry = 0,
-            Timeout = options.Retries.AttemptTimeout,
-
-            // We bring our own checksum; the client's default wraps bodies in a way that other servers do not read.
-            RequestChecksumCalculation = RequestChecksumCalculation.WHEN_REQUIRED,
-            ResponseChecksumValidation = ResponseChecksumValidation.WHEN_REQUIRED,
-        };
-        if (options.Endpoint is null)
-        {
-            settings.RegionEndpoint = Amazon.RegionEndpoint.GetBySystemName(options.Region);
-        }
-        else
-        {
-            settings.ServiceURL = options.Endpoint.ToString();
-            settings.AuthenticationRegion = options.Region;
-        }
-
-        return new S3ObjectStore(
-            options.AccessKey is null ? new AmazonS3Client(settings) : new AmazonS3Client(new BasicAWSCredentials(options.AccessKey, options.SecretKey ?? ""), settings),
-            options);
-    }
+    public static S3ObjectStore OpenForReading(S3Options options) => new(options);
 
     public Task<PutResult> PutAsync(string name, ObjectContent content, PutCondition condition, CancellationToken cancellation = default)
     {
@@ -83,11 +62,15 @@ public sealed class S3ObjectStore : IObjectStore
             name,
             async () =>
             {
+                if (condition.Tag is not null && Dialect.MatchesMissing
+                    && await FindAsync(name, cancellation).ConfigureAwait(false) is null)
+                    return default;
                 try
                 {
                     return content.Length > _options.PartBytes
-                        ? await new S3PartUpload(_client, _options, Protections.ChecksUploads).PutAsync(name, content, condition, cancellation).ConfigureAwait(false)
-                        : await PutWholeAsync(name, content, condition, cancellation).ConfigureAwait(false);
+                        ? await new S3PartUpload(this, _connection, _options, name, cancellation).PutAsync(content, condition)
+                            .ConfigureAwait(false)
+                        : await PutWholeAsync(name, content, CheckedMd5(name, content), condition, cancellation).ConfigureAwait(false);
                 }
                 catch (AmazonS3Exception error) when (condition != PutCondition.None && (S3Errors.IsRefusedCondition(error) || (condition.Tag is not null && S3Errors.IsNotFound(error))))
                 {
@@ -110,8 +93,16 @@ public sealed class S3ObjectStore : IObjectStore
                     request.ByteRange = new ByteRange(FormattableString.Invariant($"bytes={offset}-"));
                 try
                 {
-                    var response = await _client.GetObjectAsync(request, cancellation).ConfigureAwait(false);
-                    return new ObjectDownload(name, response.ResponseStream, response.ContentLength, response.ETag, response);
+                    var response = await _connection.SendAsync(client => client.GetObjectAsync(request, cancellation), cancellation)
+                        .ConfigureAwait(false);
+                    if (offset > 0 && (int)response.HttpStatusCode != 206)
+                    {
+                        response.Dispose();
+                        throw new ObjectStoreException(ObjectStoreProblem.Unsupported, "open", name, "the server ignores the Range header");
+                    }
+
+                    var body = new IdleLimitStream(response.ResponseStream, _options.Retries, cancellation);
+                    return new ObjectDownload(name, body, response.ContentLength, response.Metadata[S3HttpHandler.TagHeader], response);
                 }
                 catch (AmazonS3Exception error) when (offset > 0 && S3Errors.IsEmptyRange(error))
                 {
@@ -134,7 +125,8 @@ public sealed class S3ObjectStore : IObjectStore
             {
                 try
                 {
-                    var found = await _client.GetObjectMetadataAsync(new GetObjectMetadataRequest { BucketName = _options.Bucket, Key = name }, cancellation).ConfigureAwait(false);
+                    var found = await _connection.SendAsync(
+                        client => client.GetObjectMetadataAsync(_options.Bucket, name, cancellation), cancellation).ConfigureAwait(false);
                     return new StoredObject(name, found.ContentLength, found.ETag);
                 }
                 catch (AmazonS3Exception error) when (S3Errors.IsNotFound(error))
@@ -151,7 +143,7 @@ public sealed class S3ObjectStore : IObjectStore
         var request = new ListObjectsV2Request { BucketName = _options.Bucket, Prefix = prefix };
         while (true)
         {
-            var page = await S3Errors.GuardAsync("list", prefix, () => _client.ListObjectsV2Async(request, cancellation), cancellation).ConfigureAwait(false);
+            var page = await S3Errors.GuardAsync("list", prefix, PageAsync, cancellation).ConfigureAwait(false);
             foreach (var item in page.S3Objects ?? [])
                 yield return new StoredObject(item.Key, item.Size ?? 0, null) { Modified = item.LastModified?.ToUniversalTime() };
             if (page.IsTruncated != true)
@@ -162,63 +154,73 @@ public sealed class S3ObjectStore : IObjectStore
                 throw new ObjectStoreException(ObjectStoreProblem.Unavailable, "list", prefix, "the server does not say where its listing goes on");
             request.ContinuationToken = page.NextContinuationToken;
         }
+
+        Task<ListObjectsV2Response> PageAsync() =>
+            _connection.SendAsync(client => client.ListObjectsV2Async(request, cancellation), cancellation);
     }
 
     public Task DeleteAsync(string name, CancellationToken cancellation = default)
     {
         ObjectName.Check("delete", name);
-        return S3Errors.GuardAsync("delete", name, () => _client.DeleteObjectAsync(new DeleteObjectRequest { BucketName = _options.Bucket, Key = name }, cancellation), cancellation);
+        return S3Errors.GuardAsync("delete", name, TryDeleteAsync, cancellation);
+
+        async Task<bool> TryDeleteAsync()
+        {
+            try
+            {
+                await _connection.SendAsync(client => client.DeleteObjectAsync(_options.Bucket, name, cancellation), cancellation)
+                    .ConfigureAwait(false);
+                return true;
+            }
+            catch (AmazonS3Exception error) when (S3Errors.IsNotFound(error))
+            {
+                // Google Cloud Storage answers 404 where the others answer 204.
+                return false;
+            }
+        }
     }
 
     public ValueTask DisposeAsync()
     {
-        _client.Dispose();
+        _connection.Dispose();
         return ValueTask.CompletedTask;
     }
-
-    /// <summary>Whether the server's tag is the content's MD5, so that it tells what has arrived.</summary>
-    internal static bool TagIsMd5(string? tag, ReadOnlySpan<byte> md5) =>
-        tag is not null && tag.AsSpan().Trim('"').Equals(Convert.ToHexString(md5), StringComparison.OrdinalIgnoreCase);
 
     // MD5 is what servers compute of themselves; against an attacker the side objects' SHA-256 stands.
 #pragma warning disable CA5351
     internal static byte[] Md5(Stream stream) => MD5.HashData(stream);
 #pragma warning restore CA5351
 
-    private async Task<PutResult> PutWholeAsync(string name, ObjectContent content, PutCondition condition, CancellationToken cancellation)
-    {
-        var body = content.Open();
-        await using (body.ConfigureAwait(false))
+    /// <summary>Throws what the SDK throws.</summary>
+    internal Task<PutResult> PutWholeAsync(
+        string name, ObjectContent content, byte[] md5, PutCondition condition, CancellationToken cancellation) => _connection.SendAsync(
+        async client =>
         {
-            var md5 = Check(name, content, body);
-            var sha256 = Convert.ToBase64String(content.Sha256.Span);
-            var response = await _client.PutObjectAsync(
-                new PutObjectRequest
-                {
-                    BucketName = _options.Bucket,
-                    Key = name,
-                    InputStream = body,
-                    AutoCloseStream = false,
-                    UseChunkEncoding = false,
-                    ChecksumSHA256 = sha256,
-                    IfNoneMatch = condition.IsCreate ? "*" : null,
-                    IfMatch = condition.Tag,
-                },
-                cancellation).ConfigureAwait(false);
-            if (response.ChecksumSHA256 is { Length: > 0 } arrived ? arrived != sha256 : Protections.ChecksUploads && !TagIsMd5(response.ETag, md5))
-                throw new ObjectStoreException(ObjectStoreProblem.Mismatch, "put", name, "what the server says has arrived is not what was sent");
-            return new PutResult(true, response.ETag);
-        }
-    }
+            using var body = content.Open();
+            var request = new PutObjectRequest
+            {
+                BucketName = _options.Bucket,
+                Key = name,
+                InputStream = body,
+                AutoCloseStream = false,
+                UseChunkEncoding = false,
+                DisableDefaultChecksumValidation = true,
+                MD5Digest = Convert.ToBase64String(md5),
+                IfNoneMatch = condition.IsCreate ? "*" : null,
+                IfMatch = Dialect.IfMatch(condition),
+            };
+            var response = await client.PutObjectAsync(request, cancellation).ConfigureAwait(false);
+            return new PutResult(true, Dialect.Confirm(name, response.ETag, md5));
+        },
+        cancellation);
 
-    /// <summary>O2: a content that changed since it was announced does not leave. Returns its MD5; the stream is at its beginning again.</summary>
-    private static byte[] Check(string name, ObjectContent content, Stream body)
+    /// <summary>O2: a content that changed since it was announced does not leave.</summary>
+    private static byte[] CheckedMd5(string name, ObjectContent content)
     {
+        using var body = content.Open();
         if (body.Length != content.Length || !SHA256.HashData(body).AsSpan().SequenceEqual(content.Sha256.Span))
             throw new ObjectStoreException(ObjectStoreProblem.Mismatch, "put", name, "the content is not what it was announced as");
         body.Position = 0;
-        var md5 = Md5(body);
-        body.Position = 0;
-        return md5;
+        return Md5(body);
     }
 }

@@ -8,7 +8,11 @@ public sealed record S3Options
     /// <summary>Null: Amazon's for the region.</summary>
     public Uri? Endpoint { get; init; }
 
-    public string Region { get; init; } = "us-east-1";
+    /// <summary>Null: that of the environment or the profile, or else us-east-1.</summary>
+    public string? Region { get; init; }
+
+    /// <summary>Reads the variables that lead to the region.</summary>
+    internal Func<string, string?> Environment { get; init; } = System.Environment.GetEnvironmentVariable;
 
     /// <summary>Null: found where Amazon's tools look (environment, profile, machine).</summary>
     public string? AccessKey { get; init; }
@@ -17,6 +21,10 @@ public sealed record S3Options
 
     /// <summary>The bucket in the path instead of the host name: what servers other than Amazon's want.</summary>
     public bool PathStyle { get; init; } = true;
+
+    /// <summary>Makes what carries the requests. A host that tunes its connections brings its own.</summary>
+    public Func<HttpMessageHandler> Transport { get; init; } =
+        static () => new HttpClientHandler { AllowAutoRedirect = false, UseCookies = false };
 
     /// <summary>Longer objects go in parts, so that a broken connection costs one part.</summary>
     public long PartBytes { get; init; } = 16 << 20;

@@ -1,40 +1,79 @@
 using System.Buffers;
 using System.Security.Cryptography;
+using Amazon.Runtime;
 using Amazon.S3;
 using Amazon.S3.Model;
 
 namespace Cluster.Storage.Archive.Stores;
 
-/// <summary>One object in parts: each is hashed on its way out, compared with what the server says has arrived, and retried alone. Nothing appears before all are there and the whole has its SHA-256.</summary>
-internal sealed class S3PartUpload(AmazonS3Client client, S3Options options, bool checksUploads)
+/// <summary>
+/// One object in parts. Each part has its own checksum and is retried alone. Nothing appears before the whole has its SHA-256.
+/// </summary>
+internal sealed class S3PartUpload(
+    S3ObjectStore store, S3Connection connection, S3Options options, string name, CancellationToken cancellation)
 {
-    public async Task<PutResult> PutAsync(string name, ObjectContent content, PutCondition condition, CancellationToken cancellation)
+    public async Task<PutResult> PutAsync(ObjectContent content, PutCondition condition)
     {
-        var upload = await client.InitiateMultipartUploadAsync(new InitiateMultipartUploadRequest { BucketName = options.Bucket, Key = name }, cancellation).ConfigureAwait(false);
+        // An earlier attempt may have arrived. Looking saves sending all parts again.
+        if (!await HoldsAsync(condition).ConfigureAwait(false))
+            return default;
+        var upload = await SendAsync(client => client.InitiateMultipartUploadAsync(options.Bucket, name, cancellation))
+            .ConfigureAwait(false);
+        PutResult result = default;
         try
         {
-            var parts = await PartsAsync(name, upload.UploadId, content, cancellation).ConfigureAwait(false);
-            var done = await client.CompleteMultipartUploadAsync(
-                new CompleteMultipartUploadRequest
-                {
-                    BucketName = options.Bucket,
-                    Key = name,
-                    UploadId = upload.UploadId,
-                    PartETags = parts,
-                    IfNoneMatch = condition.IsCreate ? "*" : null,
-                    IfMatch = condition.Tag,
-                },
-                cancellation).ConfigureAwait(false);
-            return new PutResult(true, done.ETag);
+            var parts = await PartsAsync(upload.UploadId, content).ConfigureAwait(false);
+
+            // Some servers hold conditions on a plain put only.
+            if (await HoldsAsync(condition).ConfigureAwait(false))
+                result = await CompleteAsync(upload.UploadId, parts, condition).ConfigureAwait(false);
+            return result;
         }
-        catch
+        finally
         {
-            await AbortAsync(name, upload.UploadId).ConfigureAwait(false);
-            throw;
+            if (!result.Written)
+                await AbortAsync(upload.UploadId).ConfigureAwait(false);
         }
     }
 
-    private async Task<List<PartETag>> PartsAsync(string name, string uploadId, ObjectContent content, CancellationToken cancellation)
+    private async Task<bool> HoldsAsync(PutCondition condition)
+    {
+        if (condition == PutCondition.None)
+            return true;
+        var found = await RetryAsync(() => store.FindAsync(name, cancellation)).ConfigureAwait(false);
+        return condition.IsCreate ? found is null : found?.Tag == condition.Tag;
+    }
+
+    private async Task<PutResult> CompleteAsync(string uploadId, List<PartETag> parts, PutCondition condition)
+    {
+        var request = new CompleteMultipartUploadRequest
+        {
+            BucketName = options.Bucket,
+            Key = name,
+            UploadId = uploadId,
+            PartETags = parts,
+            IfNoneMatch = condition.IsCreate ? "*" : null,
+            IfMatch = store.Dialect.IfMatch(condition),
+        };
+        try
+        {
+            var done = await SendAsync(client => client.CompleteMultipartUploadAsync(request, cancellation)).ConfigureAwait(false);
+            return string.IsNullOrEmpty(done.ETag)
+                ? throw new ObjectStoreException(ObjectStoreProblem.Unavailable, "put", name, "the answer has no ETag")
+                : new PutResult(true, done.ETag);
+        }
+        catch (AmazonS3Exception error) when (error.ErrorCode == "NotImplemented" && condition != PutCondition.None)
+        {
+            return await CompleteAsync(uploadId, parts, PutCondition.None).ConfigureAwait(false);
+        }
+        catch (AmazonS3Exception error) when (S3Errors.IsRefusedCondition(error))
+        {
+            // The object may be ours, from a request whose answer was lost. The next attempt compares the contents.
+            throw new ObjectStoreException(ObjectStoreProblem.Unavailable, "put", name, "the name was written during the upload", error);
+        }
+    }
+
+    private async Task<List<PartETag>> PartsAsync(string uploadId, ObjectContent content)
     {
         var parts = new List<PartETag>();
         var body = content.Open();
@@ -52,7 +91,7 @@ internal sealed class S3PartUpload(AmazonS3Client client, S3Options options, boo
                         break;
                     whole.AppendData(buffer, 0, count);
                     sent += count;
-                    parts.Add(await PartAsync(name, uploadId, parts.Count + 1, buffer, count, cancellation).ConfigureAwait(false));
+                    parts.Add(await PartAsync(uploadId, parts.Count + 1, buffer, count).ConfigureAwait(false));
                 }
 
                 if (sent != content.Length || !whole.GetHashAndReset().AsSpan().SequenceEqual(content.Sha256.Span))
@@ -67,38 +106,41 @@ internal sealed class S3PartUpload(AmazonS3Client client, S3Options options, boo
         return parts;
     }
 
-    private async Task<PartETag> PartAsync(string name, string uploadId, int number, byte[] buffer, int count, CancellationToken cancellation)
+    private Task<PartETag> PartAsync(string uploadId, int number, byte[] buffer, int count)
     {
         var md5 = S3ObjectStore.Md5(new MemoryStream(buffer, 0, count, writable: false));
+        return SendAsync(async client =>
+        {
+            using var part = new MemoryStream(buffer, 0, count, writable: false);
+            var request = new UploadPartRequest
+            {
+                BucketName = options.Bucket,
+                Key = name,
+                UploadId = uploadId,
+                PartNumber = number,
+                PartSize = count,
+                InputStream = part,
+                UseChunkEncoding = false,
+                DisableDefaultChecksumValidation = true,
+                MD5Digest = Convert.ToBase64String(md5),
+            };
+            var response = await client.UploadPartAsync(request, cancellation).ConfigureAwait(false);
+            return new PartETag(number, store.Dialect.Confirm(name, response.ETag, md5));
+        });
+    }
+
+    private Task<T> SendAsync<T>(Func<AmazonS3Client, Task<T>> send) => RetryAsync(() => connection.SendAsync(send, cancellation));
+
+    private async Task<T> RetryAsync<T>(Func<Task<T>> step)
+    {
         for (var attempt = 1; ; attempt++)
         {
             try
             {
-                return await S3Errors.GuardAsync(
-                    "put",
-                    name,
-                    async () =>
-                    {
-                        using var part = new MemoryStream(buffer, 0, count, writable: false);
-                        var response = await client.UploadPartAsync(
-                            new UploadPartRequest
-                            {
-                                BucketName = options.Bucket,
-                                Key = name,
-                                UploadId = uploadId,
-                                PartNumber = number,
-                                PartSize = count,
-                                InputStream = part,
-                                UseChunkEncoding = false,
-                            },
-                            cancellation).ConfigureAwait(false);
-                        if (checksUploads && !S3ObjectStore.TagIsMd5(response.ETag, md5))
-                            throw new ObjectStoreException(ObjectStoreProblem.Mismatch, "put", name, $"what the server says has arrived of part {number} is not what was sent");
-                        return new PartETag(number, response.ETag);
-                    },
-                    cancellation).ConfigureAwait(false);
+                return await step().ConfigureAwait(false);
             }
-            catch (ObjectStoreException error) when (error.MayPass && attempt < options.Retries.Attempts)
+            catch (Exception error) when (attempt < options.Retries.Attempts && !S3Errors.IsBusy(error) && !S3Errors.IsUploadGone(error)
+                && (error as ObjectStoreException ?? S3Errors.Translate("put", name, error)).MayPass)
             {
                 await Task.Delay(options.Retries.DelayAfter(attempt), options.Retries.Time, cancellation).ConfigureAwait(false);
             }
@@ -106,13 +148,16 @@ internal sealed class S3PartUpload(AmazonS3Client client, S3Options options, boo
     }
 
     /// <summary>Frees what was sent. The failure that led here is the one to be told, whatever becomes of this: what stays costs space until the bucket's rule removes it.</summary>
-    private async Task AbortAsync(string name, string uploadId)
+    private async Task AbortAsync(string uploadId)
     {
         try
         {
-            await client.AbortMultipartUploadAsync(new AbortMultipartUploadRequest { BucketName = options.Bucket, Key = name, UploadId = uploadId }, CancellationToken.None).ConfigureAwait(false);
+            await connection.SendAsync(
+                client => client.AbortMultipartUploadAsync(options.Bucket, name, uploadId, CancellationToken.None), cancellation)
+                .ConfigureAwait(false);
         }
-        catch (Exception error) when (error is AmazonS3Exception or HttpRequestException or IOException or OperationCanceledException or Amazon.Runtime.AmazonClientException)
+        catch (Exception error) when (error is AmazonServiceException or AmazonClientException or HttpRequestException or IOException
+            or OperationCanceledException or TimeoutException or ObjectDisposedException)
         {
             // Said above.
         }

@@ -8,13 +8,14 @@ namespace Cluster.Storage.Archive.Stores;
 /// </summary>
 internal static class S3Probe
 {
+    private static readonly PutCondition WrongTag = PutCondition.IfTag("\"00000000000000000000000000000000\"");
+
     public static async Task<StoreProtections> RunAsync(S3ObjectStore store, string prefix, CancellationToken cancellation)
     {
         var name = $"{prefix}{(prefix.Length == 0 || prefix.EndsWith('/') ? "" : "/")}probe-{Guid.NewGuid():N}";
         var first = RandomNumberGenerator.GetBytes(32);
-        var protections = StoreProtections.All with { ChecksUploads = false };
         var put = await store.PutAsync(name, ObjectContent.FromBytes(first), PutCondition.None, cancellation).ConfigureAwait(false);
-        var told = S3ObjectStore.TagIsMd5(put.Tag, S3ObjectStore.Md5(new MemoryStream(first)));
+        var told = S3Dialect.TagIsMd5(put.Tag, S3ObjectStore.Md5(new MemoryStream(first)));
         try
         {
             if (!(await ObjectTransfer.ReadAsync(store, name, first.Length, new RetryPolicy(), cancellation).ConfigureAwait(false)).AsSpan().SequenceEqual(first))
@@ -22,14 +23,17 @@ internal static class S3Probe
             var listed = false;
             await foreach (var item in store.ListAsync(name, cancellation).ConfigureAwait(false))
                 listed |= item.Name == name;
-            return protections with
+            var verifies = await RefusesWrongDigestAsync(store, name + "-digest", cancellation).ConfigureAwait(false);
+            store.Dialect = new S3Dialect { ComparesTags = told && !verifies };
+            var creates = await TryPutAsync(store, name, PutCondition.IfAbsent, cancellation).ConfigureAwait(false) == false;
+            var replaces = await ReplacesAsync(store, name, cancellation).ConfigureAwait(false);
+            if (replaces && await TryPutAsync(store, name + "-missing", WrongTag, cancellation).ConfigureAwait(false) == true)
             {
-                Creates = await IsRefusedAsync(store, name, PutCondition.IfAbsent, cancellation).ConfigureAwait(false),
-                Replaces = await IsRefusedAsync(store, name, PutCondition.IfTag("\"00000000000000000000000000000000\""), cancellation).ConfigureAwait(false)
-                    && await IsTakenAsync(store, name, cancellation).ConfigureAwait(false),
-                ChecksUploads = told,
-                ListsAfterWrites = listed,
-            };
+                store.Dialect = store.Dialect with { MatchesMissing = true };
+                await DeleteAsync(store, name + "-missing", cancellation).ConfigureAwait(false);
+            }
+
+            return new StoreProtections(creates, replaces, ChecksUploads: verifies || told, listed);
         }
         finally
         {
@@ -37,26 +41,62 @@ internal static class S3Probe
         }
     }
 
-    private static async Task<bool> IsRefusedAsync(S3ObjectStore store, string name, PutCondition condition, CancellationToken cancellation)
+    private static async Task<bool> RefusesWrongDigestAsync(S3ObjectStore store, string name, CancellationToken cancellation)
     {
         try
         {
-            return !(await store.PutAsync(name, ObjectContent.FromBytes(RandomNumberGenerator.GetBytes(32)), condition, cancellation).ConfigureAwait(false)).Written;
+            await S3Errors.GuardAsync("put", name, PutAsync, cancellation).ConfigureAwait(false);
+        }
+        catch (ObjectStoreException error) when (error.Problem is ObjectStoreProblem.Mismatch or ObjectStoreProblem.Invalid)
+        {
+            return true;
+        }
+        catch (ObjectStoreException error) when (error.Problem is ObjectStoreProblem.Unavailable)
+        {
+            // A server may answer a wrong digest with an internal error. That proves nothing, so the other checks stay on.
+            return false;
+        }
+        finally
+        {
+            await DeleteAsync(store, name, cancellation).ConfigureAwait(false);
+        }
+
+        return false;
+
+        Task<PutResult> PutAsync() =>
+            store.PutWholeAsync(name, RandomContent(), RandomNumberGenerator.GetBytes(16), PutCondition.None, cancellation);
+    }
+
+    /// <summary>A wrong tag must be refused and the right one taken, with its quotes or else without them.</summary>
+    private static async Task<bool> ReplacesAsync(S3ObjectStore store, string name, CancellationToken cancellation)
+    {
+        foreach (var bare in new[] { false, true })
+        {
+            store.Dialect = store.Dialect with { BareTags = bare };
+            if (await TryPutAsync(store, name, WrongTag, cancellation).ConfigureAwait(false) != false
+                || await store.FindAsync(name, cancellation).ConfigureAwait(false) is not { Tag: { } tag })
+                return false;
+            if (await TryPutAsync(store, name, PutCondition.IfTag(tag), cancellation).ConfigureAwait(false) == true)
+                return true;
+        }
+
+        return false;
+    }
+
+    /// <summary>Whether it was written. Null: the server says that it does not support the condition.</summary>
+    private static async Task<bool?> TryPutAsync(S3ObjectStore store, string name, PutCondition condition, CancellationToken cancellation)
+    {
+        try
+        {
+            return (await store.PutAsync(name, RandomContent(), condition, cancellation).ConfigureAwait(false)).Written;
         }
         catch (ObjectStoreException error) when (error.Problem is ObjectStoreProblem.Unsupported or ObjectStoreProblem.Invalid)
         {
-            // It knows the condition and says that it cannot.
-            return false;
+            return null;
         }
     }
 
-    /// <summary>A server that refuses every condition has no use for one.</summary>
-    private static async Task<bool> IsTakenAsync(S3ObjectStore store, string name, CancellationToken cancellation)
-    {
-        var found = await store.FindAsync(name, cancellation).ConfigureAwait(false);
-        return found?.Tag is { } tag
-            && (await store.PutAsync(name, ObjectContent.FromBytes(RandomNumberGenerator.GetBytes(32)), PutCondition.IfTag(tag), cancellation).ConfigureAwait(false)).Written;
-    }
+    private static ObjectContent RandomContent() => ObjectContent.FromBytes(RandomNumberGenerator.GetBytes(32));
 
     private static async Task DeleteAsync(S3ObjectStore store, string name, CancellationToken cancellation)
     {

@@ -37,6 +37,9 @@ public sealed class NodeArchiver : IAsyncDisposable
     /// <summary>For people; null until the store was reached.</summary>
     public string? Address => _context?.Store.Address;
 
+    /// <summary>Null until an upload was long enough to measure.</summary>
+    public long? UploadBytesPerSecond => _context?.Store.UploadBytesPerSecond;
+
     /// <summary>What the store lacks, one line each; to be said once it was reached.</summary>
     public IReadOnlyList<string> MissingProtections => _context?.Store.Protections.Missing ?? [];
 

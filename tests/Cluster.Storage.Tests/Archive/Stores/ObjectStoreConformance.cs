@@ -17,6 +17,7 @@ public abstract class ObjectStoreConformance
         await Listings_leave_something_out(store);
         await A_content_that_is_not_as_announced_is_published(store);
         await A_condition_is_not_held(store);
+        await Conditions_hold_for_large_objects(store);
         await Writers_of_one_name_both_win(store);
         await A_name_leads_out_of_the_store(store);
     }
@@ -35,11 +36,12 @@ public abstract class ObjectStoreConformance
             var found = await store.FindAsync(name);
             Assert.Equal((name, (long)length, put.Tag), (found!.Name, found.Bytes, found.Tag));
             Assert.Equal(bytes, await ReadAsync(store, name));
-            foreach (var offset in new[] { 1, length / 2, length })
+            foreach (var offset in new[] { 0, 1, length / 2, length })
             {
                 if (offset > length)
                     continue;
                 await using var part = await store.OpenAsync(name, offset);
+                Assert.Equal(put.Tag, part.Tag);
                 var rest = new MemoryStream();
                 await part.Content.CopyToAsync(rest);
                 Assert.Equal(bytes[offset..], rest.ToArray());
@@ -113,6 +115,16 @@ public abstract class ObjectStoreConformance
         Assert.False((await store.PutAsync("tag-none", ObjectContent.FromBytes([3]), PutCondition.IfTag(first.Tag!))).Written);
         Assert.Equal([2], await ReadAsync(store, "tag"));
         Assert.Equal(second.Tag, (await store.FindAsync("tag"))!.Tag);
+    }
+
+    private async Task Conditions_hold_for_large_objects(IObjectStore store)
+    {
+        if (!store.Protections.Creates)
+            return;
+        var (first, second) = (new byte[LargeBytes], new byte[LargeBytes + 1]);
+        Assert.True((await store.PutAsync("if-large", ObjectContent.FromBytes(first), PutCondition.IfAbsent)).Written);
+        Assert.False((await store.PutAsync("if-large", ObjectContent.FromBytes(second), PutCondition.IfAbsent)).Written);
+        Assert.Equal(first.Length, (await store.FindAsync("if-large"))!.Bytes);
     }
 
     private static async Task Writers_of_one_name_both_win(IObjectStore store)

@@ -27,7 +27,11 @@ public sealed class MemoryStoreTests : ObjectStoreConformance
             (0, _) => operation is "list" ? StoreFault.Truncated : StoreFault.Error,
             _ => StoreFault.None,
         };
-        return AllAsync(new RetryingObjectStore(store, new RetryPolicy { Attempts = 12, Delay = TimeSpan.FromMilliseconds(1), DelayMax = TimeSpan.FromMilliseconds(2), AttemptTimeout = TimeSpan.FromMilliseconds(40) }));
+        return AllAsync(new RetryingObjectStore(store, new RetryPolicy
+        {
+            Attempts = 12, Delay = TimeSpan.FromMilliseconds(1), DelayMax = TimeSpan.FromMilliseconds(2),
+            AttemptTimeout = TimeSpan.FromMilliseconds(40), UploadBytesPerSecondMin = 1 << 20,
+        }));
     }
 }
 

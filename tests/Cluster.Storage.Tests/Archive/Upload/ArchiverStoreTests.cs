@@ -71,7 +71,7 @@ public sealed class ArchiverStoreTests(S3Servers servers) : IClassFixture<S3Serv
         await bench.AssertRestoredAsync(shard);
     }
 
-    private static async Task LiveAsync(UploadBench bench)
+    internal static async Task LiveAsync(UploadBench bench)
     {
         using var shard = new ReplicatedShard(7);
         for (var node = 0; node < 3; node++)

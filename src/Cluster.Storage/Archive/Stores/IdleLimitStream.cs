@@ -1,0 +1,52 @@
+using System.Buffers;
+
+namespace Cluster.Storage.Archive.Stores;
+
+/// <summary>An answer's body whose reads throw <see cref="TimeoutException"/> when nothing comes. Blocking reads do so too.</summary>
+/// <param name="inner">Disposed with this stream.</param>
+/// <param name="policy">Has the limit.</param>
+/// <param name="cancellation">Ends every read.</param>
+internal sealed class IdleLimitStream(Stream inner, RetryPolicy policy, CancellationToken cancellation) : ForwardStream
+{
+    public override bool CanRead => true;
+
+    public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
+    {
+        using var limit = new CancellationTokenSource(policy.AttemptTimeout, policy.Time);
+        using var any = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, cancellationToken, cancellation);
+        try
+        {
+            return await inner.ReadAsync(buffer, any.Token).ConfigureAwait(false);
+        }
+        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested && !cancellation.IsCancellationRequested)
+        {
+            throw new TimeoutException($"nothing came for {policy.AttemptTimeout.TotalSeconds} s");
+        }
+    }
+
+    public override Task<int> ReadAsync(byte[] buffer, int offset, int count, CancellationToken cancellationToken) =>
+        ReadAsync(buffer.AsMemory(offset, count), cancellationToken).AsTask();
+
+    public override int Read(Span<byte> buffer)
+    {
+        // Only an asynchronous read of an HTTP body can be cancelled.
+        var copy = ArrayPool<byte>.Shared.Rent(buffer.Length);
+        try
+        {
+            var count = ReadAsync(copy, 0, buffer.Length, CancellationToken.None).GetAwaiter().GetResult();
+            copy.AsSpan(0, count).CopyTo(buffer);
+            return count;
+        }
+        finally
+        {
+            ArrayPool<byte>.Shared.Return(copy);
+        }
+    }
+
+    protected override void Dispose(bool disposing)
+    {
+        if (disposing)
+            inner.Dispose();
+        base.Dispose(disposing);
+    }
+}

@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using Cluster.Actors.Shards.Core;
 using Cluster.Storage;
 
@@ -38,6 +39,7 @@ internal sealed class HeldBatches
 {
     private readonly Dictionary<object, RingDeque<HeldBatch>> _lanes = [];
     private readonly List<object> _scratch = [];
+    private readonly List<long> _submittedAt = [];
 
     /// <summary>Held batches of all lanes.</summary>
     public int Count { get; private set; }
@@ -82,12 +84,19 @@ internal sealed class HeldBatches
         Count--;
     }
 
-    /// <summary>Lanes whose first batch can go on. Valid until the next call.</summary>
+    /// <summary>Lanes whose first batch can go on, the one nearest to its time-out first. Valid until the next call.</summary>
     public List<object> ReadyLanes()
     {
         _scratch.Clear();
+        _submittedAt.Clear();
         foreach (var (lane, line) in _lanes)
-            if (line[0].IsReady) _scratch.Add(lane);
+        {
+            if (!line[0].IsReady) continue;
+            _scratch.Add(lane);
+            _submittedAt.Add(line[0].Batch.Progress.SubmittedAt);
+        }
+
+        CollectionsMarshal.AsSpan(_submittedAt).Sort(CollectionsMarshal.AsSpan(_scratch));
         return _scratch;
     }
 

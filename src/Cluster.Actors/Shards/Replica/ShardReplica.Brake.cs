@@ -8,9 +8,6 @@ internal sealed partial class ShardReplica
     private readonly WriterBrake _brake;
     private readonly QuorumBrake _quorum;
 
-    /// <summary>Which lane is resumed first: with few bytes to give, another one each time.</summary>
-    private int _resumed;
-
     private ReadOnlySpan<byte> WhyHeld =>
         _brake.IsOn ? ShardErrors.WritersSlowed
         : _quorum.IsOn ? ShardErrors.QuorumSlow

@@ -89,9 +89,7 @@ internal sealed partial class ShardReplica
 
     private void ResumeHeld()
     {
-        var lanes = _held.ReadyLanes();
-        int from = lanes.Count > 0 ? (int)((uint)_resumed++ % lanes.Count) : 0;
-        for (int i = 0; i < lanes.Count; i++) ResumeLane(lanes[(from + i) % lanes.Count]);
+        foreach (object lane in _held.ReadyLanes()) ResumeLane(lane);
     }
 
     private void ResumeLane(object lane)

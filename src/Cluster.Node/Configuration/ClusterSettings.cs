@@ -89,6 +89,8 @@ public sealed record ClusterSettings
 
     public required Routing Routing { get; init; }
 
+    public required KeyScope KeyScope { get; init; }
+
     /// <summary>Out of the file, if there is one.</summary>
     public required SharedSecrets Secret { get; init; }
 

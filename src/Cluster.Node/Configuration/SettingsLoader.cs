@@ -127,6 +127,8 @@ public static class SettingsLoader
             ReserveBytes = reader.Size("cluster.reserve-bytes", 0, 1L << 40),
             Archive = ArchiveTarget.Read(reader),
             Routing = reader.Choice("cluster.routing", ("forward", Routing.Forward), ("redirect", Routing.Redirect)),
+            KeyScope = reader.Choice(
+                "cluster.key-scope", ("auto", KeyScope.Auto), ("cluster", KeyScope.Cluster), ("node", KeyScope.Node)),
             Secret = SecretOf(reader, out string secretFile),
             SecretFile = secretFile,
             Tls = Tls(reader),

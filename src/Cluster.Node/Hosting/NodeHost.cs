@@ -103,7 +103,15 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         _health.Space = _storage.Environment.Space;
         _health.Clocks = _clocks;
         _clockKeeper = new ClockKeeper(_clocks, _storage, _logs.CreateLogger("clock"));
-        _resp = new RespServices(_storage.State.NodeId, _settings.NodeName, VersionVerb.Version, _settings.Routing, _topology, new RespMetrics()) { Sessions = new SessionIssuer(_clocks.Hybrid), DefaultPolicy = _settings.CommitPolicy, MaxStaleness = _settings.MaxStaleness, Passwords = _settings.RespPassword };
+        _resp = new RespServices(_storage.State.NodeId, _settings.NodeName, VersionVerb.Version, _settings.Routing, _topology, new RespMetrics())
+        {
+            Sessions = new SessionIssuer(_clocks.Hybrid),
+            DefaultPolicy = _settings.CommitPolicy,
+            MaxStaleness = _settings.MaxStaleness,
+            Passwords = _settings.RespPassword,
+            KeyScope = _settings.KeyScope,
+            WriteTimeout = _settings.WriteTimeout,
+        };
         if (_settings.Tls.AreGiven)
         {
             _certificate = new NodeCertificate(_settings.Tls, _log);

@@ -63,7 +63,7 @@ public sealed class RespServices(Guid nodeId, string nodeName, string version, R
     public KeyScope KeyScope { get; set; }
 
     /// <summary>After this long a shard gives up a command.</summary>
-    public TimeSpan WriteTimeout { get; set; } = new ShardSettings().WriteTimeout;
+    public TimeSpan WriteTimeout { get; init; } = new ShardSettings().WriteTimeout;
 
     public ITopologyView Topology { get; } = topology;
 

@@ -10,7 +10,9 @@ public sealed class ScanPageTests
     [InlineData(0)]
     [InlineData(1500)]
     [InlineData(3000)]
-    public void Pages_are_bounded_and_keep_each_key_once_whatever_is_written_later(int committed)
+    [InlineData(0, 1u << 28)]
+    [InlineData(3000, 1u << 28)]
+    public void Pages_are_bounded_and_keep_each_key_once_whatever_is_written_later(int committed, uint step = 1)
     {
         using var harness = new StoreHarness(seed: 1);
         var store = harness.Store;
@@ -19,9 +21,9 @@ public sealed class ScanPageTests
             Assert.True(store.AppendPut(harness.Term, 1, SessionStamp.None, StoreHarness.Bytes(key), "v"u8).Appended);
         store.AdvanceCommit(new Lsn(committed));
 
-        List<ScanPage> pages = [store.TakeScanPage(0, 10, withPending: true)];
+        List<ScanPage> pages = [store.TakeScanPage(0, 10, withPending: true, step)];
         while (pages[^1].Next != 0)
-            pages.Add(store.TakeScanPage(pages[^1].Next, 10, withPending: true));
+            pages.Add(store.TakeScanPage(pages[^1].Next, 10, withPending: true, step));
         store.AdvanceCommit(store.AppendFlushKeys(harness.Term, 2, SessionStamp.None).Lsn);
 
         var found = new List<string>();
@@ -29,6 +31,7 @@ public sealed class ScanPageTests
         foreach (var page in pages)
         {
             Assert.InRange(page.Count, 0, 300);
+            Assert.Equal(0u, page.Next % step);
             foreach (var key in page.InOrder())
             {
                 Assert.Equal(ValueReadOutcome.Copied, page.ReadKey(key.Location, name, out _, now: 0));

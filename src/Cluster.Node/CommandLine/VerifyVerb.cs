@@ -43,7 +43,7 @@ internal static class VerifyVerb
             try
             {
                 using var held = owner == dataFolder ? null : OfflineData.Hold(owner, onlyLooks: true);
-                whole &= Verify(folder, name, output, progress, cancellation);
+                whole &= Verify(folder, name, output, progress, cancellation, isOfPlugin: true);
             }
             catch (DataFolderInUseException e)
             {
@@ -55,13 +55,17 @@ internal static class VerifyVerb
         return whole;
     }
 
-    private static bool Verify(string folder, string name, TextWriter output, ProgressLine progress, CancellationToken cancellation)
+    private static bool Verify(
+        string folder, string name, TextWriter output, ProgressLine progress, CancellationToken cancellation, bool isOfPlugin = false)
     {
         bool opens;
         string text;
         try
         {
-            var found = LogVerifier.Verify(new PosixFileLayer(), folder, (done, total) => progress.Show(name, done, total), cancellation);
+            void Show(long done, long total) => progress.Show(name, done, total);
+            var found = isOfPlugin
+                ? LogVerifier.VerifyPluginLog(new PosixFileLayer(), folder, Show, cancellation)
+                : LogVerifier.Verify(new PosixFileLayer(), folder, Show, cancellation);
             opens = found.Opens;
             text = Describe(found);
         }

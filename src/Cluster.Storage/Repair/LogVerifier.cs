@@ -19,6 +19,7 @@ public sealed class LogVerifier
     private readonly List<VerifiedSegment> _segments = [];
     private SegmentHeader? _identity;
     private ShardManifest? _manifest;
+    private bool _isOfPlugin;
     private bool _joins = true;
     private Lsn _last;
     private Lsn _commit;
@@ -41,6 +42,11 @@ public sealed class LogVerifier
     /// <param name="cancellation">Ends it with an <see cref="OperationCanceledException"/>.</param>
     public static LogVerification Verify(IFileLayer files, string folder, Action<long, long>? progress = null, CancellationToken cancellation = default) =>
         new LogVerifier(files, folder, progress, cancellation).Run();
+
+    /// <summary>The same for the log of a persistence plugin, whose records a shard would refuse.</summary>
+    public static LogVerification VerifyPluginLog(
+        IFileLayer files, string folder, Action<long, long>? progress, CancellationToken cancellation) =>
+        new LogVerifier(files, folder, progress, cancellation) { _isOfPlugin = true }.Run();
 
     private LogVerification Run()
     {
@@ -198,7 +204,8 @@ public sealed class LogVerifier
             for (var at = BatchHeader.Bytes; at < batch.Length;)
             {
                 var record = RecordView.FromTrusted(batch[at..][..RecordView.LengthAt(batch[at..])]);
-                RecordRules.Check(record);
+                if (!_isOfPlugin || record.Kind != RecordKind.Persistence)
+                    RecordRules.Check(record);
                 at += record.Length;
             }
 

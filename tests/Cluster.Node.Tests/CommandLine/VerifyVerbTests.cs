@@ -1,3 +1,5 @@
+using System.Formats.Tar;
+using System.IO.Compression;
 using Cluster.Actors.Membership;
 using Cluster.Node.CommandLine;
 using Cluster.Storage;
@@ -22,6 +24,17 @@ public sealed class VerifyVerbTests : IDisposable, ILogListener, IRecordReplay
         _pool.Dispose();
         _flushed.Dispose();
         _folder.Dispose();
+    }
+
+    [Fact]
+    public async Task A_real_folder_with_slot_history_in_its_journal_is_whole()
+    {
+        await using var packed = File.OpenRead(Repository.Path("tests", "fixtures", "folder-slots-v1", "node.tar.gz"));
+        await using var tar = new GZipStream(packed, CompressionMode.Decompress);
+        await TarFile.ExtractToDirectoryAsync(tar, _folder.Path, overwriteFiles: true);
+        var (code, text) = await Run();
+        Assert.Matches("persistence/journal/log: LSN 1 to .*; ok\n", text);
+        Assert.Equal(0, code);
     }
 
     [Fact]

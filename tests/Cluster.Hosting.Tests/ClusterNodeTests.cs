@@ -66,8 +66,11 @@ public class ClusterNodeTests(ITestOutputHelper output)
         occupant.Start();
         int port = ((IPEndPoint)occupant.LocalEndpoint).Port;
         Action<ClusterOptions> inFolder = options => options.DataDirectory = folder.Path;
-        async Task FailsAsync(string cause, Action<ClusterOptions>? fault) =>
-            Assert.Contains(cause, (await Assert.ThrowsAsync<ClusterNodeException>(() => ClusterNode.StartAsync(inFolder + fault))).Message);
+        async Task FailsAsync(string cause, Action<ClusterOptions>? fault)
+        {
+            var failure = await Assert.ThrowsAsync<ClusterNodeException>(() => ClusterNode.StartAsync(inFolder + fault));
+            Assert.Contains(cause, failure.Message);
+        }
 
         await FailsAsync("did you mean cluster.shards?", options => options.Settings["cluster.shard"] = "1");
         await FailsAsync("cluster.resp.port", options => options.Port = port);

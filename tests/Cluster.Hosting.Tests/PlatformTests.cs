@@ -14,10 +14,13 @@ public class PlatformTests
     private const BindingFlags Statics = BindingFlags.Static | BindingFlags.Public | BindingFlags.NonPublic;
 
     private static readonly string[] Headers =
-        ["errno", "fcntl", "limits", "signal", "stddef", "stdio", "time", "unistd", "sys/file", "sys/resource", "sys/socket", "sys/stat", "sys/uio"];
+    [
+        "errno", "fcntl", "limits", "signal", "stddef", "stdio", "time", "unistd",
+        "sys/file", "sys/resource", "sys/socket", "sys/stat", "sys/uio",
+    ];
 
     private static readonly Type[] Types =
-        [.. new[] { "Cluster.Storage", "Cluster.Actors", "Cluster.Node" }.SelectMany(name => Assembly.Load(name).GetTypes())];
+        [.. new[] { "Storage", "Persistence", "Actors", "Node" }.SelectMany(name => Assembly.Load($"Cluster.{name}").GetTypes())];
 
     /// <summary>Constants that do not bear their C name.</summary>
     private static readonly Dictionary<string, string> Renamed = new()
@@ -84,7 +87,7 @@ public class PlatformTests
         "sizeof(struct statx) == 256 && offsetof(struct statx, stx_dev_minor) == offsetof(struct statx, stx_dev_major) + 4",
     ];
 
-    /// <summary>The widths of result and parameters, one digit each. Linux passes the variadic mode of open like a fixed parameter.</summary>
+    /// <summary>The widths of result and parameters, one digit each. Linux passes the variadic mode of open like any other.</summary>
     private static string Signature(MethodInfo method)
     {
         string name = method.GetCustomAttribute<LibraryImportAttribute>()!.EntryPoint ?? method.Name;

@@ -7,7 +7,7 @@ namespace Cluster.Hosting.Tests;
 
 public class ReadmeTests(ITestOutputHelper log)
 {
-    /// <summary>A fresh clone, from .ci/install. Without one, ./cluster is the built program and the dotnet commands are left out.</summary>
+    /// <summary>A fresh clone, from .ci/install. Without one, ./cluster is the built program and dotnet commands are skipped.</summary>
     private static readonly string? Clone = Environment.GetEnvironmentVariable("CLUSTER_README_CLONE");
 
     private static readonly string Readme = File.ReadAllText(Path.Combine(Clone ?? Repository.Root, "README.md"));
@@ -24,8 +24,8 @@ public class ReadmeTests(ITestOutputHelper log)
         foreach (var (command, shown) in steps.Select(step => (step.Groups[1].Value, step.Groups[2].Value)))
         {
             if (Clone is null && command.StartsWith("dotnet ", StringComparison.Ordinal)) continue;
-            // These two only look at a state that settles in the background. Every other command has one attempt.
-            if (Regex.IsMatch(command, @"^\./cluster (status|archive find)"))
+            // These only look at a state that settles in the background. Every other command has one attempt.
+            if (Regex.IsMatch(command, @"^(curl|\./cluster (status|archive find))"))
                 await Client.EventuallyAsync(() => CheckAsync(terminal, command, shown));
             else await CheckAsync(terminal, command, shown);
         }

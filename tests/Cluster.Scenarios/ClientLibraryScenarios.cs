@@ -1,0 +1,118 @@
+using Cluster.Scenarios.Clients;
+using Cluster.Scenarios.Harness;
+using Xunit;
+using Xunit.Abstractions;
+
+namespace Cluster.Scenarios;
+
+/// <summary>The usual client libraries, all at once on three nodes. Plain clients connect to the first node.</summary>
+public sealed class ClientLibraryScenarios(ITestOutputHelper output) : IDisposable
+{
+    private readonly List<LibrarySession> _sessions = [];
+
+    public static TheoryData<string> Routings => Scale.Long ? new("forward", "redirect") : new("forward");
+
+    [LibrariesTheory]
+    [MemberData(nameof(Routings))]
+    public async Task Clients_use_all_leaders_count_keys_once_and_lose_nothing_when_a_leader_is_killed(string routing)
+    {
+        using var cluster = new ThreeNodes($"cluster.routing={routing}", "cluster.balance-leaders-after=5s");
+        await cluster.StartAsync();
+        await cluster.IsWholeAsync();
+        await Poll.UntilAsync("each node leads one shard", async () =>
+            await cluster.All[0].TopologyAsync() is var topology && cluster.All.All(node => topology.LedBy(node.Name) == 1) ? null : "no");
+        Connect([.. cluster.All.Select(node => node.RespPort)], withPlain: routing == "forward");
+        long terms = await TermsAsync(cluster.All[0]);
+        foreach (var session in _sessions) await CheckSpreadAsync(cluster, session);
+        await CheckCountsAsync(cluster.All[0], terms);
+
+        await UnderLoadAsync("a leader is killed and stays away", async () =>
+        {
+            await cluster.All[1].KillAsync();
+            await cluster.IsLedByTheLivingAsync();
+        });
+        string[] written = [.. _sessions.SelectMany(session => session.Acknowledged)];
+        await Task.WhenAll(_sessions.Select(async session => Assert.Empty(written.Except((await session.Library.ListAsync()).Keys))));
+
+        await cluster.MakeWholeAsync();
+        await UnderLoadAsync("the first node, also a leader, is killed and restarted", async () =>
+        {
+            await cluster.All[0].KillAsync();
+            await cluster.All[0].StartAsync();
+            await cluster.IsWholeUnderLoadAsync();
+        });
+
+        written = [.. _sessions.SelectMany(session => session.Acknowledged)];
+        using var reader = cluster.All[2].Connect();
+        Assert.Equal(written, (await reader.AnswerAsync(["MGET", .. written])).Items!.Select(value => value.Text));
+        output.WriteLine($"{routing}: all {written.Length} acknowledged writes were read back");
+    }
+
+    public void Dispose() => _sessions.ForEach(session => session.Dispose());
+
+    private void Connect(int[] ports, bool withPlain)
+    {
+        void Add(string name, IClientLibrary library) => _sessions.Add(new LibrarySession(name, library));
+        Add("StackExchange.Redis cluster", new StackExchangeClient(string.Join(',', ports.Select(port => $"127.0.0.1:{port}"))));
+        Add("ioredis cluster", new ScriptedClient("node", "session.js", "ioredis-cluster", ports));
+        Add("redis-py cluster", new ScriptedClient(LibrariesTheoryAttribute.Python, "session.py", "cluster", ports));
+        Add("redis-cli", new RedisCli(ports[0]));
+        if (!withPlain) return;
+        Add("StackExchange.Redis", new StackExchangeClient($"127.0.0.1:{ports[0]},$CLUSTER="));
+        Add("node-redis 4", new ScriptedClient("node", "session.js", "redis4", ports));
+        Add("node-redis 5", new ScriptedClient("node", "session.js", "redis5", ports));
+        Add("ioredis", new ScriptedClient("node", "session.js", "ioredis", ports));
+        Add("redis-py", new ScriptedClient(LibrariesTheoryAttribute.Python, "session.py", "plain", ports));
+    }
+
+    private async Task CheckSpreadAsync(ThreeNodes cluster, LibrarySession session)
+    {
+        Assert.True(await session.WriteAsync(20), $"{session.Name} cannot write");
+        if (!session.IsCluster) return;
+        long[] before = [.. cluster.All.Select(SetsAt)];
+        Assert.True(await session.WriteAsync(300), $"{session.Name} cannot write");
+        long[] sets = [.. cluster.All.Select((node, i) => SetsAt(node) - before[i])];
+        output.WriteLine($"| {session.Name} | SETs by node: {string.Join(", ", sets)} |");
+        Assert.All(sets, count => Assert.InRange(count, 80, 120));
+    }
+
+    private static long SetsAt(Member node)
+    {
+        using var connection = new RawConnection(node.RespPort);
+        return connection.Call("INFO", "commandstats").Split("cmdstat_set:calls=") is [_, var rest] ? long.Parse(rest.Split(',')[0]) : 0;
+    }
+
+    private static async Task<long> TermsAsync(Member node) => (await node.TopologyAsync()).Shards.Sum(shard => shard.Term);
+
+    private async Task CheckCountsAsync(Member node, long termsWhenEmpty)
+    {
+        string[] written = [.. _sessions.SelectMany(session => session.Acknowledged).Order(StringComparer.Ordinal)];
+        foreach (var session in _sessions)
+        {
+            var (size, keys) = await session.Library.ListAsync();
+            output.WriteLine($"| {session.Name} | {written.Length} keys: DBSIZE {size}, SCAN {keys.Length} |");
+            Assert.Equal(written.Length, size);
+            // SCAN may repeat keys after an election, which a busy machine can cause.
+            bool mayRepeat = await TermsAsync(node) != termsWhenEmpty;
+            Assert.Equal(written, (mayRepeat ? keys.Distinct() : keys).Order(StringComparer.Ordinal));
+        }
+
+        using var tool = new RedisCli(node.RespPort);
+        Assert.Contains($" {written.Length} keys in 3 ", await tool.RunAsync("--cluster", "info", $"127.0.0.1:{node.RespPort}"));
+    }
+
+    private async Task UnderLoadAsync(string title, Func<Task> fault)
+    {
+        int[] before = [.. _sessions.Select(session => session.Acknowledged.Count)];
+        async Task StrikeAsync()
+        {
+            await Poll.UntilAsync("all clients write", () => _sessions.Zip(before).All(one => one.First.Acknowledged.Count > one.Second));
+            await fault();
+        }
+
+        var striking = StrikeAsync();
+        string[] rows = await Task.WhenAll(_sessions.Select(session => session.WriteThroughAsync(striking)));
+        await striking;
+        output.WriteLine($"{title}:\n{string.Join('\n', rows)}");
+    }
+}

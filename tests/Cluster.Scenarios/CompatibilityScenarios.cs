@@ -1,0 +1,70 @@
+using Cluster.Scenarios.Clients;
+using Cluster.Scenarios.Harness;
+using Cluster.Storage.Tests.Archive;
+using Xunit;
+using Xunit.Abstractions;
+
+namespace Cluster.Scenarios;
+
+/// <summary>Behaviour that clients know from Redis.</summary>
+[Collection(SharedClusterUsers.Name)]
+public class CompatibilityScenarios(SharedCluster shared, ITestOutputHelper output)
+{
+    [ToolFact("redis-server")]
+    public async Task Random_commands_get_the_replies_of_Redis()
+    {
+        // No leader may change: that would end a WATCH.
+        using var cluster = new ThreeNodes("cluster.election-timeout=5s", "cluster.write-timeout=15s", "cluster.balance-leaders-after=0s");
+        await cluster.StartAsync();
+        await cluster.IsWholeAsync();
+        int port = Ports.Take();
+        using var folder = new Folder();
+        using var redis = new ChildProcess("redis-server", "--bind", "127.0.0.1", "--port", $"{port}", "--save", "", "--dir", folder.Path);
+        await Poll.UntilAsync("Redis is ready", async () => (await redis.LineAsync()).Contains("Ready to accept") ? null : "starting");
+        var differences = new List<string>();
+        int seeds = Scale.Long ? 200 : 12, compared = 0;
+        for (int seed = 1; seed <= seeds; seed++)
+        {
+            using var run = new DifferentialRun(seed, port, [.. cluster.All.Select(node => node.RespPort)]);
+            run.Run(steps: 150);
+            compared += run.Compared;
+            if (run.Difference is { } difference) differences.Add(difference);
+        }
+
+        output.WriteLine($"{seeds} seeds, {compared} replies compared, {differences.Count} seeds differ");
+        Assert.True(differences.Count == 0, string.Join('\n', differences));
+    }
+
+    [Theory]
+    [InlineData(200, 1)]
+    [InlineData(5, 1000)]
+    public Task Commands_sent_just_before_a_close_are_executed(int clients, int commands) => shared.RunAsync(output, async cluster =>
+    {
+        string key = $"closed:{commands}";
+        for (int i = 0; i < clients; i++)
+        {
+            using var client = new RawConnection(cluster.All[i % 3].RespPort);
+            client.Send(Enumerable.Repeat<string[]>(["INCR", key], commands));
+        }
+
+        using var reader = cluster.All[0].Connect();
+        await Poll.UntilAsync($"{clients * commands} increments", async () =>
+            (await reader.CallAsync("GET", key)).Text is var count && count == $"{clients * commands}" ? null : count);
+    });
+
+    [Fact]
+    public Task A_client_that_half_closes_gets_all_replies() => shared.RunAsync(output, cluster =>
+    {
+        int count = 0;
+        foreach (int commands in Enumerable.Repeat(1, 50).Append(20_000))
+        {
+            using var client = new RawConnection(cluster.All[count % 3].RespPort);
+            client.Send(Enumerable.Repeat<string[]>(["INCR", "half-closed"], commands));
+            client.CloseOutput();
+            for (int i = 0; i < commands; i++) Assert.Equal($":{++count}", client.Receive());
+            Assert.Throws<EndOfStreamException>(client.Receive);
+        }
+
+        return Task.CompletedTask;
+    });
+}

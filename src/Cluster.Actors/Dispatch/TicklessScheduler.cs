@@ -88,7 +88,6 @@ public sealed class TicklessScheduler : SchedulerBase, IDisposable
             _isRunning = true;
         }
 
-        using var loan = BatchingExecutor.LendThread();
         while (TakeDue() is { } job) Run(job);
     }
 

@@ -10,7 +10,7 @@ namespace Cluster.Actors.Peers;
 /// Two lanes, in order each: what carries records or clients' commands, and the small rest, by which replicas stay in touch. The rest may overtake, or
 /// a value of 64 MiB on its way would look like a leader that is dead. Chunks of snapshots have a lane of their own, behind both.
 /// </summary>
-internal sealed class LinkPort(IActorRef link, long waitingBytesMax)
+internal sealed class LinkPort(IActorRef link, long waitingBytesMax) : IThreadPoolWorkItem
 {
     private readonly ConcurrentQueue<(int Shard, ShardMessage Message, int Bytes)> _bulk = new();
     private readonly ConcurrentQueue<(int Shard, ShardMessage Message, int Bytes)> _urgent = new();
@@ -30,6 +30,8 @@ internal sealed class LinkPort(IActorRef link, long waitingBytesMax)
 
     public long WaitingBytes => Interlocked.Read(ref _waitingBytes) + Interlocked.Read(ref _largeBytes);
 
+    public bool IsWakePending => Volatile.Read(ref _woken) != 0;
+
     public bool HasBulk => !_bulk.IsEmpty;
 
     public void Put(int shard, ShardMessage message)
@@ -46,8 +48,11 @@ internal sealed class LinkPort(IActorRef link, long waitingBytesMax)
         }
 
         (message is SnapshotAnswer ? _snapshots : IsUrgent(message) ? _urgent : _bulk).Enqueue((shard, message, bytes));
-        if (Interlocked.Exchange(ref _woken, 1) == 0) Link.Tell(PeerLink.Wake.Instance, ActorRefs.NoSender);
+        if (Interlocked.Exchange(ref _woken, 1) == 0) ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
     }
+
+    /// <summary>The link is woken behind the sockets and clients that are ready now. What they send then shares its frame.</summary>
+    void IThreadPoolWorkItem.Execute() => Link.Tell(PeerLink.Wake.Instance, ActorRefs.NoSender);
 
     /// <summary>The link's actor, before it empties the queue: what is put from now on wakes it again.</summary>
     public void Rearm() => Interlocked.Exchange(ref _woken, 0);

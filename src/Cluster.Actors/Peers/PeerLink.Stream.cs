@@ -248,7 +248,7 @@ public sealed partial class PeerLink
 
         // Confirm without waiting for the heartbeat when the peer may be filling its window.
         _unconfirmedBytes += frame.Bytes.Length;
-        Pump();
+        if (!_port.IsWakePending) Pump();
         if (_unconfirmedBytes >= UnconfirmedBytesMax || IsAskedForReading) SendFrame();
     }
 

@@ -2,14 +2,13 @@ using System.Buffers.Binary;
 using System.Runtime.CompilerServices;
 using Akka.Dispatch;
 using Akka.Remote.Transport;
-using Cluster.Actors.Dispatch;
 using Google.Protobuf;
 
 namespace Cluster.Actors.Remoting;
 
 /// <summary>
 /// Cuts a connection's bytes into frames and gives them to remoting. Its buffer grows with the bytes that have come, not with
-/// the length that a frame claims. It uses callbacks, because the next read must be under way before this thread runs actors.
+/// the length that a frame claims.
 /// </summary>
 internal sealed class FrameReader
 {
@@ -42,7 +41,6 @@ internal sealed class FrameReader
 
     private void Run()
     {
-        using var loan = BatchingExecutor.LendThread();
         try
         {
             if (!ReadAvailable()) _ended(null);

@@ -1,4 +1,3 @@
-using Cluster.Actors.Dispatch;
 using Cluster.Storage.Log;
 
 namespace Cluster.Actors.Shards;
@@ -60,7 +59,6 @@ public sealed class ShardTicker : IDisposable
 
     private void TickAll()
     {
-        using var loan = BatchingExecutor.LendThread();
         bool isDiskFull = _space?.Shortage is not null;
         if (isDiskFull != _wasDiskFull)
         {

@@ -47,6 +47,7 @@ public sealed class AkkaLogger : ReceiveActor
             _ => Level.Error,
         };
         if (source == Remoting && (level < Level.Warning || !IsNews(entry))) level = Level.Debug;
+        if (level == Level.Information && source.StartsWith(nameof(CoordinatedShutdown), StringComparison.Ordinal)) level = Level.Debug;
         var cause = source == Remoting && !logger.IsEnabled(Level.Debug) ? null : entry.Cause;
         if (logger.IsEnabled(level)) logger.Log(level, default, entry, cause, static (e, _) => e.Message?.ToString() ?? "");
     }

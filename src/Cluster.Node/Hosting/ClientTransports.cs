@@ -15,12 +15,16 @@ internal sealed class ClientEndPoint(IPEndPoint address) : IPEndPoint(address.Ad
 /// </summary>
 internal sealed class ClientTransports(ConnectionGate clients, ConnectionGate http, ILoggerFactory logs) : IConnectionListenerFactory
 {
-    private readonly SocketTransportFactory _sockets = new(Options.Create(new SocketTransportOptions()), logs);
     private IConnectionListener? _clients;
 
     public async ValueTask<IConnectionListener> BindAsync(EndPoint endpoint, CancellationToken cancellationToken = default)
     {
-        var listener = await _sockets.BindAsync(endpoint, cancellationToken).ConfigureAwait(false);
+        // A client's connection never blocks, so it can run on the thread that has received or that has its reply.
+        var options = endpoint is ClientEndPoint
+            ? new SocketTransportOptions { UnsafePreferInlineScheduling = true, WaitForDataBeforeAllocatingBuffer = false }
+            : new SocketTransportOptions();
+        var sockets = new SocketTransportFactory(Options.Create(options), logs);
+        var listener = await sockets.BindAsync(endpoint, cancellationToken).ConfigureAwait(false);
         if (endpoint is ClientEndPoint) _clients = listener;
         return (endpoint is ClientEndPoint ? clients : http).Limit(listener);
     }

@@ -27,7 +27,6 @@ public sealed class DispatchTests : IDisposable
         using var done = new CountdownEvent(runs.Length);
         Parallel.For(0, runs.Length, i =>
         {
-            using var loan = i % 3 == 0 ? BatchingExecutor.LendThread() : default;
             Execute(() =>
             {
                 if (Interlocked.Increment(ref runs[i]) == 1) done.Signal();
@@ -35,19 +34,6 @@ public sealed class DispatchTests : IDisposable
         });
         Assert.True(done.Wait(Patience));
         Assert.DoesNotContain(runs, count => count != 1);
-    }
-
-    [Fact]
-    public void A_lent_thread_runs_the_turn_when_the_loan_ends()
-    {
-        int ranOn = 0;
-        using (BatchingExecutor.LendThread())
-        {
-            Execute(() => ranOn = Environment.CurrentManagedThreadId);
-            Assert.Equal(0, ranOn);
-        }
-
-        Assert.Equal(Environment.CurrentManagedThreadId, ranOn);
     }
 
     [Fact]

@@ -2,7 +2,6 @@ using Akka.Actor;
 using Akka.Event;
 using Akka.Remote;
 using Cluster.Actors.Archive;
-using Cluster.Actors.Dispatch;
 using Cluster.Actors.Membership;
 using Cluster.Actors.Peers;
 using Cluster.Actors.Shards;
@@ -159,7 +158,7 @@ public sealed class NodeGuardian : ReceiveActor, IWithTimers
 
     private IActorRef StartShard(int shard, TopologyContent content, NodeShards shards)
     {
-        var actor = Context.ActorOf(shards.PropsOf(shard, content, _peers).WithDispatcher(BatchingExecutor.DispatcherId), ShardName(shard));
+        var actor = Context.ActorOf(shards.PropsOf(shard, content, _peers), ShardName(shard));
         _peers.Register(shard, actor);
         _node.ShardStarted(shard, actor);
         _shards[shard] = actor;

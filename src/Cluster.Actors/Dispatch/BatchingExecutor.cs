@@ -4,11 +4,11 @@ using Akka.Dispatch;
 namespace Cluster.Actors.Dispatch;
 
 /// <summary>
-/// Runs the turns of shards, peer links and remoting in their order of arrival, on as few pool threads as keep up.
+/// Runs the turns of peer links and remoting in their order of arrival, on as few pool threads as keep up.
 /// A turn takes less time than waking a thread.
 /// <para>
 /// While a turn waits, a worker runs or is requested. Another worker is requested when a turn arrives and the oldest has waited
-/// too long. So a long turn delays the others at most until the next frame, command or tick.
+/// too long. So a long turn delays the others at most until the next frame or heartbeat.
 /// </para>
 /// </summary>
 public sealed class BatchingExecutor(string id) : ExecutorService(id), IThreadPoolWorkItem

@@ -1,3 +1,4 @@
+using Akka.Event;
 using Cluster.Actors.Time;
 using Cluster.Actors.Topology;
 
@@ -8,6 +9,11 @@ public sealed partial class PeerLink
 {
     private const long ReadingMicros = 200_000;
 
+    /// <summary>In a row, so for at least five seconds.</summary>
+    private const int SlowReadingsMax = 25;
+
+    private long _slowReadings;
+    private long _ownClockProcess;
     private bool _exchangesReadings;
     private long _readingDueAt;
 
@@ -34,7 +40,9 @@ public sealed partial class PeerLink
         _out.I32(0);
         int lengthAt = _out.PlaceI32();
         int start = _out.Length;
-        _clocks.ReadingFor(_address.Node).WriteTo(_out);
+        var reading = _clocks.ReadingFor(_address.Node);
+        _ownClockProcess = reading.Process;
+        reading.WriteTo(_out);
         _out.PatchI32(lengthAt, _out.Length - start);
         _outItems++;
     }
@@ -53,5 +61,17 @@ public sealed partial class PeerLink
         _clocks.Heard(_address.Node, reading);
         _status.SkewMicros = _clocks.SkewOf(_address.Node);
         if (reading.Flags.HasFlag(ClockFlags.WantsAnswer)) _readingDueAt = 0;
+        if (reading.EchoProcess == _ownClockProcess)
+            NoteRoundTrip(TimeSpan.FromMicroseconds(_clocks.Hybrid.Steady - reading.EchoSteady - reading.Held));
+    }
+
+    /// <summary>A pull waits at the leader for up to one heartbeat, and its replica gives it up after two.</summary>
+    private void NoteRoundTrip(TimeSpan roundTrip)
+    {
+        _slowReadings = roundTrip > _settings.HeartbeatInterval ? _slowReadings + 1 : 0;
+        if (_slowReadings != SlowReadingsMax) return;
+        _log.Warning(
+            "a round trip to {0} takes {1:F0} ms, too long for replication: set cluster.election-timeout to {2:F0}s or more on all nodes",
+            _address.Name, roundTrip.TotalMilliseconds, Math.Ceiling(4 * roundTrip.TotalSeconds));
     }
 }

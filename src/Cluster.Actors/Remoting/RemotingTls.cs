@@ -1,4 +1,5 @@
 using System.Net.Security;
+using System.Net.Sockets;
 using System.Security.Cryptography.X509Certificates;
 using Akka.Actor.Setup;
 
@@ -19,7 +20,7 @@ public sealed class RemotingTls(Func<SslStreamCertificateContext> certificate) :
     /// <summary>Null: the roots of the machine.</summary>
     public X509Certificate2Collection? Roots { get; init; }
 
-    internal Task ConnectAsync(SslStream stream, CancellationToken cancellation)
+    internal Task ConnectAsync(Socket socket, SslStream stream, CancellationToken cancellation)
     {
         var own = certificate();
         var options = new SslClientAuthenticationOptions
@@ -31,10 +32,10 @@ public sealed class RemotingTls(Func<SslStreamCertificateContext> certificate) :
             RemoteCertificateValidationCallback = (_, _, chain, errors) =>
                 !Verifies || errors == SslPolicyErrors.None ? true : throw new CertificateRefusedException(errors, chain),
         };
-        return stream.AuthenticateAsClientAsync(options, cancellation);
+        return OnOwnThreadAsync(socket, () => stream.AuthenticateAsClient(options), cancellation);
     }
 
-    internal Task AcceptAsync(SslStream stream, CancellationToken cancellation)
+    internal Task AcceptAsync(Socket socket, SslStream stream, CancellationToken cancellation)
     {
         var own = certificate();
         var options = new SslServerAuthenticationOptions
@@ -46,7 +47,23 @@ public sealed class RemotingTls(Func<SslStreamCertificateContext> certificate) :
             RemoteCertificateValidationCallback = (_, shown, _, errors) => !IsMutual
                 || (shown is X509Certificate2 peer && (!Verifies || (errors == SslPolicyErrors.None && peer.MatchesHostname(NameOf(own))))),
         };
-        return stream.AuthenticateAsServerAsync(options, cancellation);
+        return IsMutual
+            ? OnOwnThreadAsync(socket, () => stream.AuthenticateAsServer(options), cancellation)
+            : stream.AuthenticateAsServerAsync(options, cancellation);
+    }
+
+    /// <summary>Checking a chain may read all roots of the machine. On a pool thread that would hold up the heartbeats to other nodes.</summary>
+    private static async Task OnOwnThreadAsync(Socket socket, Action handshake, CancellationToken cancellation)
+    {
+        using var abort = cancellation.Register(socket.Dispose);
+        try
+        {
+            await Task.Factory.StartNew(handshake, cancellation, TaskCreationOptions.LongRunning, TaskScheduler.Default).ConfigureAwait(false);
+        }
+        catch (Exception e) when (cancellation.IsCancellationRequested)
+        {
+            throw new OperationCanceledException("the TLS handshake took too long", e, cancellation);
+        }
     }
 
     private static string NameOf(SslStreamCertificateContext own) =>

@@ -24,6 +24,9 @@ public sealed class SocketTransport : Transport
 
     private static readonly TimeSpan AcceptPause = TimeSpan.FromMilliseconds(50);
 
+    /// <summary>Remoting dials again soon after it hears of a failure, and a TLS handshake is costly.</summary>
+    private static readonly TimeSpan RefusalPause = TimeSpan.FromSeconds(2);
+
     private readonly TransportSettings _settings;
     private readonly TcpSockets _sockets;
     private readonly RemotingTls? _tls;
@@ -75,7 +78,7 @@ public sealed class SocketTransport : Transport
         {
             var socket = await _sockets.ConnectAsync(remoteAddress.Host!, remoteAddress.Port!.Value, _stopping.Token).ConfigureAwait(false);
             stream = StreamOf(socket);
-            await GreetAsync(stream, remoteAddress).ConfigureAwait(false);
+            await GreetAsync(socket, stream, remoteAddress).ConfigureAwait(false);
             return Serve(stream, remoteAddress);
         }
         catch (Exception e)
@@ -84,6 +87,8 @@ public sealed class SocketTransport : Transport
             if (e.GetBaseException() is CertificateRefusedException refused) ReportPeer(remoteAddress, refused.Message);
             else if (e is AuthenticationException) ReportPeer(remoteAddress, "the TLS handshake failed; use cluster.tls on all nodes or none");
             else if (e is InvalidDataException) ReportPeer(remoteAddress, e.Message);
+            if (e is AuthenticationException)
+                await Task.Delay(RefusalPause, _stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             throw new InvalidAssociationException($"no connection to {remoteAddress}: {e.Message}");
         }
     }
@@ -95,11 +100,11 @@ public sealed class SocketTransport : Transport
         return true;
     }
 
-    private async Task GreetAsync(Stream stream, Address remote)
+    private async Task GreetAsync(Socket socket, Stream stream, Address remote)
     {
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token);
         timeout.CancelAfter(GreetingTimeout);
-        if (stream is SslStream encrypted) await _tls!.ConnectAsync(encrypted, timeout.Token).ConfigureAwait(false);
+        if (stream is SslStream encrypted) await _tls!.ConnectAsync(socket, encrypted, timeout.Token).ConfigureAwait(false);
         bool greetsFirst;
         lock (_unanswered) greetsFirst = _unanswered.Count < AssociationsMax && _unanswered.Add(remote);
         if (greetsFirst) await stream.WriteAsync(Greeting.Hello, timeout.Token).ConfigureAwait(false);
@@ -153,7 +158,7 @@ public sealed class SocketTransport : Transport
             owned = stream;
             using var timeout = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token);
             timeout.CancelAfter(GreetingTimeout);
-            if (stream is SslStream encrypted) await _tls!.AcceptAsync(encrypted, timeout.Token).ConfigureAwait(false);
+            if (stream is SslStream encrypted) await _tls!.AcceptAsync(socket, encrypted, timeout.Token).ConfigureAwait(false);
             await stream.WriteAsync(Greeting.Welcome, timeout.Token).ConfigureAwait(false);
             if (await Greeting.ReadAsync(stream, timeout.Token).ConfigureAwait(false) is not { } greeting) return;
             if (greeting.Version != Greeting.OwnVersion)

@@ -119,6 +119,7 @@ internal sealed class NodeCertificate : IDisposable
     private static X509Certificate2Collection LoadPem(TlsFiles files)
     {
         string? key = files.Key.Length > 0 ? files.Key : null;
+        if (key is null && !File.ReadAllText(files.Certificate).Contains("PRIVATE KEY", StringComparison.Ordinal)) return [];
         var all = new X509Certificate2Collection(files.Password.Length > 0
             ? X509Certificate2.CreateFromEncryptedPemFile(files.Certificate, files.Password, key)
             : X509Certificate2.CreateFromPemFile(files.Certificate, key));

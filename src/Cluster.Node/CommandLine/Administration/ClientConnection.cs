@@ -22,7 +22,8 @@ internal static class ClientConnection
     {
         string place = address.StartsWith(Tls, StringComparison.Ordinal) ? address[Tls.Length..] : address;
         int colon = place.LastIndexOf(':');
-        if (colon <= 0 || !int.TryParse(place.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out int port))
+        if (colon <= 0 || place.Contains('/')
+            || !int.TryParse(place.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out int port))
             throw new NodeRefusedException($"{option}: expected HOST:PORT of any node, as its ready line says after resp=, or tls://HOST:PORT, got '{address}'");
         string host = place[..colon].Trim('[', ']');
         var client = new TcpClient { NoDelay = true, ReceiveTimeout = (int)patience.TotalMilliseconds, SendTimeout = (int)patience.TotalMilliseconds };
@@ -59,6 +60,8 @@ internal static class ClientConnection
 
         // Whatever else it says: one that wants none does not mind to hear one, and one that is just opening its shards listens.
         string answer = line.ToString().TrimStart('-');
+        if (answer.StartsWith("HTTP/", StringComparison.Ordinal))
+            throw new NodeRefusedException("that is an HTTP port: name the client port, which the ready line shows after resp=");
         // White space around it may be part of the password, or the line end of the file that it came from.
         if (answer.StartsWith("WRONGPASS", StringComparison.Ordinal) && password?.Trim() is { } trimmed && trimmed != password)
             await IntroduceAsync(stream, trimmed, cancellation).ConfigureAwait(false);

@@ -16,7 +16,7 @@ internal static class ShardFindings
         foreach (var fork in chains.Forks)
             findings.Add(new(ArchiveFindingKind.Fork, fork.One.Name, $"it and {fork.Other.Name} tell different things of record {fork.Lsn} of {name}"));
         foreach (var value in chains.Unreached)
-            findings.Add(new(ArchiveFindingKind.Unreached, value.Name, $"no chain of {name} leads to its records"));
+            findings.Add(new(ArchiveFindingKind.Unreached, value.Name, $"no restore uses it: it lies before a snapshot of {name} or behind a hole"));
         foreach (var span in chains.Times.Uncertain())
         {
             var text = $"a wrong clock may have stamped records {span.First} to {span.Last}: "

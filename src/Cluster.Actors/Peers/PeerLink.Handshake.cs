@@ -16,6 +16,7 @@ public sealed partial class PeerLink
     private const int ChallengesMax = 8;
 
     private readonly Queue<(IActorRef Asker, long Attempt, LinkTranscript Transcript)> _challenged = [];
+    private bool _awaitsAnswer;
     private Guid _nonce;
     private LinkTranscript? _asking;
     private FrameSeal? _seal;
@@ -25,6 +26,7 @@ public sealed partial class PeerLink
     {
         if (_remote is not null) return;
         _attempt++;
+        _awaitsAnswer = false;
         _asking = null;
         _nonce = _settings.Secrets.AreNeeded ? LinkTranscript.NewNonce() : Guid.Empty;
         var hello = new Hello(
@@ -34,6 +36,18 @@ public sealed partial class PeerLink
         var wait = _backOff.Next(_refusal, refused: _refusal.Length > 0);
         if (_refusal.Length == 0 && wait > SilentWaitMax) wait = SilentWaitMax;
         Timers.StartSingleTimer("hello", HelloTick.Instance, wait);
+    }
+
+    /// <summary>
+    /// Each hello voids the one before, and on a slow line the next leaves before the answer is here.
+    /// Any answer shows that the peer is reachable, so one attempt then gets the time that it needs.
+    /// </summary>
+    private void AwaitHandshake(long answeredAttempt)
+    {
+        if (_remote is not null || _awaitsAnswer || _refusal.Length > 0) return;
+        if (answeredAttempt != _attempt) SayHello();
+        _awaitsAnswer = true;
+        Timers.StartSingleTimer("hello", HelloTick.Instance, _settings.SilenceMax);
     }
 
     private void OnHello(Hello hello)
@@ -56,6 +70,7 @@ public sealed partial class PeerLink
 
     private void OnChallenge(HelloChallenge message)
     {
+        AwaitHandshake(message.Attempt);
         if (message.Attempt != _attempt || _nonce == Guid.Empty || !_settings.Secrets.AreNeeded) return;
         _asking = new LinkTranscript(
             PeerProtocolVersion.Current, _settings.Lineage, _settings.Node, _settings.ProcessId, _nonce, _address.Node, message.ProcessId, message.Nonce);
@@ -88,6 +103,7 @@ public sealed partial class PeerLink
 
     private void OnAccepted(HelloAccepted message)
     {
+        AwaitHandshake(message.Attempt);
         if (message.Attempt != _attempt) return;
         NotePeerLevels(message.Levels);
         if ((message.Levels ?? FeatureRange.Unsaid).RefusalOfOlder(_address.Name, _settings.RequiredLevel()) is { } tooOld)

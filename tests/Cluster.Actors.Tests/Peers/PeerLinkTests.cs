@@ -319,6 +319,21 @@ public sealed class PeerLinkTests : IAsyncLifetime
 
     private static AckMessage Ack(long value) => new(new Ack { Echo = value });
 
+    [Theory]
+    [InlineData("")]
+    [InlineData("the-secret-of-both-nodes")]
+    public async Task Nodes_link_when_a_hello_takes_longer_than_the_pause_between_two(string secret)
+    {
+        var a = Start(Guid.NewGuid(), 0, ClusterId, secrets: secret);
+        var b = Start(Guid.NewGuid(), 0, ClusterId, secrets: secret);
+        var delay = TimeSpan.FromMilliseconds(600);
+        a.Know(b, Start(Guid.NewGuid(), 0, ClusterId).RelayHellosTo(b, delay));
+        b.Know(a, Start(Guid.NewGuid(), 0, ClusterId).RelayHellosTo(a, delay));
+        await Task.WhenAll(a.Up(), b.Up());
+        a.Peers.Send(b.Node, 7, Ack(1));
+        Assert.Equal(1, await b.NextAck());
+    }
+
     private async Task<(Side, Side)> Link(string ours = "", string theirs = "")
     {
         var a = Start(Guid.NewGuid(), 0, ClusterId, secrets: ours);
@@ -422,6 +437,16 @@ public sealed class PeerLinkTests : IAsyncLifetime
 
         public void Know(Side other) => _gate.Tell(new PeersChanged([other.Remote, Remote]));
 
+        public void Know(Side other, Address at) => _gate.Tell(new PeersChanged([other.Remote with { Remote = at }, Remote]));
+
+        /// <summary>Puts a slow relay in the place of this side's gate, and returns its address.</summary>
+        public Address RelayHellosTo(Side other, TimeSpan delay)
+        {
+            var gate = _system.ActorSelection($"{other.Remote.Remote}/user/node/{PeerGate.Name}");
+            _gate.Tell(Props.Create(() => new Relay(gate, delay)));
+            return Remote.Remote;
+        }
+
         public void FailGate() => _system.ActorSelection($"/user/node/{PeerGate.Name}").Tell(Kill.Instance);
 
         /// <summary>Waits for a link. On a machine that pauses one may be lost and made anew before.</summary>
@@ -458,10 +483,17 @@ public sealed class PeerLinkTests : IAsyncLifetime
         public Parent(PeerSettings settings, NodePeers peers)
         {
             var gate = Context.ActorOf(PeerGate.Props(settings, peers, new NodeClocks(new HybridClock(TimeProvider.System), process: 1)), PeerGate.Name);
+            Receive<Props>(replacement => Context.Stop(Context.WatchWith(gate, Tuple.Create(replacement))));
+            Receive<Tuple<Props>>(replacement => Context.ActorOf(replacement.Item1, PeerGate.Name));
             ReceiveAny(m => gate.Forward(m));
         }
 
         protected override SupervisorStrategy SupervisorStrategy() => new OneForOneStrategy(_ => Directive.Restart);
+    }
+
+    private sealed class Relay(ICanTell target, TimeSpan delay) : UntypedActor
+    {
+        protected override void OnReceive(object message) => Context.System.Scheduler.ScheduleTellOnce(delay, target, message, Sender);
     }
 
     private sealed class Sink<T> : ReceiveActor

@@ -113,7 +113,7 @@ internal static partial class PeerItem
                 Write(reply, to);
                 return PeerItemKind.ForwardReply;
             case ReplicaStatusMessage status:
-                to.U8((byte)((byte)status.State | (status.IsDiskFull ? DiskFullBit : 0)));
+                to.U8((byte)((byte)status.State | (status.IsDiskFull ? DiskFullBit : 0) | (status.IsClockWrong ? ClockWrongBit : 0)));
                 to.I64(status.Applied);
                 to.I64(status.Durable);
                 to.I64(status.ApplyErrors);
@@ -160,14 +160,18 @@ internal static partial class PeerItem
     }
 
     /// <summary>In the state byte of a replica status.</summary>
-    private const byte DiskFullBit = 0x80;
+    private const byte DiskFullBit = 0x80, ClockWrongBit = 0x40;
 
     private static ReplicaStatusMessage ReadStatus(ref WireReader from)
     {
         byte first = from.U8();
-        var state = (ShardState)(first & ~DiskFullBit);
+        var state = (ShardState)(first & ~(DiskFullBit | ClockWrongBit));
         if (state > ShardState.Stopping) throw new WireFormatException($"unknown replica state {first}");
-        return new ReplicaStatusMessage(state, from.I64(), from.I64(), from.I64(), from.I64()) { IsDiskFull = (first & DiskFullBit) != 0 };
+        return new ReplicaStatusMessage(state, from.I64(), from.I64(), from.I64(), from.I64())
+        {
+            IsDiskFull = (first & DiskFullBit) != 0,
+            IsClockWrong = (first & ClockWrongBit) != 0,
+        };
     }
 
     private static void Write(in Pull pull, WireWriter to)

@@ -62,6 +62,9 @@ public sealed class ReplicaStatusMessage(ShardState state, long applied, long du
     /// <summary>As a leader it would refuse writes.</summary>
     public bool IsDiskFull { get; init; }
 
+    /// <summary>It would ignore a hand-over.</summary>
+    public bool IsClockWrong { get; init; }
+
     public long Applied { get; } = applied;
 
     public long Durable { get; } = durable;

@@ -27,7 +27,10 @@ public sealed class PeerItemTests
                 case (AckMessage a, AckMessage b): Assert.Equal(a.Ack, b.Ack); break;
                 case (VoteRequestMessage a, VoteRequestMessage b): Assert.Equal(a.Request, b.Request); break;
                 case (VoteReplyMessage a, VoteReplyMessage b): Assert.Equal(a.Reply, b.Reply); break;
-                case (ReplicaStatusMessage a, ReplicaStatusMessage b): Assert.Equal((a.State, a.Applied, a.Durable, a.IsDiskFull), (b.State, b.Applied, b.Durable, b.IsDiskFull)); break;
+                case (ReplicaStatusMessage a, ReplicaStatusMessage b):
+                    Assert.Equal((a.State, a.Applied, a.Durable), (b.State, b.Applied, b.Durable));
+                    Assert.Equal((a.IsDiskFull, a.IsClockWrong), (b.IsDiskFull, b.IsClockWrong));
+                    break;
                 case (SnapshotRequest a, SnapshotRequest b):
                     Assert.Equal((a.Stream, a.Snapshot, a.Position, a.ReceivedBytes, a.Commit), (b.Stream, b.Snapshot, b.Position, b.ReceivedBytes, b.Commit));
                     break;
@@ -98,7 +101,7 @@ public sealed class PeerItemTests
         yield return new ForwardRequest(Number(), Number(), Number(), Commands());
         yield return new NotAMemberMessage(Number(), Number());
         yield return new ReplicaStatusMessage(ShardState.Leading, Number(), Number(), Number(), Number()) { IsDiskFull = true };
-        yield return new ReplicaStatusMessage(ShardState.Fenced, Number(), Number(), Number(), Number());
+        yield return new ReplicaStatusMessage(ShardState.Fenced, Number(), Number(), Number(), Number()) { IsClockWrong = true };
         yield return new SnapshotRequest(Number(), Guid.NewGuid(), new Cluster.Storage.Snapshots.SnapshotPosition(random.Next(), Number()), Number(), Number());
         yield return new SnapshotAnswer(Number(), SnapshotOutcome.Chunk, new ReceivedBytes(records));
         yield return new SnapshotAnswer(Number(), SnapshotOutcome.Gone);

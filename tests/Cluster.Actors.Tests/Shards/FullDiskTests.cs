@@ -45,6 +45,27 @@ public sealed class FullDiskTests : ShardTestKit
         await follower.Client().SetUntilAcknowledged(0, "a", "1");
     }
 
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    public async Task A_full_leader_passes_over_a_voter_with_a_wrong_clock(int wrong)
+    {
+        using var shards = await LedByTheFirst(parked: false);
+        var clocks = shards.Nodes[wrong].Clocks!;
+        await Until(() =>
+        {
+            foreach (var peer in shards.Nodes.Where(node => node != shards.Nodes[wrong]))
+                clocks.HeardWall(peer.Id, clocks.Hybrid.MachineWall + 10_000_000);
+            clocks.SetNodes(shards.Nodes[wrong].Id, [.. shards.Nodes.Select(node => node.Id)], [], recordsAllowed: true);
+            clocks.Tick();
+            return clocks.IsWrong;
+        });
+
+        shards.Nodes[0].Files.IsNearlyFull = true;
+        await Until(() => shards.Leader == shards.Nodes[3 - wrong]);
+        await shards.Nodes[0].Client().SetUntilAcknowledged(0, "a", "1");
+    }
+
     private async Task<TestShards> LedByTheFirst(bool parked)
     {
         var soon = TimeSpan.FromMilliseconds(300);

@@ -25,18 +25,22 @@ internal sealed class ReplicaRegistry(int shard, Guid self, IShardPeers peers)
     private static readonly Heard Unheard = new(ShardState.CatchingUp, 0, 0, 0, 0, 0);
 
     private readonly record struct Heard(
-        ShardState State, long Applied, long Durable, long ApplyErrors, long Divergences, long At, bool IsDiskFull = false);
+        ShardState State, long Applied, long Durable, long ApplyErrors, long Divergences, long At,
+        bool IsDiskFull = false, bool IsClockWrong = false);
 
     /// <summary>Monotonic µs of the last <see cref="Publish"/>.</summary>
     public long PublishedAt { get; private set; }
+
+    /// <summary>Part of the status that this replica tells.</summary>
+    public bool IsOwnClockWrong { get; set; }
 
     /// <summary>Somebody may not have heard how this replica is: it is told with the next <see cref="Publish"/>.</summary>
     public void TellAgain() => _told = default;
 
     /// <summary>From the replica itself.</summary>
     public void Tell(Guid node, ReplicaStatusMessage status, long now) =>
-        _heard[node] =
-            new Heard(status.State, status.Applied, status.Durable, status.ApplyErrors, status.Divergences, now, status.IsDiskFull);
+        _heard[node] = new Heard(
+            status.State, status.Applied, status.Durable, status.ApplyErrors, status.Divergences, now, status.IsDiskFull, status.IsClockWrong);
 
     /// <summary>From its pulls and acks; also of one that is gone before it has said more of itself.</summary>
     public void Progress(Guid node, long applied, long durable, long now) =>
@@ -47,6 +51,9 @@ internal sealed class ReplicaRegistry(int shard, Guid self, IShardPeers peers)
 
     /// <summary>By its last status.</summary>
     public bool IsDiskFull(Guid node) => _heard.TryGetValue(node, out var heard) && heard.IsDiskFull;
+
+    /// <summary>By its last status.</summary>
+    public bool IsClockWrong(Guid node) => _heard.TryGetValue(node, out var heard) && heard.IsClockWrong;
 
     /// <summary>What an earlier leadership has sent is of the past. Since when the log is as long as it is stays true.</summary>
     public void BeginLeading() => _sent.Clear();
@@ -81,7 +88,8 @@ internal sealed class ReplicaRegistry(int shard, Guid self, IShardPeers peers)
         PublishedAt = now;
         bool leads = ownState == ShardState.Leading;
         var counters = cell.Counters;
-        var own = new Heard(ownState, cell.CommitLsn, cell.DurableLsn, counters.ApplyErrors, counters.Divergences, now, cell.IsDiskFull);
+        var own = new Heard(
+            ownState, cell.CommitLsn, cell.DurableLsn, counters.ApplyErrors, counters.Divergences, now, cell.IsDiskFull, IsOwnClockWrong);
         bool tell = final || now - _told.At >= RepeatMicros || own with { At = _told.At } != _told;
         if (tell) _told = own;
 
@@ -120,7 +128,11 @@ internal sealed class ReplicaRegistry(int shard, Guid self, IShardPeers peers)
     }
 
     private static ReplicaStatusMessage StatusOf(Heard own) =>
-        new(own.State, own.Applied, own.Durable, own.ApplyErrors, own.Divergences) { IsDiskFull = own.IsDiskFull };
+        new(own.State, own.Applied, own.Durable, own.ApplyErrors, own.Divergences)
+        {
+            IsDiskFull = own.IsDiskFull,
+            IsClockWrong = own.IsClockWrong,
+        };
 
     private static Guid[] LeavingVoters(ReplicaCore core) =>
         [.. core.CommittedConfiguration.Voters.Select(voter => voter.Node).Where(node => !core.Configuration.TryFind(node, out _))];

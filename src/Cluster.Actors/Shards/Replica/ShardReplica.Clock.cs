@@ -51,7 +51,13 @@ internal sealed partial class ShardReplica
             _clockDueAt = _repair.Continue(_ledTerm, now) || DueClockRecord() is not null ? now + ClockRetryMicros : long.MaxValue;
         }
 
-        _core.ClockJudged(clocks.IsWrong, now);
+        bool isWrong = clocks.IsWrong;
+        _core.ClockJudged(isWrong, now);
+        if (isWrong == _registry.IsOwnClockWrong) return;
+        _registry.IsOwnClockWrong = isWrong;
+        // A parked replica sends no status.
+        GoOn(now);
+        _registry.Publish(_cell, _core, ToldState(), now);
     }
 
     private Lsn? AppendClockIfDue(Term term)

@@ -90,7 +90,7 @@ internal sealed partial class ShardReplica
         int fewest = int.MaxValue;
         foreach (var voter in _core.Configuration.Voters)
         {
-            if (!_core.IsNear(voter.Node, now) || _registry.Leaves(voter.Node) || !isEligible(voter.Node)) continue;
+            if (!_core.IsNear(voter.Node, now) || Declines(voter.Node) || !isEligible(voter.Node)) continue;
             int leads = 0;
             for (int shard = 0; shard < _services.Directory.Shards; shard++)
                 if (_services.Directory[shard].Leadership.Leader == voter.Node) leads++;
@@ -99,6 +99,9 @@ internal sealed partial class ShardReplica
 
         return chosen;
     }
+
+    /// <summary>Writers would wait for a hand-over to that voter in vain.</summary>
+    private bool Declines(Guid voter) => _registry.Leaves(voter) || _registry.IsClockWrong(voter);
 
     private void Transfer(CommandBatch batch, Guid target, long now)
     {

@@ -93,8 +93,8 @@ internal sealed partial class ShardReplica
         }
 
         _placementDueAt = Math.Min(_placementDueAt, now + PlacementRetryMicros);
-        if (_registry.IsDiskFull(wanted)) return;
-        if (_registry.Leaves(wanted) || _core.IsTransferring || !IsCloseBehind(wanted, now) || !_services.Transfers.HandOvers.TryEnter()) return;
+        if (_registry.IsDiskFull(wanted) || Declines(wanted)) return;
+        if (_core.IsTransferring || !IsCloseBehind(wanted, now) || !_services.Transfers.HandOvers.TryEnter()) return;
         _handsBack = true;
         if (BeginTransfer(wanted, TransferReason.Requested, now) != TransferVerdict.Started) EndHandBack();
     }

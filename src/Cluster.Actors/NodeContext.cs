@@ -45,6 +45,13 @@ public sealed class NodeContext
 
     internal NodeAddresses Addresses { get; } = new();
 
+    /// <summary>Where messages for that node go.</summary>
+    internal string AddressOf(NodeEntry node) => InOwnScheme(Addresses.RemoteOf(node));
+
+    /// <summary>An address may have been stored before TLS was switched on or off. Akka throws at a scheme without a transport.</summary>
+    internal string InOwnScheme(string remote) =>
+        string.Concat(Contact.Self.Remote.AsSpan(0, Contact.Self.Remote.IndexOf(':') + 1), remote.AsSpan(remote.IndexOf(':') + 1));
+
     /// <summary>The links to other nodes, for operators.</summary>
     public LinkDirectory Links { get; } = new();
 

@@ -92,6 +92,33 @@ public class CertificateScenarios(ITestOutputHelper output)
         }
     }
 
+    [Fact]
+    public async Task Two_nodes_switch_TLS_off_without_errors_while_the_third_is_away()
+    {
+        using var folder = new Folder();
+        Certificates.Issue(folder.Path, days: 90);
+        using var cluster = new EncryptedNodes(folder.Path, 3);
+        await cluster.StartAsync();
+        await cluster.IsWholeAsync();
+        await Task.WhenAll(cluster.All.Select(node => node.KillAsync()));
+
+        using Member first = Plain(cluster.All[0]), second = Plain(cluster.All[1]);
+        try
+        {
+            await Task.WhenAll(first.StartAsync(), second.StartAsync());
+            await Poll.UntilAsync("both are up", async () =>
+                (await first.TopologyAsync()).Nodes.Count(node => node.Status == "up") == 2 ? null : "not so", Poll.Seldom);
+            Assert.Empty(first.Log.Find(0, " error "));
+            Assert.Empty(second.Log.Find(0, " error "));
+        }
+        finally
+        {
+            output.WriteLine(first.Log.Tail());
+        }
+
+        static Member Plain(Member node) => new(node.Name, node.Folder, node.RemotingPort);
+    }
+
     [Theory]
     [InlineData("DNS:other.example", "other.example", "")]
     [InlineData("DNS:cluster.internal", "", "mine.example")]

@@ -72,6 +72,23 @@ public sealed class ClockScenarios(ITestOutputHelper output) : IDisposable
             await RestartAsync(cluster.All[0], clocks[0], 0);
         });
 
+    [ClockTheory]
+    [MemberData(nameof(Offsets), -3_600)]
+    public async Task A_node_dials_again_although_its_clock_has_leapt_after_a_failed_connection(int offset)
+    {
+        using var seed = new Member("seed", Path.Combine(_folder.Path, "seed"), 0);
+        using var node = new Member(
+            "node", Path.Combine(_folder.Path, "node"), 0,
+            $"akka.cluster.seed-nodes=[\"akka.tcp://cluster@127.0.0.1:{seed.RemotingPort}\"]",
+            "akka.remote.retry-gate-closed-for=6s"); // so that the leap falls into the pause
+        var clock = new WallClock(node, _folder.Path);
+        node.Start();
+        await Poll.UntilAsync("it has tried its seed node", () => node.Log.Find(0, "waiting for a node").Length > 0);
+        clock.Set(offset);
+        await seed.StartAsync();
+        await Poll.UntilAsync("it has joined", () => node.Log.Find(0, "linked with seed").Length > 0);
+    }
+
     private static async Task RestartAsync(Member node, WallClock clock, int offset)
     {
         node.Process!.Send(Signal.Terminate);

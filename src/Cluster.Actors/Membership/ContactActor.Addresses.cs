@@ -31,6 +31,4 @@ public sealed partial class ContactActor
         foreach (string remote in message.Remotes.Take(topology.Nodes.Length).Except(ContactPoints()))
             if (remote != _settings.Self.Remote) At(remote).Tell(OwnInfo(isAnswer: false, Now), Self);
     }
-
-    private string AddressOf(NodeEntry node) => InOwnScheme(_node.Addresses.RemoteOf(node));
 }

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.Event;
+using Cluster.Actors.Remoting;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Topology;
 using Cluster.Actors.Wire;
@@ -42,6 +43,7 @@ public sealed partial class ContactActor : ReceiveActor, IWithTimers
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly Dictionary<Guid, (ContactInfo Info, long At)> _contacts = [];
     private readonly HashSet<string> _answered = [];
+    private readonly RetryGates _gates = new(Context.System);
     private readonly long _startedAt;
     private Phase _phase = Phase.Asking;
     private string _waiting = "";
@@ -96,6 +98,7 @@ public sealed partial class ContactActor : ReceiveActor, IWithTimers
     {
         if (_ended) return;
         long now = Now;
+        if (_gates.WasClockSetBack()) _gates.Open(ContactPoints());
         if (now - _probedAt >= (_phase == Phase.Settled ? SettledProbeEveryMicros : ProbeEveryMicros)) Probe(now);
 
         if (_phase == Phase.Asking && (EverybodyAnswered() || now - _startedAt >= _settings.IdentityWait.TotalMicroseconds))
@@ -179,19 +182,12 @@ public sealed partial class ContactActor : ReceiveActor, IWithTimers
         if (Topology is { } topology)
         {
             foreach (var node in topology.Nodes)
-                if (node.Remote != NodeEntry.NoAddress) remotes.Add(AddressOf(node));
+                if (node.Remote != NodeEntry.NoAddress) remotes.Add(_node.AddressOf(node));
         }
 
         foreach (var (_, contact) in _contacts) remotes.Add(contact.Info.Node.Remote);
         remotes.Remove(_settings.Self.Remote);
         return remotes;
-    }
-
-    /// <summary>Of an address on disk: encryption is switched on or off while no node runs.</summary>
-    private string InOwnScheme(string remote)
-    {
-        string own = _settings.Self.Remote;
-        return string.Concat(own.AsSpan(0, own.IndexOf("://", StringComparison.Ordinal)), remote.AsSpan(remote.IndexOf("://", StringComparison.Ordinal)));
     }
 
     private bool EverybodyAnswered() => !ContactPoints().Any(IsSilent);
@@ -319,7 +315,7 @@ public sealed partial class ContactActor : ReceiveActor, IWithTimers
         if (leader != _settings.Self.Id)
         {
             if (Topology.Find(leader.Value) is { } node && !message.Forwarded)
-                At(AddressOf(node)).Tell(message with { Forwarded = true }, Sender);
+                At(_node.AddressOf(node)).Tell(message with { Forwarded = true }, Sender);
             return;
         }
 
@@ -428,7 +424,7 @@ public sealed partial class ContactActor : ReceiveActor, IWithTimers
         return joined.ToImmutable();
     }
 
-    private static ActorSelection At(string remote) => Context.ActorSelection($"{remote}/user/node/{Name}");
+    private ActorSelection At(string remote) => Context.ActorSelection($"{_node.InOwnScheme(remote)}/user/node/{Name}");
 
     private void Report(string waiting)
     {

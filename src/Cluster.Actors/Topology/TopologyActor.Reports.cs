@@ -45,5 +45,5 @@ public sealed partial class TopologyActor
             _peers.ShardActor(shard)?.Tell(new ShardLedElsewhere(leader, members.Term), ActorRefs.NoSender);
     }
 
-    private ActorSelection At(NodeEntry node) => Context.ActorSelection($"{_node.Addresses.RemoteOf(node)}/user/node/{Name}");
+    private ActorSelection At(NodeEntry node) => Context.ActorSelection($"{_node.AddressOf(node)}/user/node/{Name}");
 }

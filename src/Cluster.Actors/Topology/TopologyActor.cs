@@ -165,10 +165,7 @@ public sealed partial class TopologyActor : ReceiveActor, IWithTimers
     private void TellPeers()
     {
         var peers = new List<PeerAddress>(_content.Nodes.Length);
-        // Encryption is switched on or off for all nodes at once, while none runs: until each has announced itself again the topology has the former scheme.
-        string scheme = AkkaCluster.Get(Context.System).SelfAddress.Protocol;
-        foreach (var node in _content.Nodes)
-            peers.Add(new PeerAddress(node.Id, node.Name, Address.Parse(_node.Addresses.RemoteOf(node)).WithProtocol(scheme)));
+        foreach (var node in _content.Nodes) peers.Add(new PeerAddress(node.Id, node.Name, Address.Parse(_node.AddressOf(node))));
         _gate.Tell(new PeersChanged(peers));
     }
 

@@ -14,7 +14,6 @@ internal sealed partial class ReplyRound
     /// <summary>As <see cref="Write"/>, but the caller drops the round. It ends early if the sink closes.</summary>
     public async ValueTask StreamAsync(ReplySink sink)
     {
-        int watch = 0;
         for (int at = 0; at < _plans.Count && !sink.IsClosed; at++)
         {
             var plan = _plans[at];
@@ -27,7 +26,7 @@ internal sealed partial class ReplyRound
                 if (sink.IsClosed) return;
                 var output = new RespOutput(sink.Buffer, Protocol);
                 var nested = plan.Kind == PlanKind.Nested ? BeginNested(ref output, plan) : null;
-                if (plan.Kind != PlanKind.Nested) WritePlan(ref output, plan, ref watch);
+                if (plan.Kind != PlanKind.Nested) WritePlan(ref output, plan);
                 output.Flush();
                 if (nested is not null) await nested.StreamAsync(sink).ConfigureAwait(false);
                 for (int i = 0; i < PartsOf(plan); i++) FreeIfLast(PartOf(plan, i));

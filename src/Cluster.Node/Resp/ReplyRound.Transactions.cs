@@ -59,20 +59,26 @@ internal sealed partial class ReplyRound
         _plans.Add(new Plan(PlanKind.Nested, _parts.Count - 1, _nested.Count - 1));
     }
 
-    /// <summary>A watch that failed keeps no token: the transaction that it was for does not take place.</summary>
-    private void WriteWatches(ref RespOutput output, Plan plan, ref int watch)
+    /// <summary>
+    /// EXEC needs the tokens whether or not the reply to WATCH is written. A watch that failed gets none, so its transaction fails.
+    /// WATCH seals its round, so its parts are the last ones.
+    /// </summary>
+    public void KeepWatchTokens()
     {
-        int first = watch;
-        watch += plan.Count;
-        var parts = System.Runtime.InteropServices.CollectionsMarshal.AsSpan(_parts).Slice(plan.From, plan.Count);
-        if (WriteFailure(ref output, parts, plan.Kind)) return;
-        for (int i = 0; i < parts.Length; i++)
+        for (int i = 0; i < _watches.Count; i++)
         {
-            var token = _batches[parts[i].Batch].ReplyBytes(parts[i].Index);
-            if (token.Length == WatchToken.Bytes) _watches[first + i].Token = WatchToken.Read(token);
+            var part = _parts[_parts.Count - _watches.Count + i];
+            var batch = _batches[part.Batch];
+            if (batch.ReplyTo(part.Index) is { Kind: ReplyKind.Bulk, Length: WatchToken.Bytes })
+                _watches[i].Token = WatchToken.Read(batch.ReplyBytes(part.Index));
         }
+    }
 
-        output.Ok();
+    private void WriteWatches(ref RespOutput output, Plan plan)
+    {
+        KeepWatchTokens();
+        var parts = System.Runtime.InteropServices.CollectionsMarshal.AsSpan(_parts).Slice(plan.From, plan.Count);
+        if (!WriteFailure(ref output, parts, plan.Kind)) output.Ok();
     }
 
     /// <summary>Writes the head of the reply to EXEC. Returns the round whose replies follow; null if that was all.</summary>

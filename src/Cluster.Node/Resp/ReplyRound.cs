@@ -210,11 +210,10 @@ internal sealed partial class ReplyRound(ConnectionLane lane) : IBatchOwner
 
     private void WriteAll(ref RespOutput output)
     {
-        int watch = 0;
-        foreach (var plan in _plans) WritePlan(ref output, plan, ref watch);
+        foreach (var plan in _plans) WritePlan(ref output, plan);
     }
 
-    private void WritePlan(ref RespOutput output, Plan plan, ref int watch)
+    private void WritePlan(ref RespOutput output, Plan plan)
     {
         switch (plan.Kind)
         {
@@ -230,7 +229,7 @@ internal sealed partial class ReplyRound(ConnectionLane lane) : IBatchOwner
                 else WriteOne(ref output, _batches[plan.From], plan.Count);
                 break;
             case PlanKind.Watches:
-                WriteWatches(ref output, plan, ref watch);
+                WriteWatches(ref output, plan);
                 break;
             case PlanKind.Scan:
                 WriteScan(ref output, plan);
@@ -242,6 +241,15 @@ internal sealed partial class ReplyRound(ConnectionLane lane) : IBatchOwner
                 WriteParts(ref output, plan);
                 break;
         }
+    }
+
+    /// <summary>Of a complete round: a shard has failed a command for another reason than a mistake in it.</summary>
+    public bool HasUnserved()
+    {
+        foreach (var batch in _batches)
+            for (int i = 0; i < batch.Count; i++)
+                if (batch.ReplyTo(i).Kind == ReplyKind.Error && !batch.ReplyBytes(i).StartsWith("ERR "u8)) return true;
+        return false;
     }
 
     /// <summary>Releases what the round holds; nobody is there to read the replies.</summary>

@@ -26,7 +26,7 @@ internal sealed partial class RespConnection
             _window.Complete(round.Cost, round.CostInFlight, round.Millis);
             try
             {
-                if (_sink.IsClosed) round.Drop();
+                if (_sink.IsClosed) DropUnread(round);
                 else if (_lane.HasChainEnded || round.ReplyBytes > ReplySink.SliceBytes) await StreamAsync(round).ConfigureAwait(false);
                 else round.Write(_sink.Buffer);
             }
@@ -58,6 +58,18 @@ internal sealed partial class RespConnection
     {
         if (_lane.HasChainEnded && _head >= _orderedUntil) await OrderDeferredAsync().ConfigureAwait(false);
         await round.StreamAsync(_sink).ConfigureAwait(false);
+        if (_sink.IsClosed) DropUnread(round);
+        else round.Drop();
+    }
+
+    /// <summary>
+    /// The client is gone, but its pipeline runs on. A command that was not served ends it: the rest would wait out an outage, one
+    /// time-out for each round, and then overwrite newer writes.
+    /// </summary>
+    private void DropUnread(ReplyRound round)
+    {
+        round.KeepWatchTokens();
+        if (round.HasUnserved()) Abandon();
         round.Drop();
     }
 

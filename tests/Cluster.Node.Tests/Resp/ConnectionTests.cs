@@ -1,4 +1,5 @@
 using System.Text;
+using Cluster.Node.Resp;
 using Xunit;
 
 namespace Cluster.Node.Tests.Resp;
@@ -135,6 +136,40 @@ public class ConnectionTests
         await client.Ended;
         await using var reader = new RespClient(shards);
         Assert.Equal(last, await reader.CallAsync("GET", "hello"));
+    }
+
+    [Fact]
+    public async Task A_watched_transaction_runs_in_its_place_whenever_the_client_goes()
+    {
+        await using var shards = new LiveShards(1);
+        await using var reader = shards.Connect();
+        Assert.Equal("+OK", await reader.CallAsync("SET", "large", new string('x', 2 * ReplySink.SliceBytes)));
+        foreach (string before in (string[])["PING", "WATCH to", "GET large"])
+        {
+            await reader.CallAsync("MSET", "from", "1", "to", "0");
+            await using var client = shards.Connect();
+            client.CloseInput();
+            await client.SendAsync($"{before}\r\nWATCH from to\r\nMULTI\r\nSET to 1\r\nEXEC\r\nDEL from\r\n");
+            client.CloseOutput();
+            await client.Ended;
+            Assert.Equal("*2|$-1|$1|1", await reader.CallAsync("MGET", "from", "to"));
+        }
+    }
+
+    [Theory]
+    [InlineData("CLUSTERDOWN no leader", false)]
+    [InlineData("UNKNOWN outcome unknown", false)]
+    [InlineData("ERR value is not an integer", true)]
+    public async Task The_backlog_of_a_client_that_is_gone_does_not_outlast_an_outage(string error, bool runsOn)
+    {
+        const int commands = 50_000;
+        var shards = new FakeShards(1) { ErrorOf = _ => Encoding.ASCII.GetBytes(error) };
+        await using var client = new RespClient(shards);
+        client.CloseInput();
+        await client.SendAsync("WATCH k\r\n" + string.Concat(Enumerable.Repeat("INCR k\r\n", commands)));
+        client.CloseOutput();
+        await client.Ended;
+        Assert.Equal(runsOn, shards.Batches.Sum(batch => batch.Commands) > commands);
     }
 
     [Fact]

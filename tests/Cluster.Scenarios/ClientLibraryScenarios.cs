@@ -53,7 +53,8 @@ public sealed class ClientLibraryScenarios(ITestOutputHelper output) : IDisposab
     private void Connect(int[] ports, bool withPlain)
     {
         void Add(string name, IClientLibrary library) => _sessions.Add(new LibrarySession(name, library));
-        Add("StackExchange.Redis cluster", new StackExchangeClient(string.Join(',', ports.Select(port => $"127.0.0.1:{port}"))));
+        string nodes = string.Join(',', ports.Select(port => $"127.0.0.1:{port}"));
+        Add("StackExchange.Redis cluster", new StackExchangeClient($"{nodes},name=session:per-node"));
         Add("ioredis cluster", new ScriptedClient("node", "session.js", "ioredis-cluster", ports));
         Add("redis-py cluster", new ScriptedClient(LibrariesTheoryAttribute.Python, "session.py", "cluster", ports));
         Add("redis-cli", new RedisCli(ports[0]));
@@ -96,6 +97,9 @@ public sealed class ClientLibraryScenarios(ITestOutputHelper output) : IDisposab
             bool mayRepeat = await TermsAsync(node) != termsWhenEmpty;
             Assert.Equal(written, (mayRepeat ? keys.Distinct() : keys).Order(StringComparer.Ordinal));
         }
+
+        using var unnamed = await StackExchange.Redis.ConnectionMultiplexer.ConnectAsync($"127.0.0.1:{node.RespPort}");
+        Assert.Empty(written.Except(unnamed.GetServer("127.0.0.1", node.RespPort).Keys().Select(key => key.ToString())));
 
         using var tool = new RedisCli(node.RespPort);
         Assert.Contains($" {written.Length} keys in 3 ", await tool.RunAsync("--cluster", "info", $"127.0.0.1:{node.RespPort}"));

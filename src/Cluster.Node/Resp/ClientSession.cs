@@ -50,7 +50,10 @@ internal sealed class ClientSession(long id, EndPoint? remote, EndPoint? local)
     /// <summary>When it connected, or last sent CLUSTER NODES: <see cref="Environment.TickCount64"/>.</summary>
     public long MapSeenAt { get; set; } = Environment.TickCount64;
 
-    public bool HasNodeScope => Scope == KeyScope.Auto ? BeganWithNodes || IsNamedPerNode : Scope == KeyScope.Node;
+    public bool HasNodeScope => Scope == KeyScope.Auto ? IsNamedPerNode : Scope == KeyScope.Node;
+
+    /// <summary>Counts also follow a guess. SCAN never does: a program that lists the keys of one node would miss the others.</summary>
+    public bool CountsPerNode => HasNodeScope || (Scope == KeyScope.Auto && BeganWithNodes);
 
     /// <summary>2, or 3 after HELLO 3.</summary>
     public int Protocol { get; set; } = 2;

@@ -3,7 +3,7 @@ namespace Cluster.Node.Resp;
 /// <summary>Which keys DBSIZE, SCAN and INFO keyspace cover.</summary>
 public enum KeyScope
 {
-    /// <summary><see cref="Node"/> for a connection that introduces itself as a cluster client, else <see cref="Cluster"/>.</summary>
+    /// <summary><see cref="Node"/> for a connection that is named as a cluster client, else <see cref="Cluster"/>.</summary>
     Auto,
 
     /// <summary>All shards: for clients that ask one node.</summary>

@@ -28,13 +28,13 @@ public sealed class KeyScopeTests : IAsyncLifetime
     [InlineData(KeyScope.Auto, "PING", 3)]
     [InlineData(KeyScope.Auto, "CLUSTER SLOTS", 3)]
     [InlineData(KeyScope.Auto, "GET a,CLUSTER NODES", 3)]
-    [InlineData(KeyScope.Auto, "CLUSTER NODES,GET a,CLUSTER NODES", 1)]
+    [InlineData(KeyScope.Auto, "CLUSTER NODES,GET a,CLUSTER NODES", 1, 3)]
     [InlineData(KeyScope.Auto, "CLIENT SETNAME app:per-node", 1)]
     [InlineData(KeyScope.Auto, "CLUSTER SCOPE node", 1)]
     [InlineData(KeyScope.Cluster, "CLUSTER NODES", 3)]
     [InlineData(KeyScope.Node, "PING", 1)]
     [InlineData(KeyScope.Node, "CLUSTER SCOPE cluster", 3)]
-    public async Task Each_node_lists_all_keys_or_only_its_own(KeyScope setting, string greeting, int times)
+    public async Task Each_node_lists_all_keys_or_only_its_own(KeyScope setting, string greeting, int times, int? listed = null)
     {
         int size = 0;
         var seen = new List<string>();
@@ -48,7 +48,7 @@ public sealed class KeyScopeTests : IAsyncLifetime
         }
 
         Assert.Equal(times * Keys.Length, size);
-        Assert.Equal(Keys.SelectMany(key => Enumerable.Repeat(key, times)), seen.Order(StringComparer.Ordinal));
+        Assert.Equal(Keys.SelectMany(key => Enumerable.Repeat(key, listed ?? times)), seen.Order(StringComparer.Ordinal));
     }
 
     [Theory]

@@ -142,7 +142,7 @@ internal static class InfoCommand
         long keys = 0, expiring = 0;
         for (int shard = 0; shard < directory.Shards; shard++)
         {
-            if (!directory[shard].HasLocalReplica || (router.Session.HasNodeScope && !router.Leads(shard))) continue;
+            if (!directory[shard].HasLocalReplica || (router.Session.CountsPerNode && !router.Leads(shard))) continue;
             keys += directory[shard].Keys;
             expiring += directory[shard].ExpiringKeys;
         }

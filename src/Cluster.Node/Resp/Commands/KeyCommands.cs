@@ -52,7 +52,7 @@ internal static class KeyCommands
 
     public static void Size(CommandRouter router, CommandArguments arguments)
     {
-        PerShard(router, CommandKind.Count, read: true, onlyLed: router.Session.HasNodeScope);
+        PerShard(router, CommandKind.Count, read: true, onlyLed: router.Session.CountsPerNode);
         router.Round.EndSum();
     }
 

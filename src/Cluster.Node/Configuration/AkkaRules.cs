@@ -12,6 +12,7 @@ namespace Cluster.Node.Configuration;
 internal sealed class AkkaRules(SettingsReader reader)
 {
     private const string Phases = "akka.coordinated-shutdown.phases";
+    private const string Identifiers = "akka.actor.serialization-identifiers.";
 
     private static readonly string[] Levels = ["OFF", "ERROR", "WARNING", "INFO", "DEBUG"];
 
@@ -30,6 +31,14 @@ internal sealed class AkkaRules(SettingsReader reader)
         // Akka only warns of a serializer whose type it does not find.
         if (key.StartsWith("akka.actor.serializers.", StringComparison.Ordinal) && TypeOf(reader.Text(key)) is { } serializer)
             Require(key, serializer.IsSubclassOf(typeof(Akka.Serialization.Serializer)), "a serializer's type");
+
+        if (key.StartsWith(Identifiers, StringComparison.Ordinal))
+        {
+            Require(key, TypeOf(key[Identifiers.Length..].Trim('"')) is not null, "a number for a type that exists");
+            reader.Integer(key, int.MinValue, int.MaxValue);
+        }
+
+        if (name == "thread-count") reader.Integer(key, 1, int.MaxValue);
 
         var usual = AkkaKeys.Defaults.GetValue(key) ?? SettingsLoader.Reference.GetValue(key) ?? AkkaKeys.Defaults.GetValue(Model(key));
         if (usual is null) CheckUnlisted(key);
@@ -181,7 +190,7 @@ internal sealed class AkkaRules(SettingsReader reader)
     }
 
     private static bool MustBePositive(string name) => name.EndsWith("-interval", StringComparison.Ordinal) || name is "threshold"
-        or "max-sample-size" or "min-std-deviation" or "monitored-by-nr-of-members" or "tick-duration" or "thread-count"
+        or "max-sample-size" or "min-std-deviation" or "monitored-by-nr-of-members" or "tick-duration"
         or "startup-timeout" or "logger-startup-timeout" or "creation-timeout" or "connection-timeout" or "handshake-timeout"
         or "max-concurrent-recoveries" or "recovery-event-timeout" or "call-timeout" or "window-size" or "max-old-writers"
         or "prune-gossip-tombstones-after";

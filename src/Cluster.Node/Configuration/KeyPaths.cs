@@ -14,6 +14,21 @@ internal static class KeyPaths
         return paths;
     }
 
+    /// <summary>A copy without these keys.</summary>
+    public static Config Without(Config config, HashSet<string> paths)
+    {
+        return Copy("", config.Root).ToConfig();
+
+        HoconValue Copy(string prefix, HoconValue value)
+        {
+            if (!value.IsObject()) return value;
+            var kept = new HoconObject();
+            foreach (var (key, child) in value.GetObject().Items)
+                if (!paths.Contains(prefix + Element(key))) kept.Items[key] = Copy(prefix + Element(key) + ".", child);
+            return new HoconValue { Values = { kept } };
+        }
+    }
+
     private static void Collect(string path, HoconValue value, List<string> paths, bool withEmptyGroups)
     {
         if (!value.IsObject() || (withEmptyGroups && value.IsEmpty))

@@ -51,15 +51,13 @@ public static class SettingsLoader
         var warnings = new List<string>();
         foreach (var layer in layers) CheckKeys(layer, warnings);
 
-        var merged = Config.Empty;
-        foreach (var layer in layers) merged = merged.SafeWithFallback(layer.Config);
-        string[] akkaKeys = [.. KeyPaths.Of(merged, withEmptyGroups: true).Where(key => key.StartsWith("akka.", StringComparison.Ordinal))];
-        merged = AkkaSpellings.Translate(merged, akkaKeys).SafeWithFallback(Reference);
+        var given = Config.Empty;
+        foreach (var layer in layers) given = given.SafeWithFallback(layer.Config);
 
-        var reader = new SettingsReader(merged, layers) { Warnings = warnings };
+        var reader = new SettingsReader(given.SafeWithFallback(Reference), layers) { Warnings = warnings };
         PathRules.Check(reader);
         var settings = Read(reader);
-        Array.ForEach([.. akkaKeys.Except(reader.KeysRead)], new AkkaRules(reader).Check);
+        var merged = AkkaOverrides.Apply(given, layers, reader, settings.EnableSsl);
         PersistenceRules.Check(reader, settings.DataDir);
         keysRead = reader.KeysRead;
         SettingsRules.Check(settings, warnings);
@@ -70,6 +68,9 @@ public static class SettingsLoader
             {SecretKey} = ""
             {RespPasswordKey} = ""
             {TlsPasswordKey} = ""
+            cluster.archive.access-key = ""
+            cluster.archive.secret-key = ""
+            cluster.archive.heartbeat-url = ""
             {EnableSslKey} = {(settings.EnableSsl ? "on" : "off")}
             """).WithFallback(PersistenceFolders(merged, settings.DataDir)).WithFallback(merged);
         // One tree: Akka would merge a chain of fallbacks anew for every section that it reads.

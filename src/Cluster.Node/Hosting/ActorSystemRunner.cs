@@ -38,6 +38,9 @@ internal sealed class ActorSystemRunner(ClusterSettings settings, Config config,
     public ActorSystem Open()
     {
         if (settings.EnableSsl) _remotingCertificate = new RemotingCertificate(_config, certificate, _log);
+
+        // akka.log-config-on-start would print it.
+        _config = KeyPaths.Without(_config, ["akka.remote.dot-netty.tcp.ssl.certificate.password"]);
         return _system = Create();
     }
 

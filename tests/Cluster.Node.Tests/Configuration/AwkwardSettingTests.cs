@@ -7,7 +7,6 @@ namespace Cluster.Node.Tests.Configuration;
 public class AwkwardSettingTests
 {
     [Theory]
-    [InlineData("akka.loglevel=verbose")]
     [InlineData("akka.stdout-loglevel=[INFO]")]
     [InlineData("akka.actor=1")]
     [InlineData("akka.actor.provider=local")]
@@ -32,10 +31,26 @@ public class AwkwardSettingTests
     [InlineData("akka.coordinated-shutdown.phases.service-stop.timeout=x")]
     [InlineData("akka.actor.deployment.a.router=x")]
     [InlineData("akka.actor.serializers.x=System.String")]
+    [InlineData("akka.remote.dot-netty.tcp.batching.enabled=yes")]
+    [InlineData("akka.actor.internal-dispatcher.dedicated-thread-pool.thread-count=auto")]
+    [InlineData("akka.actor.serialization-identifiers.\"Akka.Serialization.DefaultJsonSerializer, Akka\"=1")]
+    public void A_value_that_Akka_would_fail_on_or_misread_gets_a_warning_and_its_default(string definition)
+    {
+        string key = definition.Split('=')[0];
+        var loaded = SettingsLoader.Load([], [definition, "akka.cluster.seed-node-timeout=7s"], null);
+        Assert.Contains(loaded.Warnings, warning => warning.StartsWith($"-D {key}: expected ") && warning.EndsWith("is ignored"));
+        Assert.Equal(Load("cluster.shards=3").AkkaConfig.GetValue(key)?.ToString(), loaded.AkkaConfig.GetValue(key)?.ToString());
+        Assert.Equal("7s", loaded.AkkaConfig.GetString("akka.cluster.seed-node-timeout"));
+    }
+
+    [Theory]
+    [InlineData("akka.remote.untrusted-mode=yes")]
+    [InlineData("akka.remote.dot-netty.tcp.public-port=x")]
+    [InlineData("akka.loglevel=verbose")]
     [InlineData("cluster.write-timeout=5,000")]
     [InlineData("cluster.write-timeout=NaN")]
     [InlineData("cluster.wal-keep-bytes=16777217TiB")]
-    public void A_value_that_Akka_would_fail_on_or_misread_is_refused_by_key(string definition) =>
+    public void A_wrong_value_that_no_default_can_replace_is_refused_by_key(string definition) =>
         Assert.StartsWith($"-D {definition.Split('=')[0]}: expected ", Assert.Throws<SettingsException>(() => Load(definition)).Message);
 
     [Theory]
@@ -112,6 +127,24 @@ public class AwkwardSettingTests
         Assert.Equal(2, await node.ExitCodeAsync());
         Assert.Contains("check the akka.* settings", node.Errors);
         Assert.DoesNotContain("   at ", node.Errors);
+    }
+
+    [Fact]
+    public async Task The_logged_configuration_holds_no_credential()
+    {
+        using var folder = new TemporaryFolder();
+        string[] keys =
+        [
+            "cluster.secret", "cluster.resp.password", "cluster.archive.access-key", "cluster.archive.secret-key",
+            "akka.remote.dot-netty.tcp.ssl.certificate.password",
+        ];
+        using var node = NodeProcess.StartNode(
+            folder.Path, ["akka.log-config-on-start=on", .. keys.Select(key => $"{key}=\"hunter2-0123456789\"")]);
+        await node.ReadyAsync();
+        node.Terminate();
+        Assert.Equal(0, await node.ExitCodeAsync());
+        Assert.Contains("secret-key", node.Errors);
+        Assert.DoesNotContain("hunter2", node.Errors);
     }
 
     private static LoadedSettings Load(string definition) => SettingsLoader.Load([], [definition], null);

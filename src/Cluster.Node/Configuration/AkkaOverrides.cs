@@ -1,0 +1,50 @@
+using Akka.Configuration;
+
+namespace Cluster.Node.Configuration;
+
+/// <summary>
+/// Keeps wrong akka.* values away from Akka. Released nodes ran with many of them, so such a value gets a warning and its default.
+/// Only a value that says where the node is, what it logs or whom it trusts ends the start.
+/// </summary>
+internal static class AkkaOverrides
+{
+    private const string Tcp = "akka.remote.dot-netty.tcp.";
+
+    /// <summary>The user's settings without the wrong akka.* values, over reference.conf.</summary>
+    /// <param name="own">Has read the node's own settings, and takes the warnings.</param>
+    public static Config Apply(Config given, IReadOnlyList<ConfigLayer> layers, SettingsReader own, bool usesTls)
+    {
+        // A value may name a section that loses a key, so the rest is checked again.
+        while (true)
+        {
+            string[] keys = [.. KeyPaths.Of(given, withEmptyGroups: true).Where(key => key.StartsWith("akka.", StringComparison.Ordinal))];
+            var merged = AkkaSpellings.Translate(given, keys).SafeWithFallback(SettingsLoader.Reference);
+            var reader = new SettingsReader(merged, layers);
+            var wrong = new HashSet<string>();
+            foreach (string key in keys.Except(own.KeysRead))
+            {
+                try
+                {
+                    new AkkaRules(reader).Check(key);
+                }
+                catch (SettingsException e) when (!IsEssential(key, usesTls))
+                {
+                    own.Warnings.Add($"{e.Message}; the setting is ignored");
+                    wrong.Add(key);
+                }
+            }
+
+            if (wrong.Count == 0)
+            {
+                own.Warnings.AddRange(reader.Warnings);
+                return merged;
+            }
+
+            given = KeyPaths.Without(given, wrong);
+        }
+    }
+
+    private static bool IsEssential(string key, bool usesTls) =>
+        key is "akka.loglevel" or "akka.remote.untrusted-mode" or Tcp + "public-hostname" or Tcp + "public-port"
+        || (usesTls && key.StartsWith(Tcp + "ssl", StringComparison.Ordinal));
+}

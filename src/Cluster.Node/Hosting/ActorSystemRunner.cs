@@ -54,7 +54,7 @@ internal sealed class ActorSystemRunner(ClusterSettings settings, Config config,
     /// <summary>Any thread: this ActorSystem is of no use any more.</summary>
     public void Rebuild(string reason) => _rebuild.TrySetResult(reason);
 
-    /// <summary>Leaves the cluster and ends the ActorSystem, within the time given.</summary>
+    /// <summary>Leaves the cluster, for no longer than the time given, and ends the ActorSystem.</summary>
     public async Task StopAsync(TimeSpan timeout)
     {
         await _stop.CancelAsync().ConfigureAwait(false);
@@ -64,6 +64,10 @@ internal sealed class ActorSystemRunner(ClusterSettings settings, Config config,
         var leaving = CoordinatedShutdown.Get(_system).Run(CoordinatedShutdown.ClusterLeavingReason.Instance);
         await Task.WhenAny(leaving, Task.Delay(timeout)).ConfigureAwait(false);
         if (!leaving.IsCompleted) _log.LogWarning("the others have not confirmed the leave within {Seconds} s; the node ends without it", timeout.TotalSeconds);
+
+        // Akka would wait longer: its actors would use shards that are closed, and an embedded node would keep its port.
+        if (!_system.WhenTerminated.IsCompleted) ((ExtendedActorSystem)_system).Abort();
+        await Task.WhenAny(_system.WhenTerminated, Task.Delay(TerminateTimeout)).ConfigureAwait(false);
     }
 
     private async Task KeepAsync(ActorSystem system)
@@ -80,16 +84,19 @@ internal sealed class ActorSystemRunner(ClusterSettings settings, Config config,
             await Task.WhenAny(TerminateWithoutLeave(system), Task.Delay(TerminateTimeout)).ConfigureAwait(false);
             if (TimeProvider.System.GetElapsedTime(since) > Settled) pause = ShortestPause;
             if (!await PauseAsync(pause).ConfigureAwait(false)) return;
-            pause = pause * 2 < LongestPause ? pause * 2 : LongestPause;
+            pause = Doubled(pause);
             while (!TryCreate(out system!))
             {
                 // A system that started without the node's actors holds the port that the next one needs.
                 if (system is not null)
                     await Task.WhenAny(TerminateWithoutLeave(system), Task.Delay(TerminateTimeout)).ConfigureAwait(false);
                 if (!await PauseAsync(pause).ConfigureAwait(false)) return;
+                pause = Doubled(pause);
             }
         }
     }
+
+    private static TimeSpan Doubled(TimeSpan pause) => pause * 2 < LongestPause ? pause * 2 : LongestPause;
 
     /// <summary>Nobody would confirm a leave: skips the phases that ask for it, and with them their time-outs.</summary>
     private static Task TerminateWithoutLeave(ActorSystem system) => system.WhenTerminated.IsCompleted

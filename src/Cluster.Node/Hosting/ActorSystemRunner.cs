@@ -30,7 +30,7 @@ internal sealed class ActorSystemRunner(ClusterSettings settings, Config config,
     private readonly CancellationTokenSource _stop = new();
     private volatile TaskCompletionSource<string> _rebuild = NewRebuild();
     private ActorSystem? _system;
-    private Task _running = Task.CompletedTask;
+    private Task? _running;
     private RemotingCertificate? _remotingCertificate;
 
     /// <summary>Builds the first ActorSystem, still without the node's actors.</summary>
@@ -58,10 +58,12 @@ internal sealed class ActorSystemRunner(ClusterSettings settings, Config config,
     public async Task StopAsync(TimeSpan timeout)
     {
         await _stop.CancelAsync().ConfigureAwait(false);
-        await _running.ConfigureAwait(false);
+        if (_running is not null) await _running.ConfigureAwait(false);
         _remotingCertificate?.Dispose();
         if (_system is null) return;
-        var leaving = CoordinatedShutdown.Get(_system).Run(CoordinatedShutdown.ClusterLeavingReason.Instance);
+        var leaving = _running is null
+            ? TerminateWithoutLeave(_system) // it has never joined
+            : CoordinatedShutdown.Get(_system).Run(CoordinatedShutdown.ClusterLeavingReason.Instance);
         await Task.WhenAny(leaving, Task.Delay(timeout)).ConfigureAwait(false);
         if (!leaving.IsCompleted) _log.LogWarning("the others have not confirmed the leave within {Seconds} s; the node ends without it", timeout.TotalSeconds);
 

@@ -92,6 +92,7 @@ internal sealed partial class NodeProcess : IDisposable
             RedirectStandardError = true,
             UseShellExecute = false,
         };
+        start.Environment.TryAdd("DOTNET_TieredPGO", "0"); // these nodes live too briefly to gain what profiling costs
         foreach (var (name, value) in variables)
             if (value is not null) start.Environment[name] = value;
         foreach (string argument in arguments) start.ArgumentList.Add(argument);

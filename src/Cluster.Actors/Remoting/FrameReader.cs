@@ -19,7 +19,7 @@ internal sealed class FrameReader
     private const int FramesPerTurn = 16;
 
     private readonly Stream _stream;
-    private readonly int _frameBytesMax;
+    private readonly BufferBudget _budget;
     private readonly IHandleEventListener _listener;
     private readonly MessageDispatcher _dispatcher;
     private readonly Action<Exception?> _ended;
@@ -31,9 +31,10 @@ internal sealed class FrameReader
     private int _end;
 
     /// <param name="ended">Called once, behind the last frame. Null: the peer has closed the connection.</param>
-    public FrameReader(Stream stream, int frameBytesMax, IHandleEventListener listener, MessageDispatcher dispatcher, Action<Exception?> ended)
+    public FrameReader(
+        Stream stream, BufferBudget budget, IHandleEventListener listener, MessageDispatcher dispatcher, Action<Exception?> ended)
     {
-        (_stream, _frameBytesMax, _listener, _dispatcher, _ended) = (stream, frameBytesMax, listener, dispatcher, ended);
+        (_stream, _budget, _listener, _dispatcher, _ended) = (stream, budget, listener, dispatcher, ended);
         _run = Run;
     }
 
@@ -43,11 +44,11 @@ internal sealed class FrameReader
     {
         try
         {
-            if (!ReadAvailable()) _ended(null);
+            if (!ReadAvailable()) End(null);
         }
         catch (Exception e)
         {
-            _ended(e);
+            End(e);
         }
     }
 
@@ -85,8 +86,8 @@ internal sealed class FrameReader
     {
         var unread = _buffer.AsSpan(_start.._end);
         if (!BinaryPrimitives.TryReadUInt32LittleEndian(unread, out uint length)) return false;
-        if (length == 0 || length > _frameBytesMax)
-            throw new InvalidDataException($"it sent a frame of {length} bytes; maximum-frame-size is {_frameBytesMax}");
+        if (length == 0 || length > _budget.FrameBytesMax)
+            throw new InvalidDataException($"it sent a frame of {length} bytes; maximum-frame-size is {_budget.FrameBytesMax}");
         if (unread.Length - sizeof(int) < length) return false;
         var frame = unread.Slice(sizeof(int), (int)length);
         FrameFilter.Check(frame);
@@ -95,11 +96,24 @@ internal sealed class FrameReader
         return true;
     }
 
+    private void End(Exception? cause)
+    {
+        Replace(0);
+        _ended(cause);
+    }
+
+    /// <summary>Votes, heartbeats and small writes fit into a buffer that is kept, so they need nothing of the budget.</summary>
+    private void Replace(int bytes)
+    {
+        _budget.Take(Math.Max(bytes, BufferBytesKept) - Math.Max(_buffer.Length, BufferBytesKept));
+        _buffer = new byte[bytes];
+    }
+
     private void MakeRoom()
     {
         var unread = _buffer.AsSpan(_start.._end);
-        if (unread.Length == _buffer.Length) _buffer = new byte[Math.Min(2L * _buffer.Length, _frameBytesMax + sizeof(int))];
-        else if (unread.IsEmpty && _buffer.Length > BufferBytesKept) _buffer = new byte[BufferBytesKept];
+        if (unread.Length == _buffer.Length) Replace((int)Math.Min(2L * _buffer.Length, _budget.FrameBytesMax + sizeof(int)));
+        else if (unread.IsEmpty && _buffer.Length > BufferBytesKept) Replace(BufferBytesKept);
         else if (_start == 0) return;
         unread.CopyTo(_buffer);
         (_start, _end) = (0, unread.Length);

@@ -33,20 +33,20 @@ internal sealed class SocketAssociation : AssociationHandle
 
     /// <summary>Serves the connection and closes it. Returns what ended it, or null for an orderly end.</summary>
     /// <param name="patience">Remoting may have given up before the connection stood. Then it never takes it.</param>
-    public async Task<Exception?> RunAsync(int frameBytesMax, MessageDispatcher dispatcher, TimeSpan patience, CancellationToken stopping)
+    public async Task<Exception?> RunAsync(BufferBudget budget, MessageDispatcher dispatcher, TimeSpan patience, CancellationToken stopping)
     {
         using var stream = _stream;
         using var stop = stopping.Register(Close);
-        _ = ReadAsync(frameBytesMax, dispatcher);
+        _ = ReadAsync(budget, dispatcher);
         await Task.WhenAny(ReadHandlerSource.Task, Task.Delay(patience, stopping)).ConfigureAwait(false);
         if (!ReadHandlerSource.Task.IsCompleted) Close();
         return await _ended.Task.ConfigureAwait(false);
     }
 
-    private async Task ReadAsync(int frameBytesMax, MessageDispatcher dispatcher)
+    private async Task ReadAsync(BufferBudget budget, MessageDispatcher dispatcher)
     {
         var listener = await ReadHandlerSource.Task.ConfigureAwait(false);
-        new FrameReader(_stream, frameBytesMax, listener, dispatcher, cause =>
+        new FrameReader(_stream, budget, listener, dispatcher, cause =>
         {
             End(cause);
             listener.Notify(new Disassociated(DisassociateInfo.Unknown));

@@ -29,6 +29,7 @@ public sealed class SocketTransport : Transport
 
     private readonly TransportSettings _settings;
     private readonly TcpSockets _sockets;
+    private readonly BufferBudget _budget;
     private readonly RemotingTls? _tls;
     private readonly ILoggingAdapter _log;
     private readonly CancellationTokenSource _stopping = new();
@@ -50,6 +51,7 @@ public sealed class SocketTransport : Transport
         (System, Config) = (system, config);
         _settings = new TransportSettings(system.Settings.Config.GetConfig(TransportSettings.Section));
         _sockets = new TcpSockets(_settings);
+        _budget = new BufferBudget(_settings.FrameBytesMax);
         _tls = system.Settings.Setup.Get<RemotingTls>() is { HasValue: true } tls ? tls.Value : null;
         _log = Logging.GetLogger(system.EventStream, "transport");
         SchemeIdentifier = _tls is null ? "tcp" : "ssl.tcp";
@@ -206,7 +208,7 @@ public sealed class SocketTransport : Transport
         {
             Interlocked.Increment(ref _associations);
             var dispatcher = System.Dispatchers.Lookup(BatchingExecutor.DispatcherId);
-            var cause = await association.RunAsync(_settings.FrameBytesMax, dispatcher, GreetingTimeout, _stopping.Token).ConfigureAwait(false);
+            var cause = await association.RunAsync(_budget, dispatcher, GreetingTimeout, _stopping.Token).ConfigureAwait(false);
             Interlocked.Decrement(ref _associations);
             if (cause is not null) ReportEnd(remote, cause);
         }

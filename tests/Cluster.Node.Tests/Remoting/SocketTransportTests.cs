@@ -119,6 +119,23 @@ public sealed class SocketTransportTests : IAsyncLifetime, IAssociationEventList
     }
 
     [Fact]
+    public async Task Unfinished_large_frames_share_one_budget_which_returns_when_they_end()
+    {
+        byte[] message = Message(new Random(1), 4_000_000);
+        var unfinished = Framed(message).AsMemory(..^1);
+        var strangers = await Task.WhenAll(Enumerable.Range(0, 40).Select(_ => ConnectAsync(Greeting.Hello)));
+        foreach (var stranger in strangers)
+            Assert.True(await Record.ExceptionAsync(() => stranger.WriteAsync(unfinished, Patience).AsTask()) is null or IOException);
+        Assert.Contains("too many large frames", await _lines.Reader.ReadAsync(Patience));
+        foreach (var stranger in strangers) await stranger.DisposeAsync();
+        foreach (var _ in strangers) Assert.IsType<Disassociated>(await _events.Reader.ReadAsync(Patience));
+
+        await using var good = await ConnectAsync(Greeting.Hello);
+        await good.WriteAsync(Framed(message), Patience);
+        await ArrivesAsync(message);
+    }
+
+    [Fact]
     public async Task Idle_strangers_do_not_keep_a_node_out()
     {
         var idle = new List<NetworkStream>();

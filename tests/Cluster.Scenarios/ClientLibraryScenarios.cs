@@ -91,6 +91,17 @@ public sealed class ClientLibraryScenarios(ITestOutputHelper output) : IDisposab
         foreach (var session in _sessions)
         {
             var (size, keys) = await session.Library.ListAsync();
+
+            // While a shard elects, no node counts its keys.
+            if (size != written.Length && await TermsAsync(node) != termsWhenEmpty)
+            {
+                await Poll.UntilAsync("DBSIZE is right after an election", async () =>
+                {
+                    (size, keys) = await session.Library.ListAsync();
+                    return size == written.Length ? null : $"{size}";
+                });
+            }
+
             output.WriteLine($"| {session.Name} | {written.Length} keys: DBSIZE {size}, SCAN {keys.Length} |");
             Assert.Equal(written.Length, size);
             // SCAN may repeat keys after an election, which a busy machine can cause.

@@ -69,7 +69,9 @@ public sealed class FullDiskTests : ShardTestKit
     private async Task<TestShards> LedByTheFirst(bool parked)
     {
         var soon = TimeSpan.FromMilliseconds(300);
-        var shards = new TestShards(Sys, 3, s => s with { BalanceLeadersAfter = soon, ParkAfter = soon }, parking: parked)
+        var late = TimeSpan.FromSeconds(2); // a busy machine must cause no election: a full replica may win one
+        var shards = new TestShards(
+            Sys, 3, s => s with { BalanceLeadersAfter = soon, ParkAfter = soon, ElectionTimeout = late }, parking: parked)
         {
             GuardsSpace = true,
         };

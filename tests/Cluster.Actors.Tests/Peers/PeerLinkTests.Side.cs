@@ -1,0 +1,153 @@
+using System.Threading.Channels;
+using Akka.Actor;
+using Akka.Configuration;
+using Akka.Event;
+using Cluster.Actors.Membership;
+using Cluster.Actors.Peers;
+using Cluster.Actors.Peers.Security;
+using Cluster.Actors.Shards;
+using Cluster.Actors.Time;
+using Cluster.Actors.Topology;
+using Cluster.Storage;
+using Cluster.Storage.Time;
+using Xunit;
+
+namespace Cluster.Actors.Tests.Peers;
+
+// One end of a link, in an ActorSystem of its own.
+public sealed partial class PeerLinkTests
+{
+    private sealed class Side
+    {
+        private readonly ActorSystem _system;
+        private readonly IActorRef _gate;
+        private readonly Channel<ShardMessage> _inbound = Channel.CreateUnbounded<ShardMessage>();
+
+        public Side(Guid node, int port, ClusterLineage lineage, int shards, SharedSecrets secrets, FeatureRange levels, int requiredLevel)
+        {
+            Node = node;
+            _system = ActorSystem.Create("links", ConfigurationFactory.ParseString($$"""
+                akka {
+                  loglevel = ERROR
+                  stdout-loglevel = OFF
+                  loggers = ["Akka.Event.DefaultLogger"]
+                  log-dead-letters = off
+                  actor {
+                    provider = remote
+                    serializers {
+                      frame = "Cluster.Actors.Peers.PeerFrameSerializer, Cluster.Actors"
+                      control = "Cluster.Actors.Wire.ControlSerializer, Cluster.Actors"
+                    }
+                    serialization-bindings {
+                      "Cluster.Actors.Peers.PeerFrame, Cluster.Actors" = frame
+                      "Cluster.Actors.Wire.IControlMessage, Cluster.Actors" = control
+                    }
+                  }
+                  remote {
+                    retry-gate-closed-for = 100ms
+                    log-remote-lifecycle-events = off
+                    dot-netty.tcp { hostname = "127.0.0.1", port = {{port}}, maximum-frame-size = 4MiB }
+                  }
+                }
+                """));
+            var address = ((ExtendedActorSystem)_system).Provider.DefaultAddress;
+            Port = address.Port!.Value;
+            Remote = new PeerAddress(node, $"node-{Port}", address);
+            var inbound = _inbound;
+            Peers.Register(7, _system.ActorOf(Props.Create(() => new Sink<ShardInbound>(m => inbound.Writer.TryWrite(m.Message)))));
+            var events = Events;
+            var listener = _system.ActorOf(Props.Create(() => new Sink<object>(m => events.Writer.TryWrite(m))));
+            _system.EventStream.Subscribe(listener, typeof(PeerUp));
+            _system.EventStream.Subscribe(listener, typeof(PeerLost));
+            var settings = new PeerSettings
+            {
+                Lineage = lineage,
+                Node = node,
+                NodeName = Remote.Name,
+                ProcessId = Random.Shared.NextInt64(),
+                ShardCount = shards,
+                Secrets = secrets,
+                Levels = levels,
+                RequiredLevel = () => requiredLevel,
+                HeartbeatInterval = TimeSpan.FromMilliseconds(500),
+            };
+            var parent = _system.ActorOf(Props.Create(() => new Parent(settings, Peers)), "node");
+            _gate = parent;
+        }
+
+        public Guid Node { get; }
+
+        public int Port { get; }
+
+        public PeerAddress Remote { get; }
+
+        public NodePeers Peers { get; } = new();
+
+        public Channel<object> Events { get; } = Channel.CreateUnbounded<object>();
+
+        public void Know(Side other) => _gate.Tell(new PeersChanged([other.Remote, Remote]));
+
+        public void Know(Side other, Address at) => _gate.Tell(new PeersChanged([other.Remote with { Remote = at }, Remote]));
+
+        /// <summary>Puts a slow relay in the place of this side's gate, and returns its address.</summary>
+        public Address RelayHellosTo(Side other, TimeSpan delay)
+        {
+            var gate = _system.ActorSelection($"{other.Remote.Remote}/user/node/{PeerGate.Name}");
+            _gate.Tell(Props.Create(() => new Relay(gate, delay)));
+            return Remote.Remote;
+        }
+
+        public void FailGate() => _system.ActorSelection($"/user/node/{PeerGate.Name}").Tell(Kill.Instance);
+
+        /// <summary>Waits for a link. On a machine that pauses one may be lost and made anew before.</summary>
+        public async Task Up()
+        {
+            while (await Events.Reader.ReadAsync().AsTask().WaitAsync(Limit) is not PeerUp)
+            {
+            }
+        }
+
+        public async Task<ShardMessage> Next() => await _inbound.Reader.ReadAsync().AsTask().WaitAsync(Limit);
+
+        public async Task<long> NextAck() => Assert.IsType<AckMessage>(await Next()).Ack.Echo;
+
+        public Task<string> Warning(string containing)
+        {
+            var found = new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously);
+            var listener = _system.ActorOf(Props.Create(() => new Sink<LogEvent>(e => Matching(e, containing, found))));
+            _system.EventStream.Subscribe(listener, typeof(LogEvent));
+            return found.Task;
+        }
+
+        public async Task Stop() => await _system.Terminate().WaitAsync(Limit);
+
+        private static void Matching(LogEvent e, string containing, TaskCompletionSource<string> found)
+        {
+            if (e.Message.ToString()!.Contains(containing, StringComparison.Ordinal)) found.TrySetResult(e.Message.ToString()!);
+        }
+    }
+
+    /// <summary>Puts the gate where nodes have it: /user/node/peers.</summary>
+    private sealed class Parent : ReceiveActor
+    {
+        public Parent(PeerSettings settings, NodePeers peers)
+        {
+            var gate = Context.ActorOf(PeerGate.Props(settings, peers, new NodeClocks(new HybridClock(TimeProvider.System), process: 1)), PeerGate.Name);
+            Receive<Props>(replacement => Context.Stop(Context.WatchWith(gate, Tuple.Create(replacement))));
+            Receive<Tuple<Props>>(replacement => Context.ActorOf(replacement.Item1, PeerGate.Name));
+            ReceiveAny(m => gate.Forward(m));
+        }
+
+        protected override SupervisorStrategy SupervisorStrategy() => new OneForOneStrategy(_ => Directive.Restart);
+    }
+
+    private sealed class Relay(ICanTell target, TimeSpan delay) : UntypedActor
+    {
+        protected override void OnReceive(object message) => Context.System.Scheduler.ScheduleTellOnce(delay, target, message, Sender);
+    }
+
+    private sealed class Sink<T> : ReceiveActor
+    {
+        public Sink(Action<T> take) => Receive(take);
+    }
+}

@@ -24,10 +24,14 @@ internal sealed class ShardAvailability(NodeContext node, ShardDirectory directo
             Describe("the disk is full or cannot be written", 0, cell => cell is { IsRunning: true, IsDiskFull: true }),
             Describe("writes wait for the archive", 0, cell => cell is { State: ShardState.Leading, WritesStopped: true }),
             // The last report bridges the moment of a hand-over in which a replica knows no leader.
-            Describe("no leader is reachable", 0, cell => (LeaderOf(cell) ?? ReportedLeader(cell)) is null),
+            Describe("no leader is reachable", 0,
+                cell => (LeaderOf(cell) ?? ReportedLeader(cell)) is not { } leader || IsUnlinked(leader)),
         ];
         return string.Join("; ", problems.OfType<string>()) is { Length: > 0 } text ? text : null;
     }
+
+    /// <summary>Reports travel beside the peer links, and commands on them.</summary>
+    private bool IsUnlinked(Guid leader) => node.Links.All.Any(link => link.Node == leader && !link.Connected);
 
     private Guid? ReportedLeader(ShardCell cell) =>
         node.Members[cell.Shard].Leader is { } leader && node.Topology?.Hears(leader) == true ? leader : null;

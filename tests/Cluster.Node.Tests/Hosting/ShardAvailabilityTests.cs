@@ -33,6 +33,17 @@ public sealed class ShardAvailabilityTests
         Assert.Equal(problem, new ShardAvailability(_node, _directory).Problem());
     }
 
+    [Theory]
+    [InlineData(true, null)]
+    [InlineData(false, "no leader is reachable (shard 0)")]
+    public void A_leader_counts_only_while_the_link_to_it_stands(bool isLinked, string? problem)
+    {
+        var cell = _directory[0];
+        (cell.HasLocalReplica, cell.State, cell.Leadership) = (true, ShardState.Replicating, new(1, _leader.Id));
+        _node.Links.Of(_leader.Id).Connected = isLinked;
+        Assert.Equal(problem, new ShardAvailability(_node, _directory).Problem());
+    }
+
     [Fact]
     public void A_long_list_of_shards_is_cut_short() => Assert.Equal(
         "no leader is reachable (shards 0, 1, 2, 3, 4, 5, 6, 7 and 1016 more)",

@@ -11,7 +11,7 @@ public sealed class ArchiveOutageScenarios(ITestOutputHelper output) : IDisposab
     private readonly Folder _folder = new();
 
     [S3Fact]
-    public async Task A_bucket_that_refuses_is_full_or_away_costs_records()
+    public async Task No_record_is_lost_while_a_bucket_rejects_uploads_or_is_unreachable()
     {
         using var server = new S3Server();
         using var proxy = new S3Proxy(server.Endpoint, conditions: true);
@@ -68,7 +68,7 @@ public sealed class ArchiveOutageScenarios(ITestOutputHelper output) : IDisposab
     }
 
     [FaultFact]
-    public async Task A_full_or_read_only_archive_ends_the_node_or_the_archive()
+    public async Task Archiving_resumes_after_its_disk_was_full_or_read_only()
     {
         using var disk = new SmallDisk(Path.Combine(_folder.Path, "backup"), 24 << 20);
         string url = Path.Combine(disk.Folder, "archive");
@@ -96,7 +96,7 @@ public sealed class ArchiveOutageScenarios(ITestOutputHelper output) : IDisposab
     }
 
     [FaultFact]
-    public async Task A_disk_that_filled_up_while_the_archive_was_away_stays_full()
+    public async Task A_disk_that_filled_up_during_an_archive_outage_is_freed_afterwards()
     {
         string mount = Path.Combine(_folder.Path, "mounted"), url = Path.Combine(mount, "archive"), value = new('x', 48 << 10);
         using var disk = new SmallDisk(Path.Combine(_folder.Path, "node"), 40 << 20);
@@ -130,7 +130,7 @@ public sealed class ArchiveOutageScenarios(ITestOutputHelper output) : IDisposab
     }
 
     [Fact]
-    public async Task With_gap_a_long_outage_leaves_a_silent_hole_or_stops_writes()
+    public async Task In_gap_mode_writes_continue_during_an_outage_and_the_gap_is_reported()
     {
         string mount = Directory.CreateDirectory(Path.Combine(_folder.Path, "mounted")).FullName, url = Path.Combine(mount, "archive");
         var written = new Dictionary<string, string>();
@@ -170,7 +170,7 @@ public sealed class ArchiveOutageScenarios(ITestOutputHelper output) : IDisposab
     }
 
     [FaultFact]
-    public async Task A_leader_in_a_minority_archives_a_record_that_was_never_committed()
+    public async Task An_isolated_leader_archives_no_uncommitted_record()
     {
         const string lost = "never-committed-7c1f";
         string url = Path.Combine(_folder.Path, "archive");

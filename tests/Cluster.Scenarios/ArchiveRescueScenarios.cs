@@ -17,7 +17,7 @@ public sealed class ArchiveRescueScenarios(ITestOutputHelper output) : IDisposab
     private string Url => Path.Combine(_folder.Path, "archive");
 
     [Fact]
-    public async Task A_mistaken_delete_cannot_be_found_or_taken_back()
+    public async Task A_mistaken_delete_is_found_and_undone()
     {
         using var node = Archived("node", "cluster.shards=3", $"cluster.resp.password={Password}");
         await RunAsync(node, async () =>
@@ -66,7 +66,7 @@ public sealed class ArchiveRescueScenarios(ITestOutputHelper output) : IDisposab
     }
 
     [Fact]
-    public async Task A_standby_lacks_what_the_cluster_wrote_before_its_end_or_cannot_take_its_place()
+    public async Task A_standby_replaces_a_lost_cluster_with_all_archived_writes()
     {
         string folder = Path.Combine(_folder.Path, "standby");
         using var node = Archived("node", "cluster.shards=3");

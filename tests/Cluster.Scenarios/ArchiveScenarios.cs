@@ -15,7 +15,7 @@ public sealed class ArchiveScenarios(ITestOutputHelper output) : IDisposable
     private string Url => Path.Combine(_store.Path, "archive");
 
     [Fact]
-    public async Task Leaders_that_die_while_they_archive_leave_a_hole_or_lose_an_acknowledged_write()
+    public async Task The_archive_has_every_acknowledged_write_after_leaders_were_killed()
     {
         var writes = new List<Write>();
         // Small files: a leader dies between a segment and its side object, and between a tail and its successor.
@@ -51,7 +51,7 @@ public sealed class ArchiveScenarios(ITestOutputHelper output) : IDisposable
     }
 
     [Fact]
-    public async Task A_store_that_is_away_costs_writes_their_archive_or_the_disk_its_space()
+    public async Task Writes_stop_at_the_backlog_limit_and_resume_when_the_archive_returns()
     {
         string late = Path.Combine(_store.Path, "not-mounted", "archive");
         using var node = new Member("archived", Path.Combine(_store.Path, "node"), 0, $"cluster.archive.url={late}", "cluster.archive.max-behind-bytes=1MiB", "cluster.segment-bytes=64KiB", "cluster.shards=1");
@@ -67,7 +67,11 @@ public sealed class ArchiveScenarios(ITestOutputHelper output) : IDisposable
                 if (reply.IsOk) written++;
                 return reply.Text.Contains("waits for the archive", StringComparison.Ordinal) ? null : $"{written} writes";
             });
-            Assert.Contains("archive_state:failing", (await client.AnswerAsync("CLUSTER", "ARCHIVE", "STATUS")).Text, StringComparison.Ordinal);
+            await Poll.UntilAsync("the archiver reports its failure", async () =>
+            {
+                string status = (await client.AnswerAsync("CLUSTER", "ARCHIVE", "STATUS")).Text;
+                return status.Contains("archive_state:failing", StringComparison.Ordinal) ? null : status;
+            });
             Assert.Equal(1, await CodeAsync(node.Log, "status", "--http", $"127.0.0.1:{node.HttpPort}"));
             Assert.NotNull((await client.AnswerAsync("GET", "key:0")).Text);
 

@@ -9,7 +9,7 @@ namespace Cluster.Scenarios;
 public class GrowthScenarios(ITestOutputHelper output)
 {
     [Fact]
-    public async Task A_cluster_that_grows_from_one_node_to_five_and_shrinks_to_three_loses_a_write_or_fails_one()
+    public async Task A_cluster_grows_to_five_nodes_and_shrinks_to_three_without_losing_a_write()
     {
         using var cluster = new GrowingCluster(nodes: 5);
         try

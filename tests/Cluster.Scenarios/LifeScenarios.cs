@@ -19,7 +19,7 @@ public class LifeScenarios(LifeScenarios.Nodes nodes, ITestOutputHelper output) 
     private static readonly HttpClient Http = new() { Timeout = TimeSpan.FromSeconds(60) };
 
     [Fact]
-    public Task A_drain_under_load_fails_a_write_or_cannot_be_cancelled() => nodes.RunAsync(output, async cluster =>
+    public Task A_drain_is_cancelled_under_load_without_losing_a_write() => nodes.RunAsync(output, async cluster =>
     {
         var all = cluster.All;
         await using var load = new RetryingLoad(all.Select(node => node.RespPort), "drained");
@@ -42,7 +42,7 @@ public class LifeScenarios(LifeScenarios.Nodes nodes, ITestOutputHelper output) 
     });
 
     [Fact]
-    public Task A_rebalance_takes_more_of_the_line_than_it_may_or_nobody_sees_how_far_it_is() => nodes.RunAsync(output, async cluster =>
+    public Task A_rebalance_keeps_its_bandwidth_limit_and_reports_progress() => nodes.RunAsync(output, async cluster =>
     {
         var all = cluster.All;
         using var client = all[0].Connect();
@@ -65,7 +65,7 @@ public class LifeScenarios(LifeScenarios.Nodes nodes, ITestOutputHelper output) 
     });
 
     [Fact]
-    public Task Who_waits_for_a_newer_topology_hears_nothing_of_it_or_waits_for_ever() => nodes.RunAsync(output, async cluster =>
+    public Task A_long_poll_of_the_topology_returns_on_a_change_or_at_its_timeout() => nodes.RunAsync(output, async cluster =>
     {
         var all = cluster.All;
         long epoch = (await all[2].TopologyAsync()).Epoch;
@@ -85,7 +85,7 @@ public class LifeScenarios(LifeScenarios.Nodes nodes, ITestOutputHelper output) 
     });
 
     [Fact]
-    public Task A_read_with_a_bookmark_is_answered_by_a_replica_that_is_being_made_anew() => nodes.RunAsync(output, async cluster =>
+    public Task A_read_after_a_bookmark_sees_its_write_during_a_resync() => nodes.RunAsync(output, async cluster =>
     {
         var all = cluster.All;
         var shard = (await all[0].TopologyAsync()).Shards[0];

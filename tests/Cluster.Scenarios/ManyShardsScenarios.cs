@@ -16,7 +16,7 @@ public class ManyShardsScenarios(ITestOutputHelper output)
     private static readonly TimeSpan Window = TimeSpan.FromSeconds(Scale.Long ? 10 : 0.1);
 
     [Fact]
-    public async Task A_thousand_shards_cost_an_idle_node_a_core_or_come_back_late_after_a_failure()
+    public async Task A_cluster_with_many_shards_spreads_topology_changes_and_fails_over()
     {
         using var cluster = new ThreeNodes($"cluster.shards={Shards}");
         using var http = new HttpClient();

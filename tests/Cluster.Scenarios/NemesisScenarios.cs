@@ -16,7 +16,7 @@ namespace Cluster.Scenarios;
 public class NemesisScenarios(ITestOutputHelper output)
 {
     [FaultFact]
-    public async Task Every_history_has_an_order_whatever_happens_to_the_nodes_and_between_them()
+    public async Task Histories_are_linearizable_under_process_network_disk_and_clock_faults()
     {
         double minutes = Number("CLUSTER_NEMESIS_MINUTES", 0);
         int seed = (int)Number("CLUSTER_NEMESIS_SEED", minutes > 0 ? Random.Shared.Next(1_000_000_000) : 0), runs = 0;

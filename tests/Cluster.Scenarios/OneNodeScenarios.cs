@@ -8,7 +8,7 @@ namespace Cluster.Scenarios;
 public class OneNodeScenarios(ITestOutputHelper output)
 {
     [Fact]
-    public async Task An_order_for_snapshots_fails_where_nothing_is_archived()
+    public async Task A_snapshot_request_fails_on_a_node_without_an_archive()
     {
         using var folder = new Folder();
         using var node = new Member("node-1", folder.Path, 0);

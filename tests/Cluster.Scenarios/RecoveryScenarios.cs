@@ -10,7 +10,7 @@ public class RecoveryScenarios(ITestOutputHelper output)
     private const int Keys = 300;
 
     [Fact]
-    public async Task What_the_last_node_had_is_lost_or_the_others_are_listened_to_when_they_come_back()
+    public async Task Unsafe_recovery_keeps_the_data_of_the_survivor_and_rejects_returning_nodes()
     {
         using var cluster = new ThreeNodes();
         var (last, second, third) = (cluster.All[0], cluster.All[1], cluster.All[2]);
@@ -70,7 +70,7 @@ public class RecoveryScenarios(ITestOutputHelper output)
     }
 
     [Fact]
-    public async Task Two_that_are_left_take_each_other_for_strangers_or_lose_a_shard_that_one_of_them_has()
+    public async Task Two_survivors_recover_together_and_keep_the_shards_of_both()
     {
         using var cluster = new ThreeNodes("cluster.replicas=1");
         var gone = cluster.All[2];
@@ -110,7 +110,7 @@ public class RecoveryScenarios(ITestOutputHelper output)
     }
 
     [Fact]
-    public async Task A_survivor_that_starts_before_its_own_recovery_is_given_up_for_good()
+    public async Task A_survivor_that_starts_too_early_can_still_run_its_recovery()
     {
         using var cluster = new ThreeNodes("cluster.replicas=1");
         var (first, late, gone) = (cluster.All[0], cluster.All[1], cluster.All[2]);

@@ -41,7 +41,7 @@ public class ReplacementScenarios(ITestOutputHelper output)
     }
 
     [Fact]
-    public async Task Without_a_quorum_of_the_meta_shard_data_shards_elect_nobody_or_serve_nothing()
+    public async Task Data_shards_fail_over_and_serve_without_a_quorum_of_the_meta_shard()
     {
         using var cluster = new ThreeNodes();
         try

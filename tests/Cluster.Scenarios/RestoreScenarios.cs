@@ -23,7 +23,7 @@ public sealed class RestoreScenarios(ITestOutputHelper output) : IDisposable
     private string IdentityFile => Path.Combine(_folder.Path, "identity.txt");
 
     [DebianFact]
-    public async Task Debians_packages_are_not_restored_as_they_were_at_a_recorded_microsecond()
+    public async Task Debian_packages_are_restored_as_they_were_at_each_recorded_microsecond()
     {
         await File.WriteAllTextAsync(IdentityFile, Identity + "\n");
         string recipient = (await DebianTool.RunAsync("age-keygen", "-y", IdentityFile)).Trim();
@@ -59,6 +59,8 @@ public sealed class RestoreScenarios(ITestOutputHelper output) : IDisposable
             await IsArchivedThroughAsync(moments[^1].Time);
             foreach (var (time, expected) in moments) await CompareAsync($"at-{time}", expected, "--time", time.ToString(CultureInfo.InvariantCulture));
             await CompareAsync("latest", model, "--latest");
+            // A running node deletes the tails that it has replaced.
+            await Task.WhenAll(cluster.All.Select(node => node.KillAsync()));
             await CheckEncryptionAsync(packages[0].Text);
         }
         catch
@@ -70,7 +72,7 @@ public sealed class RestoreScenarios(ITestOutputHelper output) : IDisposable
     }
 
     [Fact]
-    public async Task A_restored_folder_stays_one_node_or_the_others_get_no_copies()
+    public async Task An_interrupted_restore_resumes_and_grows_into_a_cluster()
     {
         const int keys = 200;
         using var source = new Member("source", Path.Combine(_folder.Path, "source"), 0, $"cluster.archive.url={Url}", "cluster.shards=3");
@@ -81,8 +83,10 @@ public sealed class RestoreScenarios(ITestOutputHelper output) : IDisposable
             await source.StartAsync();
             using (var client = source.Connect())
                 for (int i = 0; i < keys; i++) Assert.True((await client.AnswerAsync("SET", $"k{i}", $"v{i}")).IsOk);
-            long written = Now();
-            await IsArchivedThroughAsync(written);
+            // A restore installs a snapshot only if the archive has one. The first one follows the log by a moment.
+            await Poll.UntilAsync("a snapshot is archived", () => Directory.GetFiles(Url, "*.side", SearchOption.AllDirectories)
+                .Any(static name => name.Contains("shard-0/snapshots", StringComparison.Ordinal)));
+            await IsArchivedThroughAsync(Now());
             await KilledRestoresAsync(all[0].Folder, "restore.state.durable", "restore.snapshot-in-place", "restore.shard-settled", "restore.founded");
             await ArchiveAsync("restore", "--to", all[0].Folder);
 
@@ -108,7 +112,7 @@ public sealed class RestoreScenarios(ITestOutputHelper output) : IDisposable
     }
 
     [Fact]
-    public async Task A_test_restore_is_not_made_or_nobody_hears_of_it()
+    public async Task A_test_restore_runs_and_is_reported()
     {
         string watcher = $"http://127.0.0.1:{Ports.Take()}/";
         using var service = new System.Net.HttpListener { Prefixes = { watcher } };

@@ -18,7 +18,7 @@ public class SlotScenarios(ITestOutputHelper output)
     ];
 
     [Fact]
-    public async Task An_archivers_slot_loses_a_segment_in_five_failovers_or_its_reader_a_change()
+    public async Task A_slot_retains_its_log_and_its_reader_misses_nothing_in_five_failovers()
     {
         using var cluster = new ThreeNodes(ShortLog);
         try
@@ -64,7 +64,7 @@ public class SlotScenarios(ITestOutputHelper output)
     }
 
     [Fact]
-    public async Task A_replica_away_for_too_long_is_given_up_without_an_alarm_or_its_slot_stays_lost()
+    public async Task The_slot_of_an_absent_replica_is_invalidated_after_an_alarm_and_renewed_on_return()
     {
         using var cluster = new ThreeNodes(ShortLog);
         try
@@ -82,6 +82,7 @@ public class SlotScenarios(ITestOutputHelper output)
             do await FillAsync(writer, $"round{++rounds}");
             while (await StateOfAsync(stays[0], away) != "lost");
 
+            await Poll.UntilAsync("the loss is logged", () => stays.Any(node => node.Log.Find(0, "of shard 0 is given up").Length > 0));
             var alarms = stays.SelectMany(node => node.Process!.Output.Concat(node.Process.Errors)).Where(line => line.Contains("replication slot replica:", StringComparison.Ordinal)).ToArray();
             foreach (string line in alarms) output.WriteLine(line);
             int risk = Array.FindIndex(alarms, line => line.Contains("of shard 0 is at risk", StringComparison.Ordinal));

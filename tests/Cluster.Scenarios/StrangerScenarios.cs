@@ -11,7 +11,7 @@ public class StrangerScenarios(ITestOutputHelper output)
     private const string Refusal = "set the same cluster.secret on both";
 
     [Fact]
-    public async Task A_node_without_the_shared_secret_or_with_another_joins_or_disturbs()
+    public async Task A_node_without_the_right_secret_is_rejected_and_disturbs_no_client()
     {
         using var cluster = new ThreeNodes("cluster.secret=the-secret-of-these-three");
         using var folder = new Folder();
@@ -39,6 +39,7 @@ public class StrangerScenarios(ITestOutputHelper output)
 
             foreach (var stranger in (Member[])[without, withAnother])
             {
+                await Poll.UntilAsync("it has logged every rejection", () => LinesOf(stranger, stranger).Length >= 3);
                 Assert.Empty(stranger.Process!.Output);
                 Assert.Equal(3, LinesOf(stranger, stranger).Length); // one for each node that it has asked
                 foreach (var node in cluster.All) output.WriteLine(Assert.Single(LinesOf(node, stranger)));
@@ -54,7 +55,7 @@ public class StrangerScenarios(ITestOutputHelper output)
     }
 
     [Fact]
-    public async Task A_certificate_is_renewed_with_a_restart_or_an_expired_one_is_connected_to()
+    public async Task A_renewed_certificate_needs_no_restart_and_an_expired_one_is_rejected()
     {
         using var folder = new Folder();
         Issue(folder.Path, days: 90);

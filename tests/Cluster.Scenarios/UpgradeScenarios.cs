@@ -45,7 +45,7 @@ public class UpgradeScenarios(SharedCluster shared, ITestOutputHelper output)
 
     /// <summary>Three nodes that take themselves for the build before, each restarted as what it is; then the raise, and one of the build before again.</summary>
     [Fact]
-    public async Task An_older_build_is_shut_out_before_the_raise_or_let_in_after_it()
+    public async Task An_older_build_is_admitted_until_the_feature_level_is_raised()
     {
         using var cluster = new ThreeNodes();
         foreach (var node in cluster.All) node.Levels = OlderLevels;

@@ -7,7 +7,7 @@ using Cluster.Storage;
 
 namespace Cluster.Node.CommandLine;
 
-/// <summary>The command line: finds the verb, and turns every refusal into one line on stderr and exit code 2.</summary>
+/// <summary>Dispatches to the verb. A rejected invocation becomes one line on stderr and exit code 2.</summary>
 internal static class ClusterProgram
 {
     public static async Task<int> RunAsync(string[] arguments, TextWriter output, TextWriter errors)
@@ -42,13 +42,13 @@ internal static class ClusterProgram
         }
         catch (StorageException e)
         {
-            // A damaged file or a disk in trouble, before anything runs.
+            // A damaged file or a disk error during startup.
             Refuse(errors, e.Message);
             return ExitCode.Failed;
         }
     }
 
-    /// <summary>Without a verb the program is a node.</summary>
+    /// <summary>The default verb is `node`.</summary>
     private static string[] WithVerb(string[] arguments)
     {
         bool verb = arguments.Length > 0 && (!arguments[0].StartsWith('-') || arguments[0] is "--help" or "-h" or "-?" or "--version");

@@ -2,13 +2,13 @@ using System.Runtime.InteropServices;
 
 namespace Cluster.Node.CommandLine;
 
-/// <summary>Ctrl+C and SIGTERM as a cancellation, for verbs that end by themselves. A second one ends the process at once.</summary>
+/// <summary>Turns Ctrl+C and SIGTERM into cancellation for one-shot verbs. A second signal ends the process immediately.</summary>
 internal sealed class InterruptSignals : IDisposable
 {
     private readonly CancellationTokenSource _source;
     private readonly PosixSignalRegistration[] _registrations;
 
-    /// <param name="other">Cancels as well.</param>
+    /// <param name="other">A token that also cancels.</param>
     public InterruptSignals(CancellationToken other)
     {
         _source = CancellationTokenSource.CreateLinkedTokenSource(other);

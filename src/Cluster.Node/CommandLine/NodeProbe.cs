@@ -4,12 +4,12 @@ using Cluster.Actors.Topology;
 
 namespace Cluster.Node.CommandLine;
 
-/// <summary>Whether a node of a topology can be reached: somebody listens at one of its addresses.</summary>
+/// <summary>Checks whether anything listens at a node's addresses.</summary>
 internal static class NodeProbe
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
 
-    /// <summary>The first address of each node that answers, all asked at once.</summary>
+    /// <summary>Probes all nodes concurrently and returns the first reachable address of each.</summary>
     public static async Task<IReadOnlyList<(NodeEntry Node, string Address)>> FindAsync(IEnumerable<NodeEntry> nodes, CancellationToken cancellation)
     {
         var answers = await Task.WhenAll(nodes.Select(node => FindAsync(node, cancellation))).ConfigureAwait(false);

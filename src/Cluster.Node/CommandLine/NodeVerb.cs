@@ -5,7 +5,7 @@ using Cluster.Node.Local;
 
 namespace Cluster.Node.CommandLine;
 
-/// <summary>`node [--config FILE]… [--data DIR] [-D key=value]…`: runs one node until it is told to stop.</summary>
+/// <summary>`node [--config FILE]… [--data DIR] [-D key=value]…`: runs one node until it is stopped.</summary>
 internal static class NodeVerb
 {
     public static Command Create()

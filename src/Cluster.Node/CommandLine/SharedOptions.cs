@@ -2,7 +2,7 @@ using System.CommandLine;
 
 namespace Cluster.Node.CommandLine;
 
-/// <summary>Options that several verbs have, with the same meaning.</summary>
+/// <summary>Options shared by several verbs.</summary>
 internal static class SharedOptions
 {
     public static Option<string?> Data() => new("--data")

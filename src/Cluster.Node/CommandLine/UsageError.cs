@@ -3,7 +3,7 @@ using Cluster.Node.Configuration;
 
 namespace Cluster.Node.CommandLine;
 
-/// <summary>The one line that answers a wrong call: what is wrong, the nearest verb or option, and where the help is.</summary>
+/// <summary>Builds the one-line usage error: the cause, the nearest verb or option, and how to get help.</summary>
 internal static class UsageError
 {
     /// <summary>Null if every verb at the start of the arguments exists.</summary>
@@ -31,7 +31,7 @@ internal static class UsageError
             return $"unknown option '{option}'.{Suggestion(Nearest(option.Split('=')[0], names))} {Help(command)}";
         }
 
-        // Of several errors the one that quotes what was typed says most.
+        // Prefer the error that quotes the user's input.
         string cause = command.Action is null
             ? $"a verb is missing: {string.Join(", ", command.Subcommands.Select(verb => verb.Name))}."
             : parsed.Errors.OrderByDescending(error => error.Message.Contains('\'')).First().Message;

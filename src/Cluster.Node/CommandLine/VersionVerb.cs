@@ -4,7 +4,6 @@ using Cluster.Actors.Topology;
 
 namespace Cluster.Node.CommandLine;
 
-/// <summary>`version`</summary>
 internal static class VersionVerb
 {
     public static string Version { get; } = Read();

@@ -5,7 +5,7 @@ namespace Cluster.Node.Configuration;
 /// <summary>The keys of Akka.NET, from the references in its packages. They are parsed on first use, which a usual start avoids.</summary>
 internal static class AkkaKeys
 {
-    /// <summary>Below these the user names the keys, or the references do not list all.</summary>
+    /// <summary>Prefixes whose keys are user-defined or not fully listed in the references.</summary>
     private static readonly string[] Open =
     [
         "akka.actor.deployment.", "akka.actor.serializers.", "akka.actor.serialization-bindings.", "akka.actor.serialization-identifiers.",

@@ -3,15 +3,15 @@ using Akka.Configuration;
 namespace Cluster.Node.Configuration;
 
 /// <summary>
-/// Keeps wrong akka.* values away from Akka. Released nodes ran with many of them, so such a value gets a warning and its default.
-/// Only a value that says where the node is, what it logs or whom it trusts ends the start.
+/// Filters invalid akka.* values. Released nodes accepted many of them, so such a value causes a warning and falls back to its default.
+/// Only invalid address, logging and trust settings fail the start.
 /// </summary>
 internal static class AkkaOverrides
 {
     private const string Tcp = "akka.remote.dot-netty.tcp.";
 
-    /// <summary>The user's settings without the wrong akka.* values, over reference.conf.</summary>
-    /// <param name="own">Has read the node's own settings, and takes the warnings.</param>
+    /// <summary>The user's settings without invalid akka.* values, layered over reference.conf.</summary>
+    /// <param name="own">The reader of the node's own settings. It collects the warnings.</param>
     public static Config Apply(Config given, IReadOnlyList<ConfigLayer> layers, SettingsReader own, bool usesTls)
     {
         // A value may name a section that loses a key, so the rest is checked again.

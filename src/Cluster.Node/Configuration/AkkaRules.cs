@@ -16,7 +16,7 @@ internal sealed class AkkaRules(SettingsReader reader)
 
     private static readonly string[] Levels = ["OFF", "ERROR", "WARNING", "INFO", "DEBUG"];
 
-    /// <summary>.NET's timers take no more.</summary>
+    /// <summary>The limit of .NET timers.</summary>
     private static readonly TimeSpan TimeoutMax = TimeSpan.FromDays(24);
 
     public void Check(string key)
@@ -55,7 +55,7 @@ internal sealed class AkkaRules(SettingsReader reader)
         if (!CheckByName(key, name, text)) CheckByDefault(key, name, text, usual);
     }
 
-    /// <summary>For a key in a section that the user names: a key with a default of the same kind.</summary>
+    /// <summary>Maps a key in a user-defined section to a key whose default has the same type.</summary>
     private static string Model(string key) => key.Split('.') switch
     {
         [_, "coordinated-shutdown", "phases", _, "recover"] => "akka.coordinated-shutdown.exit-clr",
@@ -67,7 +67,7 @@ internal sealed class AkkaRules(SettingsReader reader)
         _ => key,
     };
 
-    /// <summary>`akka.loglevel.x = 1` makes a group of what must be a value.</summary>
+    /// <summary>Catches `akka.loglevel.x = 1`, which turns a value into an object.</summary>
     private void CheckUnlisted(string key)
     {
         for (int dot = key.IndexOf('.'); dot > 0 && !key.AsSpan(0, dot).Contains('"'); dot = key.IndexOf('.', dot + 1))
@@ -195,7 +195,7 @@ internal sealed class AkkaRules(SettingsReader reader)
         or "max-concurrent-recoveries" or "recovery-event-timeout" or "call-timeout" or "window-size" or "max-old-writers"
         or "prune-gossip-tombstones-after";
 
-    /// <summary>They share a base class or an interface.</summary>
+    /// <summary>Whether the types share a base class or an interface.</summary>
     private static bool CanReplace(Type? usual, Type type) => usual is null
         || usual.GetInterfaces().Any(shared => shared.IsAssignableFrom(type))
         || (usual != typeof(object) && (usual.IsAssignableFrom(type) || CanReplace(usual.BaseType, type)));
@@ -222,7 +222,7 @@ internal sealed class AkkaRules(SettingsReader reader)
         text is "Dispatcher" or "ForkJoinDispatcher" or "PinnedDispatcher" or "TaskDispatcher"
         || typeof(MessageDispatcherConfigurator).IsAssignableFrom(TypeOf(text));
 
-    /// <summary>As Akka finds it: a name without an assembly may be one of its core.</summary>
+    /// <summary>Resolves a type as Akka does: a name without an assembly may refer to the Akka assembly.</summary>
     internal static Type? TypeOf(string name)
     {
         try

@@ -2,7 +2,7 @@ using Akka.Configuration;
 
 namespace Cluster.Node.Configuration;
 
-/// <summary>Translates akka.* settings that a node accepts, but that Akka.NET would refuse or take for something else.</summary>
+/// <summary>Translates akka.* settings that a node accepts but Akka.NET would reject or misread.</summary>
 internal static class AkkaSpellings
 {
     private const string ThreadCount = ".dedicated-thread-pool.thread-count";
@@ -27,7 +27,7 @@ internal static class AkkaSpellings
         void Set(string key, string value) => merged = Definition.Of(key, value).WithFallback(merged);
     }
 
-    /// <summary>These also take other values, and Akka knows other words for "off" in each of them.</summary>
+    /// <summary>These keys also take other values, and Akka accepts different words for "off" in each.</summary>
     private static bool IsSwitch(string key) => key[(key.LastIndexOf('.') + 1)..] is "log-dead-letters" or "log-remote-lifecycle-events"
         or "log-frame-size-exceeding" or "log-buffer-size-exceeding" or "allow-weakly-up-members" or "down-all-when-unstable"
         or "retry-unsuccessful-join-after" or "shutdown-after-unsuccessful-join-seed-nodes" or "auto-down-unreachable-after"

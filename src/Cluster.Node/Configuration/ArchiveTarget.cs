@@ -5,14 +5,14 @@ using Cluster.Storage.Archive.Stores;
 
 namespace Cluster.Node.Configuration;
 
-/// <summary>Where to and how a node archives: the keys of cluster.archive.</summary>
+/// <summary>The cluster.archive settings.</summary>
 public sealed record ArchiveTarget
 {
     private const string Url = "cluster.archive.url";
 
     public required StoreAddress Address { get; init; }
 
-    /// <summary>Null: found where Amazon's tools look.</summary>
+    /// <summary>If null, credentials are looked up as the AWS tools do.</summary>
     public required string? AccessKey { get; init; }
 
     public required string? SecretKey { get; init; }
@@ -28,13 +28,12 @@ public sealed record ArchiveTarget
 
     public required ArchiveSettings Settings { get; init; }
 
-    /// <summary>Zero: never.</summary>
+    /// <summary>Zero disables test restores.</summary>
     public required TimeSpan TestRestoreInterval { get; init; }
 
-    /// <summary>For test restores of an encrypted archive; empty: its hashes are compared.</summary>
+    /// <summary>Decrypt the archive in test restores. If empty, only the hashes of an encrypted archive are checked.</summary>
     public required IReadOnlyList<AgeIdentity> TestRestoreIdentities { get; init; }
 
-    /// <summary>Opens the store without a write to it.</summary>
     public IObjectStore OpenForReading(RetryPolicy retries) => Address.Bucket is { } bucket && AccessKey is not null
         ? new RetryingObjectStore(S3ObjectStore.OpenForReading(bucket with { AccessKey = AccessKey, SecretKey = SecretKey, Retries = retries }), retries)
         : Address.OpenForReading(retries);
@@ -51,7 +50,7 @@ public sealed record ArchiveTarget
         return new RetryingObjectStore(store, retries);
     }
 
-    /// <summary>Every key is read, also when nothing is archived: a wrong one is told before it matters.</summary>
+    /// <summary>Reads every key even if archiving is off, so that mistakes are reported early.</summary>
     internal static ArchiveTarget? Read(SettingsReader reader)
     {
         string url = reader.Text(Url);

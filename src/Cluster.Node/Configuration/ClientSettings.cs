@@ -8,12 +8,12 @@ internal static class ClientSettings
 {
     public const string PasswordKey = "cluster.resp.password";
 
-    /// <summary>Room for one command of the largest size.</summary>
+    /// <summary>Enough for one command of the maximum size.</summary>
     private const long AutoMemoryBytesMin = 512L << 20;
 
     private const long AutoMemoryBytesMax = 2L << 30;
 
-    /// <summary>Only the empty text means that no password is needed.</summary>
+    /// <summary>Only the empty string disables authentication.</summary>
     public static SharedSecrets Passwords(SettingsReader reader)
     {
         if (reader.IsList(PasswordKey))

@@ -8,13 +8,9 @@ using Cluster.Storage.Slots;
 
 namespace Cluster.Node.Configuration;
 
-/// <summary>Where a listener listens.</summary>
 public sealed record Endpoint(string Host, int Port);
 
-/// <summary>
-/// The settings of a node, read once and checked. There are no defaults here: they are in hocon/reference.conf, key by key
-/// under the same names, with meaning and unit.
-/// </summary>
+/// <summary>A node's validated settings. Defaults, meanings and units are in hocon/reference.conf under the same names.</summary>
 public sealed record ClusterSettings
 {
     public required string Name { get; init; }
@@ -30,7 +26,7 @@ public sealed record ClusterSettings
 
     public required int Replicas { get; init; }
 
-    /// <summary>0 = only joins. `auto` is resolved.</summary>
+    /// <summary>With 0 the node only joins an existing cluster. `auto` is already resolved.</summary>
     public required int BootstrapExpect { get; init; }
 
     public required WritePolicy CommitPolicy { get; init; }
@@ -41,7 +37,7 @@ public sealed record ClusterSettings
 
     public required TimeSpan WriteTimeout { get; init; }
 
-    /// <summary>READONLY reads are refused by a replica that may be further behind its leader; zero: they are not.</summary>
+    /// <summary>A replica that may lag by more than this rejects READONLY reads. Zero means no limit.</summary>
     public required TimeSpan MaxStaleness { get; init; }
 
     public required TimeSpan ElectionTimeout { get; init; }
@@ -52,18 +48,18 @@ public sealed record ClusterSettings
 
     public required TimeSpan DownAfter { get; init; }
 
-    /// <summary>The replicas of a node that was silent for this long are made anew on others; zero: only when ordered.</summary>
+    /// <summary>The replicas of a node unreachable for this long are re-created elsewhere. Zero means only on request.</summary>
     public required TimeSpan ReplaceAfter { get; init; }
 
     public required int MovesPerNode { get; init; }
 
-    /// <summary>Zero: leaders stay where elections put them.</summary>
+    /// <summary>Zero disables leader balancing.</summary>
     public required TimeSpan BalanceLeadersAfter { get; init; }
 
-    /// <summary>Zero: writers are never slowed for the quorum.</summary>
+    /// <summary>Zero disables throttling on commit lag.</summary>
     public required TimeSpan CommitLagMax { get; init; }
 
-    /// <summary>Of all copies that leave the node together; zero: as the machine allows beside clients.</summary>
+    /// <summary>The total rate of outgoing snapshot transfers. With zero it adapts to the client load.</summary>
     public required long CopyBytesPerSecond { get; init; }
 
     public required FsyncMode Fsync { get; init; }
@@ -72,10 +68,10 @@ public sealed record ClusterSettings
 
     public required MergeOptions Merge { get; init; }
 
-    /// <summary>Log of one shard that is kept for replicas that are away.</summary>
+    /// <summary>The log retained per shard for unreachable replicas.</summary>
     public required long WalKeepBytes { get; init; }
 
-    /// <summary>Of replication slots that have none of their own and are no replica's.</summary>
+    /// <summary>The default limits of archiver and consumer slots.</summary>
     public required ReplicationSlotLimits SlotLimits { get; init; }
 
     public required long FreeBytesLow { get; init; }
@@ -91,7 +87,7 @@ public sealed record ClusterSettings
 
     public required KeyScope KeyScope { get; init; }
 
-    /// <summary>Out of the file, if there is one.</summary>
+    /// <summary>Read from <see cref="SecretFile"/> if that is set.</summary>
     public required SharedSecrets Secret { get; init; }
 
     /// <summary>Full path, or empty.</summary>
@@ -106,19 +102,18 @@ public sealed record ClusterSettings
 
     public required Endpoint Resp { get; init; }
 
-    /// <summary>Of clients.</summary>
     public required SharedSecrets RespPassword { get; init; }
 
     public required ClientLimits ClientLimits { get; init; }
 
     public required bool RespTls { get; init; }
 
-    /// <summary>Empty host, port 0: as <see cref="Resp"/>.</summary>
+    /// <summary>An empty host or port 0 falls back to <see cref="Resp"/>.</summary>
     public required Endpoint RespAnnounced { get; init; }
 
     public required Endpoint Http { get; init; }
 
-    /// <summary>Further names under which browsers may reach HTTP.</summary>
+    /// <summary>Additional host names that browsers may use for HTTP.</summary>
     public required IReadOnlyList<string> HttpAllowedHosts { get; init; }
 
     public required Endpoint Remoting { get; init; }

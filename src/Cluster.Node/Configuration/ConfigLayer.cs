@@ -4,15 +4,15 @@ using Cluster.Node.Configuration.Hocon;
 
 namespace Cluster.Node.Configuration;
 
-/// <summary>One source of settings, and what to call it in a message: a file's name, or "-D key".</summary>
+/// <summary>One source of settings and its name in messages: a file name or "-D key".</summary>
 internal sealed partial record ConfigLayer(string Origin, Config Config)
 {
-    /// <summary>Of a -D that sets a password or secret: its text, which HOCON never sees.</summary>
+    /// <summary>The raw value of a -D that sets a password or secret. It bypasses HOCON.</summary>
     public string? Credential { get; init; }
 
     public bool IsFile { get; private init; }
 
-    /// <summary>" (line 3)" for a key of a file, else nothing.</summary>
+    /// <summary>Returns " (line 3)" for a key from a file, otherwise an empty string.</summary>
     public string LineOf(string key) => IsFile && Config.GetValue(key) is SourceValue value ? $" (line {value.Line})" : "";
 
     public static ConfigLayer FromFile(string path)

@@ -7,9 +7,8 @@ using Cluster.Node.Configuration.Hocon;
 namespace Cluster.Node.Configuration;
 
 /// <summary>
-/// A `-D key=value` of the command line. The value is HOCON if it is a list, an object or a quoted string;
-/// else it is taken as it stands, as text: paths, durations and addresses need no quotes.
-/// A password or secret is always text, unless it is a quoted string or, for clients, a list of quoted strings.
+/// Parses `-D key=value`. A list, object or quoted string is HOCON. Anything else is literal text, so paths, durations and addresses need
+/// no quotes. A password or secret is literal unless it is a quoted string or, for clients, a list of quoted strings.
 /// </summary>
 internal static partial class Definition
 {

@@ -1,6 +1,6 @@
 namespace Cluster.Node.Configuration;
 
-/// <summary>How many letters must be inserted, deleted, changed or swapped with their neighbour to make one word of another.</summary>
+/// <summary>The number of insertions, deletions, substitutions and adjacent swaps that turn one word into another.</summary>
 internal static class EditDistance
 {
     public static int Between(string a, string b)
@@ -23,7 +23,7 @@ internal static class EditDistance
         return distance[a.Length, b.Length];
     }
 
-    /// <summary>The candidate closest to the word; the first of several.</summary>
+    /// <summary>The candidate closest to the word. The first wins a tie.</summary>
     public static string Nearest(string word, IEnumerable<string> candidates) =>
         candidates.MinBy(candidate => Between(word, candidate)) ?? "";
 }

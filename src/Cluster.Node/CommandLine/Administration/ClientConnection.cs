@@ -5,7 +5,10 @@ using System.Text;
 
 namespace Cluster.Node.CommandLine;
 
-/// <summary>How a verb reaches a running node as clients do: with their password, and with TLS if the address says tls://. The password is not an option: what stands on a command line is there for every user of the machine to see.</summary>
+/// <summary>
+/// Connects a verb to a node's client port, with TLS if the address starts with tls://. The password comes from the environment, because
+/// every user of the machine can see a command line.
+/// </summary>
 internal static class ClientConnection
 {
     public const string PasswordVariable = "CLUSTER_PASSWORD";
@@ -14,10 +17,10 @@ internal static class ClientConnection
     private const int LineBytesMax = 4096;
 
     /// <param name="address">HOST:PORT or tls://HOST:PORT.</param>
-    /// <param name="option">That named it.</param>
-    /// <param name="patience">For each read and write that blocks.</param>
-    /// <param name="cancellation">Of connecting.</param>
-    /// <exception cref="NodeRefusedException">Nobody listens there, or not to us.</exception>
+    /// <param name="option">The option that gave the address, for error messages.</param>
+    /// <param name="patience">The timeout of each blocking read and write.</param>
+    /// <param name="cancellation">Cancels the connection attempt.</param>
+    /// <exception cref="NodeRefusedException">The node is unreachable or rejects the connection.</exception>
     public static async Task<Stream> OpenAsync(string address, string option, TimeSpan patience, CancellationToken cancellation)
     {
         string place = address.StartsWith(Tls, StringComparison.Ordinal) ? address[Tls.Length..] : address;
@@ -46,7 +49,7 @@ internal static class ClientConnection
         }
     }
 
-    /// <summary>A node that wants a password says so now, not after hours of work for it.</summary>
+    /// <summary>Detects a missing or wrong password now, not after hours of work.</summary>
     private static async Task IntroduceAsync(Stream stream, string? password, CancellationToken cancellation)
     {
         string request = string.IsNullOrEmpty(password)
@@ -58,11 +61,11 @@ internal static class ClientConnection
         while (line.Length < LineBytesMax && await stream.ReadAsync(next, cancellation).ConfigureAwait(false) == 1 && next[0] != '\n')
             if (next[0] != '\r') line.Append((char)next[0]);
 
-        // Whatever else it says: one that wants none does not mind to hear one, and one that is just opening its shards listens.
+        // Other errors are harmless: the node may need no password, or may still be opening its shards.
         string answer = line.ToString().TrimStart('-');
         if (answer.StartsWith("HTTP/", StringComparison.Ordinal))
             throw new NodeRefusedException("that is an HTTP port: name the client port, which the ready line shows after resp=");
-        // White space around it may be part of the password, or the line end of the file that it came from.
+        // Surrounding white space may be part of the password, or the line ending of the file it was read from.
         if (answer.StartsWith("WRONGPASS", StringComparison.Ordinal) && password?.Trim() is { } trimmed && trimmed != password)
             await IntroduceAsync(stream, trimmed, cancellation).ConfigureAwait(false);
         else if (answer.StartsWith("NOAUTH", StringComparison.Ordinal) || answer.StartsWith("WRONGPASS", StringComparison.Ordinal))

@@ -3,14 +3,14 @@ using System.CommandLine;
 namespace Cluster.Node.CommandLine;
 
 /// <summary>
-/// `drain NODE [--cancel]`, `replace NODE`, `forget NODE`, `rebalance`, `placement` and `level [raise]`, each with `--at HOST:PORT`: the CLUSTER commands of the same names, given to any running node. A drain shows
-/// how it gets on until the node is empty; ended before, it goes on by itself.
+/// `drain NODE [--cancel]`, `replace NODE`, `forget NODE`, `rebalance`, `placement` and `level [raise]`: send the CLUSTER command of the
+/// same name to the node given by `--at`. `drain` prints progress until the node is empty. Interrupting it does not stop the drain.
 /// </summary>
 internal static class ClusterVerbs
 {
     private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>A drain that has not moved for so long may wait for something; said once each time.</summary>
+    /// <summary>A drain without progress for this long may be blocked. A hint is printed once per period.</summary>
     private static readonly TimeSpan Still = TimeSpan.FromSeconds(30);
 
     public static IEnumerable<Command> Create()

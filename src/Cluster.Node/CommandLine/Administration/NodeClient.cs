@@ -3,7 +3,7 @@ using System.Text;
 
 namespace Cluster.Node.CommandLine;
 
-/// <summary>A command line's connection to a running node: one command after the other, in the client protocol.</summary>
+/// <summary>A RESP connection from the command line to a running node. It sends one command at a time.</summary>
 internal sealed class NodeClient : IAsyncDisposable
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
@@ -17,12 +17,12 @@ internal sealed class NodeClient : IAsyncDisposable
         _reader = new StreamReader(_stream, Encoding.UTF8);
     }
 
-    /// <exception cref="NodeRefusedException">Nobody listens there, or not to us.</exception>
+    /// <exception cref="NodeRefusedException">The node is unreachable or rejects the connection.</exception>
     public static async Task<NodeClient> ConnectAsync(string address, CancellationToken cancellation) =>
         new(await ClientConnection.OpenAsync(address, "--at", Patience, cancellation).ConfigureAwait(false));
 
-    /// <summary>The text of a simple or bulk reply.</summary>
-    /// <exception cref="NodeRefusedException">The node's own words, if it refuses.</exception>
+    /// <summary>Returns the text of a simple or bulk reply.</summary>
+    /// <exception cref="NodeRefusedException">The node replied with an error, which is the message.</exception>
     public async Task<string> CallAsync(string[] arguments, CancellationToken cancellation)
     {
         var request = new StringBuilder().Append(CultureInfo.InvariantCulture, $"*{arguments.Length}\r\n");
@@ -31,7 +31,7 @@ internal sealed class NodeClient : IAsyncDisposable
         string first = await LineAsync(cancellation).ConfigureAwait(false);
         if (first.StartsWith('-')) throw new NodeRefusedException(first[1..]);
         if (first.StartsWith('+')) return first[1..];
-        // Texts of administration are lines of ASCII names and numbers, so characters count as bytes but for names; the end is a line of its own.
+        // Administrative replies are lines of text, ASCII except for names. The terminator is a line of its own.
         if (!first.StartsWith('$') || !int.TryParse(first.AsSpan(1), NumberStyles.None, CultureInfo.InvariantCulture, out int bytes)) throw new NodeRefusedException($"expected a text, got '{first}'");
         var text = new StringBuilder();
         for (int read = 0; read < bytes;)

@@ -3,7 +3,9 @@ using System.Text;
 
 namespace Cluster.Node.CommandLine;
 
-/// <summary>The shared secret for verbs that ask a node over HTTP. Not an option: what stands on a command line is there for every user of the machine to see.</summary>
+/// <summary>
+/// The shared secret for verbs that use HTTP. It comes from the environment, because every user of the machine can see a command line.
+/// </summary>
 internal static class OperatorSecret
 {
     public const string Variable = "CLUSTER_SECRET";

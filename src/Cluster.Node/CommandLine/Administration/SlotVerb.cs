@@ -5,7 +5,7 @@ using Cluster.Node.Http;
 
 namespace Cluster.Node.CommandLine;
 
-/// <summary>`slot list | create | advance | drop | limits | history`: replication slots of a running cluster, through the HTTP port of any node.</summary>
+/// <summary>`slot list | create | advance | drop | limits | history`: manages replication slots over any node's HTTP port.</summary>
 internal static class SlotVerb
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);

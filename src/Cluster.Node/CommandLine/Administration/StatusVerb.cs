@@ -5,7 +5,7 @@ using Cluster.Node.Http;
 
 namespace Cluster.Node.CommandLine;
 
-/// <summary>`status` and `nodes`: ask a running node, which asks all others.</summary>
+/// <summary>`status` and `nodes`: query one running node, which gathers the status of the others.</summary>
 internal static class StatusVerb
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);

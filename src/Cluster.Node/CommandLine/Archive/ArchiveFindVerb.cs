@@ -8,10 +8,12 @@ using Cluster.Storage.Archive.Verify;
 
 namespace Cluster.Node.CommandLine.Archive;
 
-/// <summary>`archive find --from URL --key K | --command FLUSHALL`: when a key was changed, or everything deleted: the moment to restore to lies just before.</summary>
+/// <summary>
+/// `archive find --from URL --key K | --command FLUSHALL`: finds when data was changed, so that a restore can stop just before.
+/// </summary>
 internal static class ArchiveFindVerb
 {
-    /// <summary>The shards of one FLUSHALL have all done it, or refused, within the time that a command may take.</summary>
+    /// <summary>Every shard applies or rejects one FLUSHALL within the command timeout.</summary>
     private const long OneFlushMicros = 5_000_000;
 
     public static Command Create()
@@ -52,7 +54,7 @@ internal static class ArchiveFindVerb
                     missing.AddRange((await search.RunAsync(shard, wanted, changes.Add, token).ConfigureAwait(false)).Select(Describe));
                 }
 
-                // The changes of one key are in the order of its log already.
+                // The changes of one key are already in log order.
                 if (bytes is null || catalog.Info is null) changes = [.. changes.OrderBy(static change => (change.Time, change.Lsn.Value))];
                 var output = parsed.InvocationConfiguration.Output;
                 if (parsed.GetValue(json)) output.WriteLine(Json(changes, missing));
@@ -74,9 +76,10 @@ internal static class ArchiveFindVerb
     }
 
     /// <summary>
-    /// Of the last change; a FLUSHALL is one record in each shard, at slightly different times, and whoever restores wants to be before the first of them.
+    /// The time just before the last change. A FLUSHALL writes one record per shard at slightly different times, and a restore must stop
+    /// before the first of them.
     /// </summary>
-    /// <param name="changes">At least one, by time.</param>
+    /// <param name="changes">At least one change, sorted by time.</param>
     /// <returns>µs since 1970.</returns>
     internal static long MomentBefore(IReadOnlyList<ArchivedChange> changes)
     {

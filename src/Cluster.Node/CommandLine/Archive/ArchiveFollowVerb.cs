@@ -10,7 +10,9 @@ using Cluster.Storage.Log;
 
 namespace Cluster.Node.CommandLine.Archive;
 
-/// <summary>`archive follow --from URL --to DIR`: a warm standby that takes what arrives. `archive open --data DIR` makes it a cluster of its own.</summary>
+/// <summary>
+/// `archive follow --from URL --to DIR` keeps a warm standby up to date. `archive open --data DIR` promotes it to a new cluster.
+/// </summary>
 internal static class ArchiveFollowVerb
 {
     private static readonly TimeSpan IntervalDefault = TimeSpan.FromSeconds(1);
@@ -40,7 +42,7 @@ internal static class ArchiveFollowVerb
                 }
                 catch (OperationCanceledException) when (token.IsCancellationRequested && !parsed.GetValue(once))
                 {
-                    // The way that it ends.
+                    // Interruption is the normal way to stop following.
                 }
 
                 standby.Close();
@@ -75,7 +77,7 @@ internal static class ArchiveFollowVerb
         return command;
     }
 
-    /// <summary>One line whenever something is new or else than before. Returns whether a single round was complete.</summary>
+    /// <summary>Prints a line on progress and when the problem changes. Returns whether a single round was complete.</summary>
     private static async Task<bool> FollowAsync(
         ArchiveStandby standby, TimeSpan interval, bool once, TextWriter output, TextWriter errors, CancellationToken cancellation)
     {

@@ -7,7 +7,7 @@ using Cluster.Storage.Archive.Restore;
 
 namespace Cluster.Node.CommandLine.Archive;
 
-/// <summary>`archive list --from URL`: to which moments an archive can be restored. Reads the small objects only.</summary>
+/// <summary>`archive list --from URL`: lists the restore points of an archive. Reads only the small objects.</summary>
 internal static class ArchiveListVerb
 {
     public static Command Create()

@@ -10,7 +10,10 @@ using Cluster.Storage.Log;
 
 namespace Cluster.Node.CommandLine.Archive;
 
-/// <summary>`archive restore --from URL --to DIR [--latest | --time T | --lsn SHARD:LSN [--only-shard]]`: makes a data folder on which a node starts as a new cluster.</summary>
+/// <summary>
+/// `archive restore --from URL --to DIR [--latest | --time T | --lsn SHARD:LSN [--only-shard]]`: creates the data folder of a new cluster's
+/// first node.
+/// </summary>
 internal static class ArchiveRestoreVerb
 {
     public static Command Create()

@@ -5,7 +5,7 @@ using Cluster.Storage.Archive.Retention;
 
 namespace Cluster.Node.CommandLine.Archive;
 
-/// <summary>`archive retention --from URL --keep-for DAYS`: deletes what is older than is wanted, as nodes do by themselves; with --dry-run it only says what would go.</summary>
+/// <summary>`archive retention --from URL --keep-for DAYS [--dry-run]`: applies the retention that nodes apply automatically.</summary>
 internal static class ArchiveRetentionVerb
 {
     public static Command Create()

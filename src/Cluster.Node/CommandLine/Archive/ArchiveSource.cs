@@ -7,7 +7,7 @@ using Cluster.Storage.Archive.Verify;
 
 namespace Cluster.Node.CommandLine.Archive;
 
-/// <summary>Options that say which archive is meant and how it is read; the same for every verb that reads one.</summary>
+/// <summary>The options that select and open an archive, shared by every verb that reads one.</summary>
 internal sealed class ArchiveSource
 {
     private readonly Option<string> _from = new("--from") { Description = "A folder, or s3://BUCKET/PREFIX[?endpoint=URL&region=NAME&path-style=off].", HelpName = "URL", Required = true };
@@ -30,13 +30,11 @@ internal sealed class ArchiveSource
         command.Add(_identity);
     }
 
-    /// <summary>
-    /// Runs the action with the archive. What Storage throws is one line and exit code 1; Ctrl+C and SIGTERM cancel.
-    /// </summary>
+    /// <summary>Runs the action on the archive. A storage exception becomes one line and exit code 1. Ctrl+C and SIGTERM cancel.</summary>
     public Task<int> RunAsync(ParseResult parsed, string interrupted, CancellationToken cancellation, Func<OpenArchive, CancellationToken, Task<int>> action) =>
         RunAsync(parsed, interrupted, mayBeSeveral: false, cancellation, action);
 
-    /// <summary>The same for a restore. Unless a generation is named, a moment is taken from the one that was current then.</summary>
+    /// <summary>Runs a restore action. Unless a generation is given, it uses the one that was current at the target time.</summary>
     public Task<int> RestoreAsync(
         ParseResult parsed, RestoreRequest request, string interrupted, CancellationToken cancellation,
         Func<OpenArchive, CancellationToken, Task<int>> action) => RunAsync(parsed, interrupted, cancellation, async (archive, token) =>
@@ -56,10 +54,10 @@ internal sealed class ArchiveSource
     });
 
     /// <param name="parsed">The command line.</param>
-    /// <param name="interrupted">What an interruption leaves.</param>
-    /// <param name="mayBeSeveral">Without a name the action is run for every archive that lies there.</param>
-    /// <param name="cancellation">Of the caller.</param>
-    /// <param name="action">Returns the exit code; the highest counts.</param>
+    /// <param name="interrupted">Describes the state after an interruption.</param>
+    /// <param name="mayBeSeveral">If no archive is selected, runs the action for each one at the location.</param>
+    /// <param name="cancellation">The caller's token.</param>
+    /// <param name="action">Returns an exit code. The highest is returned.</param>
     public async Task<int> RunAsync(ParseResult parsed, string interrupted, bool mayBeSeveral, CancellationToken cancellation, Func<OpenArchive, CancellationToken, Task<int>> action)
     {
         var errors = parsed.InvocationConfiguration.Error;
@@ -133,6 +131,6 @@ internal sealed class ArchiveSource
 internal sealed record OpenArchive(
     IObjectStore Store, StoreAddress Address, ArchiveRoot Root, IReadOnlyList<AgeIdentity> Identities, RetryPolicy Retries)
 {
-    /// <summary>Of the same cluster, ascending. Empty if a generation was named.</summary>
+    /// <summary>Earlier generations of the same cluster, ascending. Empty if a generation was specified.</summary>
     public IReadOnlyList<ArchiveRoot> OlderGenerations { get; init; } = [];
 }

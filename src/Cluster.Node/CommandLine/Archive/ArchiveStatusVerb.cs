@@ -8,7 +8,7 @@ using Cluster.Storage.Archive.Layout;
 
 namespace Cluster.Node.CommandLine.Archive;
 
-/// <summary>`archive status` and `archive snapshot`: ask a running node, which asks all others.</summary>
+/// <summary>`archive status` and `archive snapshot`: call one running node, which calls the others.</summary>
 internal static class ArchiveStatusVerb
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
@@ -57,8 +57,8 @@ internal static class ArchiveStatusVerb
 
     private static readonly JsonSerializerOptions Indented = new() { WriteIndented = true, NewLine = "\n" };
 
-    /// <summary>How far the shards are archived, as their leaders know it.</summary>
-    /// <exception cref="NodeRefusedException">No node answers there, or none of its shards' leaders do.</exception>
+    /// <summary>The archived position of each shard, as reported by its leader.</summary>
+    /// <exception cref="NodeRefusedException">The node is unreachable, or no shard leader replies.</exception>
     public static async Task<IReadOnlyList<ArchiveHead>> HeadsAsync(string address, CancellationToken cancellation)
     {
         byte[] answer;
@@ -82,7 +82,7 @@ internal static class ArchiveStatusVerb
         return heads.Count > 0 ? heads : throw new NodeRefusedException($"--http: no node of the cluster at {address} archives a shard: see `cluster archive status --http {address}`");
     }
 
-    /// <summary>The order also makes a failing archiver try again. It is repeated once the shards that were not ready are.</summary>
+    /// <summary>The request also makes a failing archiver retry. It is repeated once the remaining shards are ready.</summary>
     private static async Task<byte[]> OrderAsync(string address, CancellationToken cancellation)
     {
         long begun = Stopwatch.GetTimestamp();
@@ -105,7 +105,7 @@ internal static class ArchiveStatusVerb
             .SelectMany(static node => node.GetProperty("shards").EnumerateArray())
             .Where(static shard => StateOf(shard) != "looking")
             .Select(static shard => shard.GetProperty("shard").GetInt32());
-        // The meta shard comes on top. An older node does not name the count.
+        // The count excludes the meta shard. An older node does not report it.
         return ready.Distinct().Count() > (root.TryGetProperty("shardCount", out var count) ? count.GetInt32() : 1);
     }
 

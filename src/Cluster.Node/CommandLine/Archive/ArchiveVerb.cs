@@ -2,7 +2,7 @@ using System.CommandLine;
 
 namespace Cluster.Node.CommandLine.Archive;
 
-/// <summary>`archive …`: what can be done with an archive. Nothing of it needs a running node, but `status` and `snapshot`, which ask one.</summary>
+/// <summary>`archive …`: the archive verbs. Only `status` and `snapshot` need a running node.</summary>
 internal static class ArchiveVerb
 {
     public static Command Create() => new("archive", "Looks into an archive, verifies it, and restores from it.")

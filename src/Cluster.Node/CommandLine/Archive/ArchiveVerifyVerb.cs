@@ -5,7 +5,7 @@ using Cluster.Storage.Archive.Verify;
 
 namespace Cluster.Node.CommandLine.Archive;
 
-/// <summary>`archive verify --from URL`: reads every byte of an archive and says what is missing or changed. Changes nothing.</summary>
+/// <summary>`archive verify --from URL`: reads the whole archive and reports missing or changed objects. Read-only.</summary>
 internal static class ArchiveVerifyVerb
 {
     public static Command Create()
@@ -17,7 +17,7 @@ internal static class ArchiveVerifyVerb
         source.AddTo(command);
         command.SetAction((parsed, cancellation) => source.RunAsync(parsed, "nothing was changed", cancellation, async (archive, token) =>
         {
-            // Asked first: what is archived while it is read may be missing in the listing.
+            // Query the leaders first: objects archived during verification may be missing from the listing.
             var heads = parsed.GetValue(http) is { } address ? await ArchiveStatusVerb.HeadsAsync(address, token).ConfigureAwait(false) : [];
             using var progress = new ProgressLine(parsed.InvocationConfiguration.Error);
             var found = await ArchiveVerifier.VerifyAsync(

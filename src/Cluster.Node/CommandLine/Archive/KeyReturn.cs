@@ -8,8 +8,8 @@ using Cluster.Storage.Log;
 namespace Cluster.Node.CommandLine.Archive;
 
 /// <summary>
-/// `archive restore --keys PATTERN --into HOST:PORT`: brings keys back to a running cluster, for a mistaken delete. The archive is restored to a folder of its own first, which goes at the end; the
-/// keys are then written as any client writes them, with the time that they had left.
+/// `archive restore --keys PATTERN --into HOST:PORT`: restores keys into a running cluster, for example after an accidental delete. It
+/// restores to a temporary folder, then writes the keys as a client, with their remaining time to live.
 /// </summary>
 internal static class KeyReturn
 {

@@ -5,8 +5,8 @@ using Cluster.Node.Resp;
 namespace Cluster.Node.CommandLine.Archive;
 
 /// <summary>
-/// Writes keys to a running cluster as a cluster client does: pipelined, and to the node that MOVED names. The first refusal ends it.
-/// What was written stays, and writing it again does no harm. Blocks.
+/// Writes keys to a running cluster, pipelined and following MOVED. It blocks, and stops at the first error. Keys already written remain,
+/// and writing them again is harmless.
 /// </summary>
 internal sealed class KeyWriter(string address, bool onlyMissing, CancellationToken cancellation) : IDisposable
 {
@@ -26,11 +26,11 @@ internal sealed class KeyWriter(string address, bool onlyMissing, CancellationTo
 
     public long Written { get; private set; }
 
-    /// <summary>Keys that were there already, and stayed as they are.</summary>
+    /// <summary>The number of existing keys that were not overwritten.</summary>
     public long Kept { get; private set; }
 
-    /// <summary>Checks that the node listens to us. The connection is not kept: a restore may take hours before the first key.</summary>
-    /// <exception cref="NodeRefusedException">Nobody listens there, or not to us.</exception>
+    /// <summary>Checks that the node accepts a connection, then closes it: a restore may take hours before the first key.</summary>
+    /// <exception cref="NodeRefusedException">The node is unreachable or rejects the connection.</exception>
     public static async Task<KeyWriter> ConnectAsync(string address, bool onlyMissing, CancellationToken cancellation)
     {
         var probe = await ClientConnection.OpenAsync(address, "--into", Patience, cancellation).ConfigureAwait(false);
@@ -38,9 +38,7 @@ internal sealed class KeyWriter(string address, bool onlyMissing, CancellationTo
         return new KeyWriter(address, onlyMissing, cancellation);
     }
 
-    /// <param name="key">Its name.</param>
-    /// <param name="value">Its value.</param>
-    /// <param name="timeToLive">µs, rounded up to milliseconds; 0 for none.</param>
+    /// <summary>Queues a SET. <paramref name="timeToLive"/> is in µs and is rounded up to milliseconds; 0 means none.</summary>
     public void Set(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long timeToLive)
     {
         string millis = ((timeToLive + 999) / 1000).ToString(CultureInfo.InvariantCulture);
@@ -57,8 +55,8 @@ internal sealed class KeyWriter(string address, bool onlyMissing, CancellationTo
         if (_batch.Count >= BatchKeysMax || _batchBytes >= BatchBytesMax) Finish();
     }
 
-    /// <summary>Sends what is left and waits for all answers.</summary>
-    /// <exception cref="NodeRefusedException">The cluster does not take a key.</exception>
+    /// <summary>Sends the remaining keys and waits for all replies.</summary>
+    /// <exception cref="NodeRefusedException">The cluster rejected a key.</exception>
     public void Finish()
     {
         for (int redirects = 0; _batch.Count > 0; redirects++)

@@ -5,7 +5,7 @@ using Cluster.Storage.Archive.Verify;
 
 namespace Cluster.Node.CommandLine.Archive;
 
-/// <summary>A restore plan for people.</summary>
+/// <summary>Formats a restore plan as text.</summary>
 internal static class RestorePlanText
 {
     public static string Of(RestoreRequest request, RestorePlan plan, IReadOnlyList<ArchiveFinding> damage)

@@ -5,10 +5,10 @@ using Cluster.Storage.Archive.Restore;
 
 namespace Cluster.Node.CommandLine.Archive;
 
-/// <summary>To what to restore, as people type it on the command line and in an address.</summary>
+/// <summary>Parses a restore target from command-line options or URL parameters.</summary>
 internal static class RestoreRequestText
 {
-    /// <exception cref="NodeRefusedException">It makes no sense; the message says what was expected.</exception>
+    /// <exception cref="NodeRefusedException">The target is invalid. The message says what was expected.</exception>
     public static RestoreRequest Parse(bool latest, string? time, string? lsn, bool onlyShard)
     {
         if ((latest ? 1 : 0) + (time is null ? 0 : 1) + (lsn is null ? 0 : 1) > 1) throw new NodeRefusedException("--latest, --time and --lsn exclude each other");

@@ -2,11 +2,11 @@ using System.Globalization;
 
 namespace Cluster.Node.CommandLine.Archive;
 
-/// <summary>Moments as people type them, with microseconds.</summary>
+/// <summary>Parses times with microsecond precision.</summary>
 internal static class RestoreTime
 {
-    /// <summary>µs since 1970.</summary>
-    /// <exception cref="NodeRefusedException">It is no time, or does not say of which zone.</exception>
+    /// <summary>Returns µs since 1970.</summary>
+    /// <exception cref="NodeRefusedException">The text is not a time, or has no time zone.</exception>
     public static long Parse(string text)
     {
         if (text.Length > 12 && long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out long microseconds)) return microseconds;

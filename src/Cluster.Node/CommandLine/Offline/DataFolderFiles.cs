@@ -6,10 +6,10 @@ using Cluster.Storage.State;
 
 namespace Cluster.Node.CommandLine;
 
-/// <summary>What belongs to a data folder: the shards' folders, and the logs of persistence plugins that lie below it.</summary>
+/// <summary>Finds the contents of a data folder: shard folders and the logs of persistence plugins.</summary>
 internal static class DataFolderFiles
 {
-    /// <summary>A plugin's folder is one or two levels below, its log one further.</summary>
+    /// <summary>A plugin's folder is one or two levels down, and its log one more.</summary>
     private const int DepthMax = 3;
 
     /// <summary>No state file and no log: a wrong path, or a mount point without its disk.</summary>
@@ -28,7 +28,7 @@ internal static class DataFolderFiles
         }
     }
 
-    /// <summary>Folders with a log that is no shard's, by name. Copies of repairs and folders that were never finished are none.</summary>
+    /// <summary>The log folders that do not belong to shards, sorted by name. Repair backups and unfinished folders are excluded.</summary>
     public static IReadOnlyList<string> OtherLogs(string dataFolder)
     {
         var found = new List<string>();

@@ -7,7 +7,7 @@ using Cluster.Storage.State;
 
 namespace Cluster.Node.CommandLine;
 
-/// <summary>What the verbs share that work on the data folder of a node that does not run.</summary>
+/// <summary>Options and locking for verbs that work on a stopped node's data folder.</summary>
 internal static class OfflineData
 {
     public static Option<string> Folder() => new("--data") { Description = "Folder of the data; its node must not run.", HelpName = "DIR", Required = true };
@@ -15,8 +15,8 @@ internal static class OfflineData
     public static Option<string?> Shard() => new("--shard") { Description = "One shard: its number, or meta.", HelpName = "N" };
 
     /// <summary>
-    /// Runs it while no process has the data folder. What Storage throws is one line and exit code 1; Ctrl+C cancels. Who only looks needs
-    /// no lock where nobody can write.
+    /// Runs the action under the data folder's lock. A storage exception becomes one line and exit code 1. Ctrl+C cancels. A read-only
+    /// action needs no lock on a read-only folder.
     /// </summary>
     public static int Run(string dataFolder, bool onlyLooks, TextWriter errors, CancellationToken cancellation, Func<CancellationToken, int> action)
     {
@@ -45,7 +45,7 @@ internal static class OfflineData
         }
     }
 
-    /// <summary>The lock of a folder; null for a reader if there is no lock file or it cannot be written.</summary>
+    /// <summary>Locks a folder. Returns null for a read-only caller if the lock file is missing or not writable.</summary>
     public static DataFolderLock? Hold(string folder, bool onlyLooks)
     {
         if (onlyLooks && !File.Exists(Path.Combine(folder, DataFolderLock.LockFileName))) return null;
@@ -64,7 +64,7 @@ internal static class OfflineData
         : int.TryParse(shard, NumberStyles.None, CultureInfo.InvariantCulture, out int number) ? number
         : throw new NodeRefusedException($"--shard: expected a number or meta, got '{shard}'");
 
-    /// <summary>The folders asked for; all of them if no shard was named.</summary>
+    /// <summary>The folder of the given shard, or all shard folders if none is given.</summary>
     public static IReadOnlyList<string> Select(string dataFolder, string? shard)
     {
         if (shard is null) return ShardFolders.In(dataFolder);

@@ -5,7 +5,9 @@ using Cluster.Storage.State;
 
 namespace Cluster.Node.CommandLine;
 
-/// <summary>`repair --data DIR --shard N [--accept-loss]`: ends a damaged log before the damage, keeps a copy, says what is lost.</summary>
+/// <summary>
+/// `repair --data DIR --shard N [--accept-loss]`: truncates a log before the damage, keeps a backup and reports the loss.
+/// </summary>
 internal static class RepairVerb
 {
     public static Command Create()
@@ -45,7 +47,7 @@ internal static class RepairVerb
             environment, folder, acceptLoss, (done, total) => progress.Show(Path.GetFileName(folder), done, total), cancellation);
         progress.Dispose();
 
-        // A node that has run with the replica in doubt, or has given it up, has noted that in node.state as a negative incarnation.
+        // A negative incarnation in node.state means that the node ran with the replica in doubt, or discarded it.
         int number = OfflineData.NumberOf(shard);
         if (node?.Find(number) is { Incarnation: < 0 } state)
         {

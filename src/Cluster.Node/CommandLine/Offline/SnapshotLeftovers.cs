@@ -4,16 +4,16 @@ using Cluster.Storage.Snapshots;
 
 namespace Cluster.Node.CommandLine;
 
-/// <summary>Says what snapshots have left beside the shards' folders: received ones, installations that were interrupted, replicas that gave way.</summary>
+/// <summary>Reports what snapshots left next to the shard folders: received files, interrupted installs and replaced replicas.</summary>
 internal static class SnapshotLeftovers
 {
     private const string Evidence = ".evidence-";
     private static readonly string[] Marks = [".incoming", ".install", ".replaced", Evidence];
 
-    /// <summary>Whether that is a folder or a file beside a shard's, and none itself.</summary>
+    /// <summary>Whether the name is a snapshot leftover rather than a shard folder.</summary>
     public static bool IsOne(string name) => ShardOf(name) is not null;
 
-    /// <summary>One line each; false if a shard cannot be opened because of one.</summary>
+    /// <summary>Prints one line per leftover. Returns false if one prevents a shard from opening.</summary>
     public static bool Write(string dataFolder, TextWriter output)
     {
         bool whole = true;

@@ -9,10 +9,10 @@ using Cluster.Storage.State;
 
 namespace Cluster.Node.CommandLine;
 
-/// <summary>Reads the small state files of a data folder and holds them against each other and against the folders that are there. Changes nothing.</summary>
+/// <summary>Checks a data folder's state files against each other and against the shard folders. Read-only.</summary>
 internal static class StateFilesReview
 {
-    /// <summary>One line per file; false if one is unreadable, or something that it names is missing.</summary>
+    /// <summary>Prints one line per file. Returns false if a file is unreadable or refers to something missing.</summary>
     public static bool Write(string dataFolder, TextWriter output)
     {
         var files = new PosixFileLayer();
@@ -30,8 +30,8 @@ internal static class StateFilesReview
             foreach (var entry in node.Shards)
             {
                 string folder = Path.Combine(dataFolder, ShardFolders.NameOf(entry.Shard));
-                // While a snapshot is being installed the folder has no name for a moment.
-                // A replica that has moved to another node leaves an entry with a negative incarnation, and no folder.
+                // The folder is briefly absent while a snapshot is installed. A replica that moved to another node leaves an entry with a
+                // negative incarnation and no folder.
                 if (entry.State is { Incarnation: > 0 } && !Directory.Exists(folder) && !File.Exists(SnapshotFolder.Intent(folder))) missing.Add(ShardFolders.NameOf(entry.Shard));
             }
 

@@ -4,7 +4,10 @@ using Cluster.Storage.Log;
 
 namespace Cluster.Node.CommandLine;
 
-/// <summary>`unsafe-recover --data DIR --give-up NODE… [--with FILE…] [--accept-loss]`: the last resort when a majority of the nodes is gone for good.</summary>
+/// <summary>
+/// `unsafe-recover --data DIR --give-up NODE… [--with FILE…] [--accept-loss]`: the last resort after a majority of the nodes is permanently
+/// lost.
+/// </summary>
 internal static class UnsafeRecoverVerb
 {
     public static Command Create()

@@ -13,21 +13,18 @@ using Cluster.Storage.State;
 namespace Cluster.Node.CommandLine;
 
 /// <summary>
-/// Lets a node that does not run go on without nodes that are gone for good. Its folder is locked by the caller.
-///
-/// step                                                                        | what a crash behind it leaves
-/// 1 look at every shard, plan, ask whether somebody given up still answers    | the node as it was: opening a log changes it no more than any start does
-/// 2 the outcome is stored as <see cref="BootstrapState.Recovering"/>          | a node that refuses to run until the same command has finished
-/// 3 each shard that goes on here alone:                                       | the same, and of this shard:
-///   a nobody has it: what is here of another history is set aside, and it     | no folder, or an empty one: begun the next time
-///     begins empty
-///   b new term and incarnation                                                | an incarnation that no configuration names: the next time a higher one
-///   c a configuration record that names it alone, synced                      | done: left alone the next time
-///   d it counts again if it was in doubt                                      | done
-/// 4 the outcome becomes the node's topology                                   | a node of the next recovery generation; a repetition says that it has ended
-///
-/// So the node never says anything with shards of which some are recovered and some are not, and nothing under the old generation once one is. A state that was renamed into
-/// place and not synced when the process died is made durable before it is believed: opening node.state syncs the folder in which both lie.
+/// Recovers a stopped node so that it can run without permanently lost nodes. The caller locks the folder.
+/// The steps, and what a crash after each leaves:
+/// 1. Inspect every shard, plan, and probe the lost nodes. The node is unchanged, apart from what any start does to a log.
+/// 2. Store the outcome as <see cref="BootstrapState.Recovering"/>. The node refuses to run until the same command finishes.
+/// 3. For each shard that continues from this node alone:
+/// 3a. If no survivor has it, set aside any other history and create it empty. The next run handles a missing or empty folder.
+/// 3b. Take a new term and incarnation. No configuration names that incarnation, and the next run takes a higher one.
+/// 3c. Append and sync a configuration with this replica as the only member. The next run leaves it as it is.
+/// 3d. Clear the in-doubt mark, if any. The shard is done.
+/// 4. Commit the outcome as the topology. The node is in the next recovery generation, and a rerun reports that.
+/// So the node never runs with only some shards recovered, or under the old generation once any shard is.
+/// A state file that was renamed but not synced is made durable before use: opening node.state syncs their common folder.
 /// </summary>
 internal sealed class UnsafeRecovery(string folder, TextWriter output, StorageEnvironment environment)
 {
@@ -46,7 +43,7 @@ internal sealed class UnsafeRecovery(string folder, TextWriter output, StorageEn
         output.WriteLine($"{file}: {report.Shards.Length} shards of {NameOf(report.Topology, report.Node)}; use it with --with on every survivor, this one too, and do not start this node before");
     }
 
-    /// <returns>Whether the node is recovered: not without the confirmation.</returns>
+    /// <returns>Whether the node is recovered. False if the loss was not accepted.</returns>
     public bool Run(IReadOnlyList<string> givenUp, IReadOnlyList<string> reportFiles, bool acceptLoss, CancellationToken cancellation)
     {
         var node = OpenNode();
@@ -61,7 +58,8 @@ internal sealed class UnsafeRecovery(string folder, TextWriter output, StorageEn
         var own = Examine(node, topology, cancellation);
         var plan = RecoveryPlan.Make(ReportsWith(own, reportFiles, isBegun: state.SupersededBy is not null), givenUp);
 
-        // A survivor that was started before its own part was done has heard of the others' and taken itself for given up. The same plan has the same lineage, and no other has.
+        // A survivor started before its own recovery may have learned of the others' recovery and marked itself as given up. Only the same
+        // plan has the same lineage.
         if (state.SupersededBy is { } newer && newer != plan.Content.Lineage) throw new NodeRefusedException(BootstrapState.GivenUpText(topology.Lineage, newer, folder));
         RefuseIfSomebodyAnswers(topology, plan, node.NodeId, isBegun: state.SupersededBy is not null, cancellation);
         Tell(plan, topology, node.NodeId);
@@ -120,9 +118,9 @@ internal sealed class UnsafeRecovery(string folder, TextWriter output, StorageEn
         return new SurvivorReport(node.NodeId, topology, held.ToImmutable());
     }
 
-    /// <param name="own">As the node is now.</param>
-    /// <param name="files">Of all survivors.</param>
-    /// <param name="isBegun">Others have carried out their parts: what they have planned from counts, whatever this node has written since.</param>
+    /// <param name="own">This node's current report.</param>
+    /// <param name="files">The report files of all survivors.</param>
+    /// <param name="isBegun">Other survivors have recovered. The reports they used apply, whatever this node wrote since.</param>
     private List<SurvivorReport> ReportsWith(SurvivorReport own, IReadOnlyList<string> files, bool isBegun)
     {
         var reports = new List<SurvivorReport> { own };
@@ -143,17 +141,16 @@ internal sealed class UnsafeRecovery(string folder, TextWriter output, StorageEn
             }
         }
 
-        // All survivors must plan from the same: a node that has run since its report would go on in a recovery of its own.
+        // All survivors must plan from the same reports. A node that has run since its report would produce a different recovery.
         if (files.Count > 0 && !ownGiven)
             throw new NodeRefusedException("--with: this node's own report is not among them, or the node has run since: make it anew with --report, and use the same files on every survivor");
         return reports;
     }
 
-    /// <param name="topology">Of before.</param>
-    /// <param name="plan">Whose survivors may run once they have done their parts.</param>
-    /// <param name="self">This node.</param>
-    /// <param name="isBegun">They have.</param>
-    /// <param name="cancellation">Nothing was changed.</param>
+    /// <summary>
+    /// Rejects the recovery if a node of the old topology is reachable. Other survivors may be running if they have already recovered
+    /// (<paramref name="isBegun"/>).
+    /// </summary>
     private static void RefuseIfSomebodyAnswers(TopologyContent topology, RecoveryPlan plan, Guid self, bool isBegun, CancellationToken cancellation)
     {
         var asked = topology.Nodes.Where(node => node.Id != self && !(isBegun && plan.Content.Find(node.Id) is not null));

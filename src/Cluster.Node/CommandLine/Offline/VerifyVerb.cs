@@ -5,7 +5,7 @@ using Cluster.Storage.Repair;
 
 namespace Cluster.Node.CommandLine;
 
-/// <summary>`verify --data DIR [--shard N]`: reads the state files and every byte of all logs, and says what is damaged or missing. Changes nothing.</summary>
+/// <summary>`verify --data DIR [--shard N]`: reads all state files and logs and reports damaged or missing data. Read-only.</summary>
 internal static class VerifyVerb
 {
     public static Command Create()

@@ -5,7 +5,7 @@ using Cluster.Storage.Repair;
 
 namespace Cluster.Node.CommandLine;
 
-/// <summary>`wal dump FILE [--records]` and `wal verify FILE…`: single segment files, by the field names of docs/formats.</summary>
+/// <summary>`wal dump FILE [--records]` and `wal verify FILE…`: inspect single files, using the field names of docs/formats.</summary>
 internal static class WalVerb
 {
     public static Command Create()

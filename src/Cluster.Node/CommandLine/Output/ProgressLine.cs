@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace Cluster.Node.CommandLine;
 
-/// <summary>One line on stderr that is written over and over, and taken away at the end. Nothing at all unless a person looks: stderr is a terminal.</summary>
+/// <summary>A progress line on stderr, updated in place and erased at the end. It is shown only if stderr is a terminal.</summary>
 internal sealed class ProgressLine : IDisposable
 {
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(200);

@@ -4,8 +4,8 @@ using System.Text;
 namespace Cluster.Node.CommandLine;
 
 /// <summary>
-/// The lines that a server prints. It must serve and stop also when they cannot be written or nobody reads them.
-/// So a thread of its own writes them, and lines are dropped while too many wait.
+/// Non-blocking output for a server, which must serve and stop even if its output fails or is not read. A dedicated thread writes the
+/// lines. Lines are dropped while the queue is full.
 /// </summary>
 internal sealed class ServerOutput : TextWriter
 {
@@ -16,8 +16,8 @@ internal sealed class ServerOutput : TextWriter
     private readonly BlockingCollection<string> _lines = new(LinesMax);
     private readonly Thread _thread;
 
-    /// <param name="to">Gets the lines.</param>
-    /// <param name="errors">Gets the cause if standard output fails.</param>
+    /// <param name="to">Receives the lines.</param>
+    /// <param name="errors">Receives the cause if standard output fails.</param>
     public ServerOutput(TextWriter to, TextWriter errors)
     {
         Encoding = to.Encoding;

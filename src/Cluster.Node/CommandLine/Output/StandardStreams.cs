@@ -2,10 +2,10 @@ using System.Runtime.InteropServices;
 
 namespace Cluster.Node.CommandLine;
 
-/// <summary>No IOException, so that a verb does not take it for a fault of its own files or connections.</summary>
+/// <summary>Not an IOException, so that a verb does not mistake it for a failure of its own files or connections.</summary>
 internal sealed class StandardOutputException(string cause) : Exception($"standard output cannot be written: {cause}");
 
-/// <summary>Standard output and error may be closed, or lie on a full disk. Neither ends the process with a stack trace.</summary>
+/// <summary>Keeps a closed standard stream, or one on a full disk, from ending the process with a stack trace.</summary>
 internal static partial class StandardStreams
 {
     private const int GetDescriptorFlags = 1;

@@ -4,8 +4,8 @@ using Akka.Configuration.Hocon;
 namespace Cluster.Node.Configuration.Hocon;
 
 /// <summary>
-/// Reads the HOCON of docs/configuration.md into Akka's tree. Akka's parser knows no line numbers and misreads mistakes in silence:
-/// a stray brace ends the file, and a missing value swallows the next line.
+/// Parses the HOCON of docs/configuration.md into Akka's tree. Akka's parser has no line numbers and silently misreads mistakes: a stray
+/// brace ends the file, and a missing value swallows the next line.
 /// </summary>
 internal sealed class HoconParser
 {
@@ -15,7 +15,7 @@ internal sealed class HoconParser
 
     private HoconParser(string text) => _source = new HoconScanner(text);
 
-    /// <exception cref="FormatException">Naming the line.</exception>
+    /// <exception cref="FormatException">The text is invalid. The message has the line number.</exception>
     public static Config Parse(string text)
     {
         var root = new HoconParser(text).Document();

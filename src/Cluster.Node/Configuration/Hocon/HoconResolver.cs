@@ -73,7 +73,7 @@ internal sealed class HoconResolver(SourceValue root)
 
     private IHoconElement Join(SourceValue value, List<IHoconElement> pieces)
     {
-        // Alone, a substitution keeps what it is: also null or an object.
+        // A lone substitution keeps its type, even null or an object.
         if (value.Parts is [ValuePart.Substitution alone, .. [] or [ValuePart.Text { IsSpace: true }]])
             return Find(alone.Path, value.Line, depth: 0).Values[0];
         if (pieces.Count == 1) return pieces[0];

@@ -4,16 +4,17 @@ using System.Runtime.InteropServices;
 
 namespace Cluster.Storage.Checksums;
 
-/// <summary>CRC-32C (Castagnoli), by the processor's instruction where there is one. Guards bytes on disk against accidents.</summary>
+/// <summary>CRC-32C (Castagnoli), hardware-accelerated where possible. Detects accidental corruption on disk.</summary>
 /// <remarks>
-/// The instruction takes 8 bytes per cycle but answers after three, so long input goes in three stretches side by side. The register after a
-/// stretch of zeros is a linear function of the one before (<see cref="PastStretch"/>); that joins their values to that of the whole.
+/// The instruction has a throughput of 8 bytes per cycle but a latency of three cycles, so long input is processed as three interleaved
+/// stretches. The register after a stretch of zeros is a linear function of its earlier value (<see cref="PastStretch"/>), which is used to
+/// combine the three results.
 /// </remarks>
 public static class Crc32C
 {
     private const int StretchBytes = 1024;
 
-    /// <summary>Four tables of 256, one per byte of a register: its part of the register after a stretch of zeros.</summary>
+    /// <summary>One 256-entry table per register byte: that byte's contribution to the register after a stretch of zeros.</summary>
     private static readonly uint[] ZeroStretch = MakeZeroStretch();
 
     public static uint Compute(ReadOnlySpan<byte> data) => ~Update(~0u, data);

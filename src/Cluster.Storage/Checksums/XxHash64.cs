@@ -50,7 +50,7 @@ public static class XxHash64
         return End(hash, data, left);
     }
 
-    /// <summary>What is left behind the last whole stripe of 32 bytes.</summary>
+    /// <summary>Hashes the bytes after the last complete 32-byte stripe.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static ulong End(ulong hash, ReadOnlySpan<byte> data, int left)
     {
@@ -72,7 +72,7 @@ public static class XxHash64
         return hash ^ (hash >> 32);
     }
 
-    /// <summary>The same over bytes that gather in one place: each call looks at what is new.</summary>
+    /// <summary>Hashes a growing buffer incrementally. Each call processes only the new bytes.</summary>
     public struct Gathering(ulong seed)
     {
         private ulong _a = seed + Prime1 + Prime2;
@@ -81,7 +81,7 @@ public static class XxHash64
         private ulong _d = seed - Prime1;
         private int _done;
 
-        /// <param name="data">All that is there, from the first byte on.</param>
+        /// <param name="data">All bytes received so far.</param>
         public void Advance(ReadOnlySpan<byte> data)
         {
             ref var start = ref MemoryMarshal.GetReference(data);

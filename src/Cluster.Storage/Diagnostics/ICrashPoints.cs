@@ -1,6 +1,6 @@
 namespace Cluster.Storage.Log;
 
-/// <summary>Named places between two durable steps at which a test ends the process, or pretends to.</summary>
+/// <summary>Named points between two durable steps at which a test crashes the process or simulates a crash.</summary>
 public interface ICrashPoints
 {
     public static readonly ICrashPoints None = new NoCrashPoints();

@@ -1,11 +1,11 @@
 namespace Cluster.Storage;
 
-/// <summary>Another living process holds the data folder.</summary>
+/// <summary>Another running process has locked the data folder.</summary>
 public sealed class DataFolderInUseException(string path, int processId)
     : StorageException($"data folder {path} is in use by {(processId > 0 ? $"process {processId}" : "another process")}")
 {
     public string Path { get; } = path;
 
-    /// <summary>The holder, 0 if it did not say.</summary>
+    /// <summary>The process that holds the lock; 0 if unknown.</summary>
     public int ProcessId { get; } = processId;
 }

@@ -3,7 +3,7 @@ using System.Runtime.CompilerServices;
 
 namespace Cluster.Storage;
 
-/// <summary>A property that the code relies on does not hold: going on could damage data. Fatal for the shard that meets it.</summary>
+/// <summary>An invariant does not hold, so continuing could corrupt data. Fatal for the shard concerned.</summary>
 public sealed class InvariantViolatedException(string message) : Exception(message);
 
 /// <summary>Assertions that stay on in production. They cost a branch; nothing is formatted unless they fail.</summary>

@@ -2,10 +2,10 @@ namespace Cluster.Storage;
 
 public enum ShardFolderProblem
 {
-    /// <summary>The folder does not exist and was not to be created.</summary>
+    /// <summary>The folder does not exist and creating it was not allowed.</summary>
     Missing,
 
-    /// <summary>It exists without the state file that every whole shard folder has.</summary>
+    /// <summary>The folder exists but has no state file.</summary>
     HalfCreated,
 
     /// <summary>It belongs to another cluster or shard.</summary>

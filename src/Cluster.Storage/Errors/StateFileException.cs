@@ -1,6 +1,6 @@
 namespace Cluster.Storage;
 
-/// <summary>A small state file exists but cannot be read. It never counts as empty: the caller stops.</summary>
+/// <summary>A state file exists but cannot be read. The caller must stop instead of treating it as empty.</summary>
 public sealed class StateFileException(string path, string reason)
     : StorageException($"{path} is unreadable: {reason}. It is not treated as empty; restore it, or set the folder aside.")
 {

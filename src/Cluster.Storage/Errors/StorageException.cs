@@ -1,6 +1,6 @@
 namespace Cluster.Storage;
 
-/// <summary>Everything that Storage throws on purpose. The message names the file and what to do.</summary>
+/// <summary>The base of all expected storage errors. The message names the file and what to do.</summary>
 public abstract class StorageException : Exception
 {
     protected StorageException(string message)

@@ -19,26 +19,26 @@ public enum StorageFailure
     /// <summary>The process or the system has no file descriptor left.</summary>
     TooManyFiles,
 
-    /// <summary>The file or folder is not there; what the process has open of it may live on without a name.</summary>
+    /// <summary>The file or folder does not exist. Open handles may still refer to the unlinked file.</summary>
     Missing,
 
-    /// <summary>The path is too long for the file system, or leads in a circle.</summary>
+    /// <summary>The path is too long or contains a symbolic link loop.</summary>
     BadPath,
 
     /// <summary>An earlier failure poisoned the shard; it stays so until it is reopened.</summary>
     Poisoned,
 
-    /// <summary>Memory for unflushed records is used up: the disk does not keep pace.</summary>
+    /// <summary>The memory for unflushed records is exhausted because the disk cannot keep up.</summary>
     Overloaded,
 
     /// <summary>The log was closed.</summary>
     Closed,
 }
 
-/// <summary>An operation of the storage did not succeed. Nothing that was in flight may be assumed durable.</summary>
+/// <summary>A storage operation failed. Nothing that was in flight may be assumed durable.</summary>
 public sealed class StorageFailedException : StorageException
 {
-    /// <summary><see cref="Operation"/> of a failed sync of a file, and of a folder.</summary>
+    /// <summary>The <see cref="Operation"/> of a failed file sync; the next constant is that of a folder sync.</summary>
     public const string SyncOperation = "sync";
     public const string SyncFolderOperation = "sync folder";
 
@@ -61,8 +61,8 @@ public sealed class StorageFailedException : StorageException
     public int Errno { get; }
 
     /// <summary>
-    /// What was to be done was refused for a cause that may pass (full disk, quota, read-only file system, no descriptors): it may be tried
-    /// again. Never after a sync, for that may have thrown away what was written before.
+    /// The cause is transient (full disk, quota, read-only file system, no descriptors), so the operation may be retried. Never true for a
+    /// failed sync, which may have discarded earlier writes.
     /// </summary>
     public bool MayPass => Failure is StorageFailure.NoSpace or StorageFailure.NotWritable or StorageFailure.TooManyFiles
         && Operation is not (SyncOperation or SyncFolderOperation);

@@ -1,8 +1,6 @@
 namespace Cluster.Storage;
 
-/// <summary>
-/// Records that were once durable are damaged or missing. The shard refuses to open, nothing was changed on disk.
-/// </summary>
+/// <summary>Records that were once durable are corrupt or missing. The shard does not open, and nothing on disk is changed.</summary>
 public sealed class WalCorruptException : StorageException
 {
     public WalCorruptException(string path, long offset, Lsn lsn, string reason)

@@ -1,12 +1,12 @@
 namespace Cluster.Storage.Files;
 
-/// <summary>What this process has asked of its disks since it started. Any thread.</summary>
+/// <summary>Disk I/O counters since the start of the process. Any thread.</summary>
 public static class DiskCounters
 {
     private static long s_syncs;
     private static long s_writtenBytes;
 
-    /// <summary>Syncs of files that succeeded; those of folders are not counted.</summary>
+    /// <summary>Successful file syncs. Folder syncs are not counted.</summary>
     public static long Syncs => Volatile.Read(ref s_syncs);
 
     public static long WrittenBytes => Volatile.Read(ref s_writtenBytes);

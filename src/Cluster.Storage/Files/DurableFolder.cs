@@ -1,6 +1,6 @@
 namespace Cluster.Storage.Files;
 
-/// <summary>Creates a folder whose name survives a power loss. Without that, all that was synced inside it may vanish with it.</summary>
+/// <summary>Creates a folder whose name survives a power loss. Otherwise even synced files could vanish with the folder.</summary>
 internal static class DurableFolder
 {
     /// <summary>

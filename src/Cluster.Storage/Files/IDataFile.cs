@@ -1,9 +1,11 @@
 namespace Cluster.Storage.Files;
 
-/// <summary>Memory outside the managed heap that takes part in one vectored write.</summary>
+/// <summary>An unmanaged buffer of a vectored write.</summary>
 public readonly record struct IoRange(nint Address, int Length);
 
-/// <summary>One open file, positional access only. Reads are safe on any thread; writes, syncs and truncation have one caller at a time.</summary>
+/// <summary>
+/// One open file, positional access only. Reads are safe on any thread; writes, syncs and truncation have one caller at a time.
+/// </summary>
 public interface IDataFile : IDisposable
 {
     string Path { get; }
@@ -14,8 +16,8 @@ public interface IDataFile : IDisposable
     int Read(long offset, Span<byte> destination);
 
     /// <summary>
-    /// Reads the whole span if the operating system has that range in memory and it is not long. False says nothing about the file: <see cref="Read"/> gives
-    /// the answer then. Never waits for the disk, reports no errors.
+    /// Fills a short span from the page cache. Never waits for the disk and reports no errors. False says nothing about the file: fall back
+    /// to <see cref="Read"/>.
     /// </summary>
     bool TryReadCached(long offset, Span<byte> destination) => false;
 
@@ -27,12 +29,12 @@ public interface IDataFile : IDisposable
     /// <summary>Writes everything or throws; after a throw any part of it may have been written.</summary>
     void Write(long offset, ReadOnlySpan<byte> source);
 
-    /// <summary>Writes the ranges one after the other from <paramref name="offset"/> on, all or throws.</summary>
+    /// <summary>Writes all ranges consecutively at <paramref name="offset"/>, or throws.</summary>
     void Write(long offset, ReadOnlySpan<IoRange> source);
 
     /// <summary>
-    /// Makes written bytes and the file's length durable. After a failure the bytes since the last success may be lost although
-    /// reads still show them and a repeated sync succeeds: the caller must never rely on a repetition.
+    /// Makes the written bytes and the file length durable. After a failure, everything since the last successful sync may be lost, even if
+    /// reads still return it and another sync succeeds. Never rely on a retry.
     /// </summary>
     void Sync();
 

@@ -1,20 +1,20 @@
 namespace Cluster.Storage.Files;
 
 /// <summary>
-/// Everything that Storage asks of a file system. Every error is a <see cref="StorageFailedException"/>. The real one is
-/// <see cref="PosixFileLayer"/>; tests use one that loses, tears and reorders what was not synced.
+/// The file system operations that Storage uses. Every error is a <see cref="StorageFailedException"/>. Production uses
+/// <see cref="PosixFileLayer"/>; tests use a layer that loses, tears and reorders unsynced writes.
 /// </summary>
 public interface IFileLayer
 {
     /// <summary>Opens an existing file, or creates an empty one. A created file's name is durable after <see cref="SyncFolder"/>.</summary>
     IDataFile Open(string path, FileOpening opening);
 
-    /// <summary>False only if it certainly is not there; what cannot be told throws.</summary>
+    /// <summary>Returns false only if the file definitely does not exist. Throws if that cannot be determined.</summary>
     bool FileExists(string path);
 
     bool FolderExists(string path);
 
-    /// <summary>Creates one folder whose parent exists. Existing is fine.</summary>
+    /// <summary>Creates a folder unless it exists. Its parent must exist.</summary>
     void CreateFolder(string path);
 
     /// <summary>In bytes; the file must exist.</summary>
@@ -30,10 +30,10 @@ public interface IFileLayer
     /// <summary>Replaces the target if it exists; atomic, durable after <see cref="SyncFolder"/>. Works for folders too.</summary>
     void Rename(string from, string to);
 
-    /// <summary>Missing is fine.</summary>
+    /// <summary>Does nothing if the file is missing.</summary>
     void Delete(string path);
 
-    /// <summary>Deletes a folder and the files in it. Missing is fine.</summary>
+    /// <summary>Deletes a folder and its files. Does nothing if it is missing.</summary>
     void DeleteFolder(string path);
 
     /// <summary>Makes names created, renamed or deleted in this folder durable.</summary>

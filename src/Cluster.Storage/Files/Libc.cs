@@ -4,8 +4,8 @@ using Microsoft.Win32.SafeHandles;
 namespace Cluster.Storage.Files;
 
 /// <summary>
-/// The system calls that .NET does not offer, or offers without their error: fdatasync above all. Linux, 64 bit.
-/// Each sets the error number that <see cref="Marshal.GetLastPInvokeError"/> returns.
+/// System calls that .NET lacks or whose errors it hides, above all fdatasync. 64-bit Linux only. Each sets the error number that
+/// <see cref="Marshal.GetLastPInvokeError"/> returns.
 /// </summary>
 internal static partial class Libc
 {
@@ -48,7 +48,7 @@ internal static partial class Libc
     /// <summary>A read fails with <see cref="EAGAIN"/> where it would wait.</summary>
     public const int RWF_NOWAIT = 8;
 
-    /// <summary>Upper bound of the ranges of one vectored write.</summary>
+    /// <summary>The maximum number of ranges in one vectored write.</summary>
     public const int IOV_MAX = 1024;
 
     [StructLayout(LayoutKind.Sequential)]
@@ -113,12 +113,12 @@ internal static partial class Libc
         public long Nanoseconds;
     }
 
-    /// <summary>A reading of memory that the kernel shares, some tens of nanoseconds: no transition of the garbage collector.</summary>
+    /// <summary>Reads memory shared by the kernel in tens of nanoseconds, so it needs no GC transition.</summary>
     [LibraryImport("libc", EntryPoint = "clock_gettime")]
     [SuppressGCTransition]
     public static partial int ClockGetTime(int clock, out TimeSpec time);
 
-    /// <summary>The typed form of the error that the last call set.</summary>
+    /// <summary>Converts the last call's error number to an exception.</summary>
     public static StorageFailedException LastError(string operation, string path) =>
         Error(operation, path, Marshal.GetLastPInvokeError());
 

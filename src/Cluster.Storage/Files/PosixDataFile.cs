@@ -3,13 +3,13 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Cluster.Storage.Files;
 
-/// <summary>A file of the operating system. A call that a signal interrupted is repeated; no other error ever is.</summary>
+/// <summary>An operating system file. Only calls interrupted by a signal are retried.</summary>
 internal sealed unsafe class PosixDataFile(SafeFileHandle handle, string path) : IDataFile
 {
-    /// <summary>What is read without waiting is copied by an actor that others wait for: longer ranges are left to whoever may block.</summary>
+    /// <summary>Cached reads run on an actor and delay its other work, so longer ranges are left to the blocking workers.</summary>
     private const int CachedBytesMax = 64 << 10;
 
-    /// <summary>False once the file system has said that it cannot tell what is in memory, or the system that it has no such call.</summary>
+    /// <summary>False once the file system or the kernel turns out not to support non-blocking reads.</summary>
     private bool _tellsCached = true;
 
     public string Path => path;

@@ -114,7 +114,9 @@ public sealed class PosixFileLayer : IFileLayer
 
     public long FreeBytes(string folder) => Run("query", folder, () => new DriveInfo(folder).AvailableFreeSpace);
 
-    /// <summary>Null if it is not there. What cannot be told is an error: a file that cannot be seen must not pass for a missing one.</summary>
+    /// <summary>
+    /// Returns null if the path does not exist. Other errors throw: an inaccessible file must not be mistaken for a missing one.
+    /// </summary>
     private static FileAttributes? Find(string path)
     {
         try
@@ -127,7 +129,7 @@ public sealed class PosixFileLayer : IFileLayer
         }
     }
 
-    // Rare calls only: .NET's exceptions become the one type that callers know.
+    // For infrequent calls: converts .NET's exceptions to the one type that callers handle.
     internal static T Run<T>(string operation, string path, Func<T> action)
     {
         try

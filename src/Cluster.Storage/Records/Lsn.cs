@@ -1,6 +1,6 @@
 namespace Cluster.Storage;
 
-/// <summary>Position of a record in one shard's log. The first record is 1; <see cref="None"/> (0) stands before it.</summary>
+/// <summary>The position of a record in one shard's log. The first record is 1; <see cref="None"/> (0) precedes it.</summary>
 public readonly record struct Lsn(long Value) : IComparable<Lsn>
 {
     public static readonly Lsn None;

@@ -1,6 +1,6 @@
 namespace Cluster.Storage;
 
-/// <summary>The numbers of docs/formats/record.md. Little-endian throughout.</summary>
+/// <summary>The constants of docs/formats/record.md. All fields are little-endian.</summary>
 public static class RecordFormat
 {
     public const int LengthOffset = 0;
@@ -15,13 +15,15 @@ public static class RecordFormat
     public const int SessionSequenceOffset = 48;
     public const int SessionBytes = 24;
 
-    /// <summary>A session of fixed size follows. Read, not written by shards: <see cref="StampFlag"/> took its place.</summary>
+    /// <summary>A fixed-size session field follows. Shards still read it, but write <see cref="StampFlag"/> instead.</summary>
     public const byte SessionFlag = 1;
 
-    /// <summary>A stamp (<see cref="Sessions.RecordStamp"/>) follows, as long as the header says. Never together with <see cref="SessionFlag"/>.</summary>
+    /// <summary>
+    /// A <see cref="Sessions.RecordStamp"/> follows; the header gives its length. Never set together with <see cref="SessionFlag"/>.
+    /// </summary>
     public const byte StampFlag = 2;
 
-    /// <summary>A record with its header. 128 MiB: a value of 64 MiB, or a transaction of several.</summary>
+    /// <summary>Includes the header. Leaves room for a value of 64 MiB, or a transaction with several large values.</summary>
     public const int RecordBytesMax = 128 << 20;
 
     public static bool IsKnown(RecordKind kind) => kind is (>= RecordKind.NoOp and <= RecordKind.Clock) or RecordKind.Persistence;

@@ -18,15 +18,17 @@ public enum RecordKind : byte
     /// <summary>Content of the meta shard.</summary>
     Topology = 5,
 
-    /// <summary>States that nothing older than its timestamp will follow. No payload.</summary>
+    /// <summary>Promises that no later record has an older timestamp. No payload.</summary>
     Time = 6,
 
     /// <summary>Operations on the shard's replication slots (docs/formats/slot-records.md).</summary>
     ReplicationSlots = 7,
 
-    /// <summary>The time of day has leapt (<see cref="Storage.Time.ClockRecord"/>). The only record whose timestamp may go back.</summary>
+    /// <summary>
+    /// The time of day has jumped (<see cref="Storage.Time.ClockRecord"/>). The only record whose timestamp may decrease.
+    /// </summary>
     Clock = 8,
 
-    /// <summary>Events or snapshots of persistent actors. Only in logs of their own; a shard refuses it.</summary>
+    /// <summary>Events or snapshots of persistent actors. Valid only in a persistence log; a shard rejects it.</summary>
     Persistence = 32,
 }

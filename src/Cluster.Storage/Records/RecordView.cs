@@ -4,7 +4,7 @@ using Cluster.Storage.Sessions;
 
 namespace Cluster.Storage;
 
-/// <summary>Reads one encoded record in place. The span is exactly one record; <see cref="TryParse"/> is the only way in for foreign bytes.</summary>
+/// <summary>Reads exactly one encoded record in place. Untrusted bytes must go through <see cref="TryParse"/>.</summary>
 public readonly ref struct RecordView
 {
     private readonly ReadOnlySpan<byte> bytes;
@@ -32,7 +32,7 @@ public readonly ref struct RecordView
             BinaryPrimitives.ReadInt64LittleEndian(bytes[RecordFormat.SessionSequenceOffset..]))
         : SessionStamp.None;
 
-    /// <summary>Which write of a session this is, and what it was answered.</summary>
+    /// <summary>Whether the record carries a session, sequence number and reply.</summary>
     public bool HasStamp => (bytes[RecordFormat.FlagsOffset] & RecordFormat.StampFlag) != 0;
 
     public ReadOnlySpan<byte> StampBytes => bytes.Slice(RecordFormat.HeaderBytes, HasStamp ? StampLength : 0);
@@ -50,15 +50,15 @@ public readonly ref struct RecordView
 
     public ReadOnlySpan<byte> Payload => bytes[PayloadOffset..];
 
-    /// <summary>Takes bytes that are already known to be one valid record, as those of the log and of a <see cref="Log.LogSlice"/> are.</summary>
+    /// <summary>Wraps bytes that are known to be one valid record, such as those of a <see cref="Log.LogSlice"/>.</summary>
     public static RecordView FromTrusted(ReadOnlySpan<byte> record) => new(record);
 
     /// <summary>Length of the trusted record at the start of the span.</summary>
     public static int LengthAt(ReadOnlySpan<byte> records) => BinaryPrimitives.ReadInt32LittleEndian(records);
 
     /// <summary>
-    /// Reads the record at the start of <paramref name="source"/>. False if the bytes are no whole record or set what the format
-    /// reserves. The kind is not judged: a valid record of an unknown kind must stop the shard, not look like damage.
+    /// Parses the record at the start of <paramref name="source"/>. Returns false if it is incomplete or sets reserved bits. The kind is
+    /// not checked: a valid record of an unknown kind must stop the shard instead of looking like corruption.
     /// </summary>
     public static bool TryParse(ReadOnlySpan<byte> source, out RecordView record)
     {

@@ -1,6 +1,6 @@
 namespace Cluster.Storage;
 
-/// <summary>Which client session wrote a record, and as which of its writes. Absent unless <see cref="IsPresent"/>.</summary>
+/// <summary>The client session that wrote a record, and the write's sequence number. Check <see cref="IsPresent"/> first.</summary>
 public readonly record struct SessionStamp(Guid Id, long Sequence)
 {
     public static readonly SessionStamp None;

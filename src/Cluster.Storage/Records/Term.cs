@@ -1,6 +1,6 @@
 namespace Cluster.Storage;
 
-/// <summary>One leadership of one shard. Terms only grow; <see cref="None"/> (0) is before the first election.</summary>
+/// <summary>One period of leadership of a shard. Terms only increase; <see cref="None"/> (0) precedes the first election.</summary>
 public readonly record struct Term(long Value) : IComparable<Term>
 {
     public static readonly Term None;

@@ -4,15 +4,11 @@ namespace Cluster.Storage;
 public readonly record struct TermStart(Term Term, Lsn First);
 
 /// <summary>
-/// The timeline of one log: for each term that has records, the LSN of its first one. With it the term of any record is known
-/// without reading the record.
-///
+/// The timeline of a log: the first LSN of each term that has records. Gives the term of any record without reading it. Not thread-safe.
 /// Invariants:
-/// T1. Terms and first LSNs both grow strictly from entry to entry.
-/// T2. The term of a record is that of the last entry whose first LSN is not above it. The table does not know where the log ends:
-///     for LSNs above the log's last record the answer has no meaning.
-///
-/// Not thread-safe: one owner.
+/// T1 Terms and first LSNs both increase strictly.
+/// T2 A record has the term of the last entry that starts at or before it. The table does not know where the log ends, so the result is
+///   meaningless beyond the last record.
 /// </summary>
 public sealed class TermTable
 {
@@ -43,7 +39,9 @@ public sealed class TermTable
 
     public ReadOnlySpan<TermStart> Entries => _entries.AsSpan(0, _count);
 
-    /// <summary>Term of the record at <paramref name="lsn"/>; <see cref="Term.None"/> before the first record that the table knows.</summary>
+    /// <summary>
+    /// Term of the record at <paramref name="lsn"/>; <see cref="Term.None"/> before the first record that the table knows.
+    /// </summary>
     public Term TermAt(Lsn lsn)
     {
         int index = IndexAt(lsn);
@@ -53,7 +51,7 @@ public sealed class TermTable
     /// <summary>Index of the entry that covers <paramref name="lsn"/>, -1 if it lies before the first.</summary>
     public int IndexAt(Lsn lsn)
     {
-        // Nearly every question is about the newest term.
+        // Nearly every lookup is for the newest term.
         if (_count > 0 && lsn >= _entries[_count - 1].First)
             return _count - 1;
 
@@ -70,7 +68,9 @@ public sealed class TermTable
         return high;
     }
 
-    /// <summary>Notes that the record at <paramref name="first"/> has <paramref name="term"/>. Nothing changes if that is the newest term already.</summary>
+    /// <summary>
+    /// Notes that the record at <paramref name="first"/> has <paramref name="term"/>. Nothing changes if that is the newest term already.
+    /// </summary>
     public void Append(Term term, Lsn first)
     {
         if (_count > 0)

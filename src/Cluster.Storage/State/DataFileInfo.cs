@@ -2,11 +2,11 @@ using System.Globalization;
 
 namespace Cluster.Storage.State;
 
-/// <summary>One live data file as the manifest names it (docs/formats/shard-manifest.md).</summary>
+/// <summary>The manifest's entry for a live data file (docs/formats/shard-manifest.md).</summary>
 /// <param name="Id">Random; also in the file itself and in its name.</param>
 /// <param name="First">First LSN of the range it covers.</param>
-/// <param name="Last">Last LSN of that range; what the file does not hold of the range is dead.</param>
-/// <param name="CleanThrough">It holds no value that a record up to here has overwritten or deleted.</param>
+/// <param name="Last">Last LSN of the range. Values of the range that the file omits are dead.</param>
+/// <param name="CleanThrough">The file holds no value that was overwritten or deleted at or before this LSN.</param>
 /// <param name="Bytes">Length of the file.</param>
 /// <param name="Entries">Values and tombstones in it.</param>
 /// <param name="Checksum">CRC-32C of the whole file.</param>
@@ -17,7 +17,7 @@ public readonly record struct DataFileInfo(ulong Id, Lsn First, Lsn Last, Lsn Cl
 
     public string Name => string.Create(CultureInfo.InvariantCulture, $"{Prefix}{First.Value:x16}-{Last.Value:x16}-{Id:x16}{Suffix}");
 
-    /// <summary>Whether a file of that name can only be a data file.</summary>
+    /// <summary>Whether the name is that of a data file.</summary>
     public static bool IsName(string name) =>
         name.StartsWith(Prefix, StringComparison.Ordinal) && name.EndsWith(Suffix, StringComparison.Ordinal);
 }

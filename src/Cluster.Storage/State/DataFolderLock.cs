@@ -6,8 +6,8 @@ using Microsoft.Win32.SafeHandles;
 namespace Cluster.Storage.State;
 
 /// <summary>
-/// Keeps a data folder for one process: an exclusive lock on <c>node.lock</c>, which the kernel drops however the process ends, and the
-/// process id in <c>node.pid</c> for people and scripts. The lock is not on the pid file, so that others can read that one.
+/// Reserves a data folder for one process with an exclusive lock on <c>node.lock</c>, which the kernel releases however the process exits.
+/// The process id goes into a separate file, <c>node.pid</c>, so that operators and scripts can read it.
 /// </summary>
 public sealed class DataFolderLock : IDisposable
 {
@@ -54,30 +54,30 @@ public sealed class DataFolderLock : IDisposable
         }
         catch (Exception error) when (error is IOException or UnauthorizedAccessException)
         {
-            // A stale pid file misleads nobody who also looks at the lock.
+            // A stale pid file is harmless: the lock is authoritative.
         }
 
         _handle.Dispose();
     }
 
-    /// <summary>On a full disk a node starts without it: nothing rests on it.</summary>
+    /// <summary>Nothing depends on the pid file, so on a full disk the node starts without it.</summary>
     private static void WritePid(PosixFileLayer files, string path)
     {
         try
         {
             using var file = files.Open(path, FileOpening.Replace);
             file.Write(0, Encoding.ASCII.GetBytes(Environment.ProcessId.ToString(CultureInfo.InvariantCulture) + "\n"));
-            // It is no secret, and the scripts of other users read it. The folder's mode decides who gets this far.
+            // The pid is not secret, and other users' scripts read it. The folder's mode still controls access.
             if (!OperatingSystem.IsWindows())
                 File.SetUnixFileMode(path, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead | UnixFileMode.OtherRead);
         }
         catch (UnauthorizedAccessException)
         {
-            // Only the mode was refused: the file system has none, or the file is another user's.
+            // Only setting the mode failed: the file system has no modes, or another user owns the file.
         }
         catch (StorageFailedException error) when (error.Failure == StorageFailure.NoSpace)
         {
-            // Who asks for it finds an empty file, or none.
+            // The pid file stays empty or missing.
         }
     }
 

@@ -5,15 +5,15 @@ using Cluster.Storage.Files;
 namespace Cluster.Storage.State;
 
 /// <summary>
-/// That a replica's log has another history than its leader's, and how that was found: <c>diverged.state</c> in the shard's folder
-/// (docs/formats/divergence-mark.md). A replica with the mark takes part in nothing; the mark leaves with the folder, when that is set aside.
-/// A crash before it is durable leaves a replica without one, which finds the same again with its next pull from a leader whose log differs;
-/// it may have been elected meanwhile. A mark that cannot be read does not let the shard open.
+/// Records that a replica's log has diverged from its leader's: <c>diverged.state</c> in the shard folder
+/// (docs/formats/divergence-mark.md). A marked replica takes no part in replication or elections until its folder is set aside. An
+/// unreadable mark prevents the shard from opening. After a crash before the mark is durable, the replica detects the divergence again on
+/// its next pull from such a leader, but it may be elected first.
 /// </summary>
-/// <param name="Lsn">The record at which the digests differ, or the one after which the leader asked to cut.</param>
-/// <param name="OwnDigest">Equal to the leader's if a cut below the commit LSN was asked for.</param>
-/// <param name="LeaderDigest">The leader's there.</param>
-/// <param name="Leader">Whose log it was; empty: not known.</param>
+/// <param name="Lsn">The record at which the digests differ, or after which the leader asked to truncate.</param>
+/// <param name="OwnDigest">Equals the leader's digest if the cause was a truncation below the commit LSN.</param>
+/// <param name="LeaderDigest">The leader's digest at that record.</param>
+/// <param name="Leader">The leader's node id; empty if unknown.</param>
 public sealed record DivergenceMark(Lsn Lsn, ulong OwnDigest, ulong LeaderDigest, Guid Leader)
 {
     public const string FileName = "diverged.state";

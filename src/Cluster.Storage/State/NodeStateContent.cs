@@ -3,7 +3,10 @@ using System.Runtime.InteropServices;
 
 namespace Cluster.Storage.State;
 
-/// <summary>What the node file says (docs/formats/node-state.md): identity, and per shard the replica's promises and the mark of a failed sync.</summary>
+/// <summary>
+/// The content of the node state file (docs/formats/state-files.md): the node's identity and, per shard, the voting state and the
+/// failed-sync mark.
+/// </summary>
 internal sealed class NodeStateContent
 {
     public const int HeadBytes = 40;

@@ -4,12 +4,11 @@ using Cluster.Storage.Log;
 namespace Cluster.Storage.State;
 
 /// <summary>
-/// One file for the identity of the node and the (term, vote, incarnation) of all its shards. Saves of one round share one replacement
-/// of the file. An unreadable file stops the node; it never counts as new. Any thread.
-///
+/// Stores the node's identity and the (term, vote, incarnation) of all its shards. All saves of a round share one replacement of the file.
+/// An unreadable file stops the node and is never treated as new. Any thread.
 /// Invariants:
-/// I1  <see cref="Find"/> tells what is durable; a save that was not reported durable is not seen;
-/// I2  a save that failed may become durable with a later one: its caller has to treat it as neither.
+/// I1 <see cref="Find"/> returns only state that has been reported durable.
+/// I2 A failed save may become durable with a later one, so its caller must treat the outcome as unknown.
 /// </summary>
 public sealed class NodeStateFile : IStorageParticipant
 {
@@ -65,7 +64,7 @@ public sealed class NodeStateFile : IStorageParticipant
         if (content is not null)
         {
             var found = NodeStateContent.Decode(path, content);
-            // I1: an earlier process may have died between the rename and its folder sync; a vote that this one tells must not be lost.
+            // I1: an earlier process may have died between the rename and the folder sync. A vote that is reported must be durable.
             environment.Files.SyncFolder(folder);
             return new NodeStateFile(path, environment, found);
         }
@@ -77,7 +76,9 @@ public sealed class NodeStateFile : IStorageParticipant
         return new NodeStateFile(path, environment, created);
     }
 
-    /// <summary>Writes the file of a node whose shards were made elsewhere, also over one that an earlier attempt has left. Blocks until it is durable.</summary>
+    /// <summary>
+    /// Writes the file for a node whose shards were built elsewhere, replacing any earlier attempt. Blocks until it is durable.
+    /// </summary>
     public static void Create(StorageEnvironment environment, string folder, Guid nodeId, Guid clusterId, IReadOnlyDictionary<int, ShardReplicaState> shards)
     {
         var content = new NodeStateContent { NodeId = nodeId, ClusterId = clusterId };
@@ -86,7 +87,9 @@ public sealed class NodeStateFile : IStorageParticipant
         StateFile.Write(environment.Files, Path.Combine(folder, FileName), Magic, Version, content.Encode(), environment.CrashPoints);
     }
 
-    /// <summary>What the file of a node that does not run says; null if there is none. Changes nothing. Throws <see cref="StateFileException"/>.</summary>
+    /// <summary>
+    /// Reads the file of a stopped node without changing it; null if there is none. Throws <see cref="StateFileException"/>.
+    /// </summary>
     public static NodeStateReport? Inspect(IFileLayer files, string folder)
     {
         var path = Path.Combine(folder, FileName);
@@ -106,7 +109,7 @@ public sealed class NodeStateFile : IStorageParticipant
             return _durable.Shards.GetValueOrDefault(shard).State;
     }
 
-    /// <summary>The mark as last set, durable or not yet.</summary>
+    /// <summary>The most recently set mark, which may not be durable yet.</summary>
     public bool IsPoisoned(int shard)
     {
         lock (_gate)
@@ -125,7 +128,7 @@ public sealed class NodeStateFile : IStorageParticipant
         _lane.Schedule(this);
     }
 
-    /// <summary>The identity of the cluster, once; another one than the stored is refused.</summary>
+    /// <summary>Stores the cluster id once. A different id is rejected afterwards.</summary>
     public void SaveClusterId(Guid clusterId, Action<Exception?> done)
     {
         lock (_gate)
@@ -184,7 +187,7 @@ public sealed class NodeStateFile : IStorageParticipant
             done(error);
     }
 
-    /// <summary>A vote or a mark must not fail for lack of space: the reserve is for that.</summary>
+    /// <summary>Uses the space reserve if necessary: a vote or a mark must not fail on a full disk.</summary>
     private void Write(byte[] content)
     {
         while (true)
@@ -196,7 +199,7 @@ public sealed class NodeStateFile : IStorageParticipant
             }
             catch (StorageFailedException error) when (error.Failure == StorageFailure.NoSpace && _environment.Space?.TryRelease(forState: true) == true)
             {
-                // Once more with what was given back; each turn gives back a step, so this ends.
+                // Retry with the freed space. Each attempt consumes a step of the reserve, so the loop ends.
             }
         }
     }

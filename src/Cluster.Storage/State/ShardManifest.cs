@@ -4,15 +4,17 @@ using Cluster.Storage.Slots;
 namespace Cluster.Storage.State;
 
 /// <summary>
-/// What stands in the place of the merged beginning of a shard's log: the files that hold its values, and what the log has to go on from.
-/// Immutable; on disk it is replaced as a whole (<see cref="ShardManifestFile"/>).
+/// Replaces the merged prefix of a shard's log: lists the files that hold its values and the state from which the log continues. Immutable;
+/// replaced atomically on disk (<see cref="ShardManifestFile"/>).
 /// </summary>
 /// <remarks>
-/// Invariants: (I1) the data files, loaded in this order, then every record behind <see cref="MergedThrough"/> up to
-/// <see cref="RegardedCommit"/> or further, give the committed keys at that point; a shorter log does not, since the files lack values that only
-/// those records supersede. (I2) ranges of data files ascend, do not overlap, and end at or below MergedThrough. (I3) everything up to
-/// RegardedCommit was committed and synced before the manifest was written. (I4) Digest, LastTerm, LastTimestamp, Terms and Controls
-/// are those of the log cut off behind MergedThrough.
+/// Invariants:
+/// I1 Loading the data files in order, then replaying the records after <see cref="MergedThrough"/> to at least
+///   <see cref="RegardedCommit"/>, gives the committed keys at that point. A shorter log does not, because the files omit values that those
+///   records supersede.
+/// I2 The ranges of the data files ascend, do not overlap, and end at or below MergedThrough.
+/// I3 Everything up to RegardedCommit was committed and synced before the manifest was written.
+/// I4 Digest, LastTerm, LastTimestamp, Terms and Controls describe the log as of MergedThrough.
 /// </remarks>
 public sealed record ShardManifest
 {
@@ -20,10 +22,10 @@ public sealed record ShardManifest
 
     public required Guid ClusterId { get; init; }
 
-    /// <summary>Everything up to here is in the data files, as far as it is not dead.</summary>
+    /// <summary>All live values up to this LSN are in the data files.</summary>
     public required Lsn MergedThrough { get; init; }
 
-    /// <summary>Known as committed and synced: a log that ends below is corrupt, not torn.</summary>
+    /// <summary>Known to be committed and synced. A log that ends earlier is corrupt, not torn.</summary>
     public required Lsn RegardedCommit { get; init; }
 
     /// <summary>Rolling digest after <see cref="MergedThrough"/>.</summary>
@@ -41,10 +43,10 @@ public sealed record ShardManifest
     /// <summary>The timeline through <see cref="MergedThrough"/>.</summary>
     public IReadOnlyList<TermStart> Terms { get; init; } = [];
 
-    /// <summary>The newest configuration and the newest topology record up to <see cref="MergedThrough"/>, as far as there are such.</summary>
+    /// <summary>The newest configuration and topology records up to <see cref="MergedThrough"/>, if any.</summary>
     public IReadOnlyList<ControlRecord> Controls { get; init; } = [];
 
-    /// <summary>What later versions add; one of an unknown kind is never read over.</summary>
+    /// <summary>Extension sections. A section of an unknown kind is never skipped.</summary>
     public IReadOnlyList<ManifestSection> Sections { get; init; } = [];
 
     public TermTable Timeline()
@@ -55,7 +57,9 @@ public sealed record ShardManifest
         return table;
     }
 
-    /// <summary>The client sessions as of <see cref="MergedThrough"/>; null if there were none. Damage is told under the name <paramref name="path"/>.</summary>
+    /// <summary>
+    /// The client sessions as of <see cref="MergedThrough"/>, or null. <paramref name="path"/> is used in error messages.
+    /// </summary>
     public SessionTable? SessionTable(string path)
     {
         foreach (var section in Sections)
@@ -76,7 +80,10 @@ public sealed record ShardManifest
         return null;
     }
 
-    /// <summary>The replication slots as of <see cref="MergedThrough"/>. Damage is told under the name <paramref name="path"/>, and never read as "no slots".</summary>
+    /// <summary>
+    /// The replication slots as of <see cref="MergedThrough"/>. Corruption is an error that names <paramref name="path"/>, never an empty
+    /// table.
+    /// </summary>
     public ReplicationSlotTable SlotTable(string path)
     {
         foreach (var section in Sections)
@@ -112,12 +119,12 @@ public sealed record ShardManifest
 /// <summary>A part of the manifest whose meaning its kind defines.</summary>
 public sealed record ManifestSection(ManifestSectionKind Kind, ReadOnlyMemory<byte> Content);
 
-/// <summary>Kinds of sections; the numbers are on disk, append only. A program refuses to open what has a kind it does not list here.</summary>
+/// <summary>The values are stored on disk: append only. A manifest with an unknown kind is rejected.</summary>
 public enum ManifestSectionKind : ushort
 {
-    /// <summary>The table of client sessions as of merged through (docs/formats/session-table.md).</summary>
+    /// <summary>The session table at the last merged LSN (docs/formats/session-table.md).</summary>
     Sessions = 1,
 
-    /// <summary>The table of replication slots as of merged through (docs/formats/slot-records.md).</summary>
+    /// <summary>The replication slot table at the last merged LSN (docs/formats/slot-records.md).</summary>
     ReplicationSlots = 2,
 }

@@ -5,8 +5,7 @@ using Cluster.Storage.Time;
 namespace Cluster.Storage.State;
 
 /// <summary>
-/// The manifest as bytes (docs/formats/shard-manifest.md): the content of <c>shard.manifest</c>, and of whatever carries a manifest elsewhere. Has no
-/// checksum of its own: what holds it must have one.
+/// Encodes and decodes the manifest (docs/formats/shard-manifest.md). The encoding has no checksum, so its container must provide one.
 /// </summary>
 public static class ShardManifestCodec
 {
@@ -68,8 +67,8 @@ public static class ShardManifestCodec
     }
 
     /// <summary>
-    /// Throws <see cref="StateFileException"/>, which names <paramref name="path"/>, unless the bytes are one whole manifest that keeps the
-    /// invariants, in parts this version knows.
+    /// Throws a <see cref="StateFileException"/> that names <paramref name="path"/> if the manifest is malformed, violates an invariant or
+    /// has unknown parts.
     /// </summary>
     public static ShardManifest Decode(ReadOnlySpan<byte> content, string path)
     {
@@ -117,7 +116,7 @@ public static class ShardManifestCodec
         BinaryPrimitives.WriteInt32LittleEndian(target[88..], manifest.Sections.Count);
     }
 
-    /// <summary>A count is believed only as far as the bytes could hold so many: nobody allocates for more.</summary>
+    /// <summary>Rejects a count that the content is too short to hold, which bounds allocation.</summary>
     private static int Count(ReadOnlySpan<byte> content, int offset, int smallest, string path)
     {
         var count = BinaryPrimitives.ReadUInt32LittleEndian(content[offset..]);

@@ -4,8 +4,8 @@ using Cluster.Storage.Log;
 namespace Cluster.Storage.State;
 
 /// <summary>
-/// <c>shard.manifest</c> in the shard's folder. Missing: nothing was ever merged. Unreadable: the shard does not open, and nothing is
-/// deleted. A crash while it is replaced leaves the old one or the new one.
+/// The file <c>shard.manifest</c>, which exists after the first merge. If it is unreadable, the shard does not open and nothing is deleted.
+/// A crash during replacement leaves either the old or the new file.
 /// </summary>
 public static class ShardManifestFile
 {

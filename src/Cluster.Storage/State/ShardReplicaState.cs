@@ -1,4 +1,4 @@
 namespace Cluster.Storage.State;
 
-/// <summary>What a replica must never forget: its promise to one candidate per term, and which life of this replica it is.</summary>
+/// <summary>The state that a replica must persist: its term, its vote in that term and its incarnation.</summary>
 public readonly record struct ShardReplicaState(Term Term, Guid? VotedFor, long Incarnation);

@@ -6,23 +6,22 @@ using Cluster.Storage.Log;
 namespace Cluster.Storage.State;
 
 /// <summary>
-/// A small file that is replaced as a whole: magic, version, length, checksum, content. Written to a temporary file, synced, renamed,
-/// and the folder synced; a reader sees the old content or the new one. An unreadable file is an error, never an empty state.
-///
-///     0 u64 magic   8 u16 version   10 u16 0   12 u32 content length   16 u32 CRC-32C of bytes 0..15 and the content   20 u32 0   24 content
+/// A small file that is replaced atomically: write a temporary file, sync it, rename it, sync the folder. An unreadable file is an error,
+/// never an empty state. Layout by offset:
+/// 0 u64 magic, 8 u16 version, 10 u16 zero, 12 u32 content length,
+/// 16 u32 CRC-32C of bytes 0..15 and the content, 20 u32 zero, 24 content.
 /// </summary>
 public static class StateFile
 {
     public const string TemporarySuffix = ".tmp";
     public const int HeaderBytes = 24;
 
-    /// <summary>No state file comes near it; a length field beyond it is damage.</summary>
+    /// <summary>Far above any real state file. A larger length field indicates corruption.</summary>
     public const int ContentBytesMax = 64 << 20;
 
     public static void Write(IFileLayer files, string path, ulong magic, ushort version, ReadOnlySpan<byte> content, ICrashPoints? crashPoints = null) =>
         Replace(files, path, Encode(magic, version, content), crashPoints);
 
-    /// <summary>The bytes of such a file.</summary>
     public static byte[] Encode(ulong magic, ushort version, ReadOnlySpan<byte> content)
     {
         ArgumentOutOfRangeException.ThrowIfGreaterThan(content.Length, ContentBytesMax, nameof(content));
@@ -36,8 +35,8 @@ public static class StateFile
     }
 
     /// <summary>
-    /// Puts the bytes in the place of the file, as a whole: a crash leaves the old file or the new one. A throw before the folder's sync leaves
-    /// the old one for this process; after a failed sync of the folder either may be what is durable.
+    /// Replaces the file atomically: a crash leaves the old file or the new one. After a failure before the folder sync, this process sees
+    /// the old file. After a failed folder sync, either may be the durable one.
     /// </summary>
     public static void Replace(IFileLayer files, string path, ReadOnlySpan<byte> bytes, ICrashPoints? crashPoints = null)
     {
@@ -57,7 +56,9 @@ public static class StateFile
         crashPoints?.Reached($"{name}.durable");
     }
 
-    /// <summary>The content and its version, or null if there is no such file. Throws <see cref="StateFileException"/> if it cannot be trusted.</summary>
+    /// <summary>
+    /// The content and its version, or null if there is no such file. Throws <see cref="StateFileException"/> if it cannot be trusted.
+    /// </summary>
     public static byte[]? Read(IFileLayer files, string path, ulong magic, ushort newestVersion, out ushort version)
     {
         version = 0;

@@ -4,8 +4,8 @@ using Cluster.Storage.Log;
 namespace Cluster.Storage;
 
 /// <summary>
-/// Walks through the committed records of a shard. Never shows a record that could still be cut. One thread at a time, any thread;
-/// blocks on the disk when a position is older than the log's buffer.
+/// Iterates over the committed records of a shard. Never returns a record that could still be truncated. Any thread, one at a time. Blocks
+/// on the disk when the position is older than the log buffer.
 /// </summary>
 public sealed class CommittedRecordReader : IDisposable
 {
@@ -25,7 +25,7 @@ public sealed class CommittedRecordReader : IDisposable
         _position = after;
     }
 
-    /// <summary>LSN of the current record; before the first, the one to start behind.</summary>
+    /// <summary>The LSN of the current record. Before the first call, the LSN after which reading starts.</summary>
     public Lsn Position => _position;
 
     /// <summary>Valid until the next call.</summary>
@@ -66,7 +66,7 @@ public sealed class CommittedRecordReader : IDisposable
     private bool Load()
     {
         Dispose();
-        // Taken before the read: what the slice holds beyond it may be cut and its LSN given to another record.
+        // Read the commit LSN first. Later records in the slice may be truncated and their LSNs reused.
         var commit = _store.CommitLsn;
         if (_position >= commit)
             return false;

@@ -4,13 +4,13 @@ using Cluster.Storage.Sessions;
 
 namespace Cluster.Storage;
 
-/// <summary>Appending: owner only, and not while a cut is under way.</summary>
+/// <summary>Appends. Owner only, and never during a truncation.</summary>
 public sealed partial class ShardStore
 {
     /// <summary>
-    /// A leader's records are taken up to this multiple of the bounds for pending records. A new leader can commit the tail that it
-    /// inherited only together with its own no-op behind it, so a follower must have room for the whole of it; and that tail may
-    /// exceed one bound: what a node holds as pending after a restart includes records whose commit its log did not note yet.
+    /// A follower accepts this multiple of the limits on pending records. A new leader can commit its inherited tail only together with the
+    /// no-op that follows it, so a follower needs room for the whole tail. That tail may exceed the plain limit: after a restart, records
+    /// whose commit the log had not yet stored are pending again.
     /// </summary>
     public const int FollowerShare = 8;
 
@@ -109,7 +109,7 @@ public sealed partial class ShardStore
         return AppendResult.At(lsn);
     }
 
-    /// <summary>Control records are not refused for a lack of room; a failed log throws.</summary>
+    /// <summary>Control records are never rejected for lack of room. Throws if the log has failed.</summary>
     public Lsn AppendNoOp(Term term, long timestamp) => AppendControl(RecordKind.NoOp, term, timestamp, default, out _);
 
     public Lsn AppendTime(Term term, long timestamp)
@@ -134,9 +134,9 @@ public sealed partial class ShardStore
     }
 
     /// <summary>
-    /// Appends a leader's records, all or none. Throws <see cref="InvalidRecordException"/> if they are malformed or do not continue
-    /// the log, <see cref="DigestMismatchException"/> if the logs differ. A refusal (PendingFull, LogFull, DiskFull, Failed) is to be
-    /// retried after a commit or a flush.
+    /// Appends a leader's records atomically. Throws <see cref="InvalidRecordException"/> if they are malformed or do not continue the log,
+    /// and <see cref="DigestMismatchException"/> if the logs differ. Retry a rejected append (PendingFull, LogFull, DiskFull, Failed) after
+    /// a commit or a flush.
     /// </summary>
     public AppendResult AppendEncoded(ReadOnlySpan<byte> records, ulong? expectedDigest)
     {
@@ -144,7 +144,7 @@ public sealed partial class ShardStore
         long bytes = 0;
         for (var rest = records; !rest.IsEmpty;)
         {
-            // The log's last LSN stands in for that of bytes which cannot be read.
+            // Unparsable bytes have no LSN, so report the position at the end of the log.
             if (!RecordView.TryParse(rest, out var record))
                 throw new InvalidRecordException(LastLsn.Next, "the bytes are not a whole record");
             var changes = RecordRules.Check(record);
@@ -161,7 +161,9 @@ public sealed partial class ShardStore
         return AppendResult.At(Log.AppendEncoded(records, expectedDigest, _state));
     }
 
-    /// <summary>As <see cref="AppendEncoded"/>, for one record that came piece by piece. Unless it was appended it is still the caller's.</summary>
+    /// <summary>
+    /// Like <see cref="AppendEncoded"/>, for a record received in chunks. The caller still owns a record that was not appended.
+    /// </summary>
     public AppendResult AppendPrepared(PreparedRecord prepared, ulong? expectedDigest)
     {
         if (!RecordView.TryParse(prepared.Bytes, out var record))
@@ -205,13 +207,13 @@ public sealed partial class ShardStore
         ? KeyOperationWriter.Length(operation.KeyLength, operation.ValueLength, operation.ExpiresAt)
         : KeyOperationWriter.Length(operation.KeyLength, 0, 0);
 
-    /// <summary>So much waits for its commit, or for a disk that works, that further writes may be refused. Owner only.</summary>
+    /// <summary>The commit or flush backlog of a healthy log is near its limit, so writes may soon be rejected. Owner only.</summary>
     public bool IsCongested => (_state.Overlay.IsNearlyFull || Log.IsNearlyFull) && Log is { Failure: null, Stall: null, Shortage: null };
 
-    /// <summary>Why a client's record may not be appended, judged before anything is.</summary>
+    /// <summary>Checks whether a client's record must be rejected, before anything is appended.</summary>
     private AppendRefusal Judge(int operations, long payloadLength)
     {
-        // With the longest stamp: what is refused must not depend on the session.
+        // Assume the longest stamp, so that the size limit does not depend on the session.
         var recordLength = payloadLength + RecordFormat.HeaderBytes + RecordStamp.BytesMax;
         if (recordLength > RecordFormat.RecordBytesMax)
             return AppendRefusal.TooLarge;

@@ -2,24 +2,26 @@ using Cluster.Storage.State;
 
 namespace Cluster.Storage;
 
-/// <summary>Garbage: what may be given up, and what is done about it.</summary>
+/// <summary>Garbage collection: merging and log retention.</summary>
 public sealed partial class ShardStore
 {
     // A commit must stay cheap: about 50 µs of work with a cold directory.
     private const int RelocationsPerCommit = 256;
     private const int RelocationsPerCall = 2048;
 
-    /// <summary>What is merged, or null if nothing is. Any thread.</summary>
+    /// <summary>Describes the merged prefix of the log; null if nothing has been merged. Any thread.</summary>
     public ShardManifest? Manifest => _state.Manifest;
 
     /// <summary>
-    /// Records from <paramref name="floor"/> on must stay in the log for whoever calls: replicas, replication slots, an archive (S10). What lies below may be
-    /// merged once it is committed and flushed, and its segments are unlinked once they are merged. Until the first call nothing is. A
-    /// floor may go back: what is gone stays gone, <see cref="FirstLsn"/> tells. Any thread.
+    /// Retains the records from <paramref name="floor"/> on for replicas, replication slots and the archive (S10). Earlier records may be
+    /// merged once they are committed and flushed; their segments are then unlinked. Nothing is merged before the first call. The floor may
+    /// decrease, but released records do not come back: see <see cref="FirstLsn"/>. Any thread.
     /// </summary>
     public void ReleaseBelow(Lsn floor) => _merge?.SetFloor(floor);
 
-    /// <summary>The first record of the newest segments that have at most so many bytes together; the newest segment's at least. Any thread.</summary>
+    /// <summary>
+    /// The first LSN of the newest segments that fit in <paramref name="bytes"/>. Always covers the newest segment. Any thread.
+    /// </summary>
     public Lsn FirstWithin(long bytes)
     {
         var segments = Log.Segments;
@@ -33,6 +35,6 @@ public sealed partial class ShardStore
         return first;
     }
 
-    /// <summary>Any thread; looks at every file.</summary>
+    /// <summary>Any thread. The cost is linear in the number of files.</summary>
     public MergeStatus MergeStatus => _merge?.Status() ?? default;
 }

@@ -4,12 +4,12 @@ namespace Cluster.Storage;
 
 public sealed partial class ShardStore
 {
-    /// <summary>Keys by which a page may exceed the count that was asked for. More than a bucket holds.</summary>
+    /// <summary>How many keys a page may hold beyond the requested count. More than one bucket holds.</summary>
     private const int ScanSurplusMax = 256;
 
     /// <summary>
-    /// About <paramref name="count"/> keys from a position on. With pending records the page depends on <see cref="LastPendingLsn"/>
-    /// and costs a look at every pending operation. Owner only; never touches the disk.
+    /// Returns about <paramref name="count"/> keys, starting at a scan position. A page that includes pending records depends on
+    /// <see cref="LastPendingLsn"/> and visits every pending operation. Owner only; no disk access.
     /// </summary>
     /// <param name="step">A power of two. Pages begin and end at its multiples.</param>
     public ScanPage TakeScanPage(uint from, int count, bool withPending, uint step = 1)

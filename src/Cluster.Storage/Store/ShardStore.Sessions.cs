@@ -4,19 +4,24 @@ using Cluster.Storage.Sessions;
 namespace Cluster.Storage;
 
 /// <summary>
-/// Writes of client sessions (R11). Each is a record that says which sequence of which session it is and what it was answered; so the table of sessions follows from the
-/// log, like the keys, and whoever has the log has the table.
+/// Writes of client sessions (R11). Each record carries its session, sequence number and reply. The session table is therefore derived from
+/// the log, like the keys, and every replica has it.
 /// </summary>
 /// <remarks>
-/// What a crash leaves: the table as of the commit LSN that the log proves, and what is appended behind it as pending. It is built from the shard manifest's table as of *merged
-/// through*, and from the records behind that, or from the hints of their segments. A snapshot carries manifest and records, hence the table. Owner only.
+/// After a crash the table is rebuilt up to the commit LSN that the log proves; later records are pending. Recovery starts from the table
+/// in the shard manifest and applies the unmerged records or their hints. A snapshot contains the manifest and the records, and hence the
+/// table. Owner only.
 /// </remarks>
 public sealed partial class ShardStore
 {
-    /// <summary>The committed table, and what is pending above it. Asked by a leader before it appends; nobody else changes it.</summary>
+    /// <summary>
+    /// The committed session table and its pending changes. A leader consults it before appending; only the store changes it.
+    /// </summary>
     public ShardSessions Sessions => _state.Sessions;
 
-    /// <summary>As <see cref="AppendPut(Term, long, in SessionStamp, ReadOnlySpan{byte}, ReadOnlySpan{byte}, long)"/>, by a session.</summary>
+    /// <summary>
+    /// As <see cref="AppendPut(Term, long, in SessionStamp, ReadOnlySpan{byte}, ReadOnlySpan{byte}, long)"/>, by a session.
+    /// </summary>
     public AppendResult AppendPut(
         Term term, long timestamp, scoped in SessionWrite write, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long expiresAt = 0) =>
         AppendPut(term, timestamp, SessionStamp.None, write, key, value, expiresAt);
@@ -31,12 +36,12 @@ public sealed partial class ShardStore
     public AppendResult AppendFlushKeys(Term term, long timestamp, scoped in SessionWrite write) =>
         AppendFlushKeys(term, timestamp, SessionStamp.None, write);
 
-    /// <summary>Appends the answer of a write that changed nothing, so that its sequence leaves a record: a no-op with a stamp.</summary>
+    /// <summary>Records the reply to a write that changed nothing, as a stamped no-op, so that its sequence number is in the log.</summary>
     public AppendResult AppendAnswer(Term term, long timestamp, scoped in SessionWrite write)
     {
         Invariant.Check(write.IsPresent, "only a session's answer is kept");
         var refusal = Judge(operations: 1, 0);
-        // They change no keys, so the overlay does not count them.
+        // These records change no keys, so the overlay does not count them.
         if (refusal == AppendRefusal.None && _state.Sessions.PendingCount >= _options.PendingOperationsMax)
             refusal = AppendRefusal.PendingFull;
         if (refusal != AppendRefusal.None)

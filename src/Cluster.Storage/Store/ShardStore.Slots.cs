@@ -2,15 +2,15 @@ using Cluster.Storage.Slots;
 
 namespace Cluster.Storage;
 
-/// <summary>Replication slots: what the log is kept for, on every replica (S10). <c>Slots/DESIGN.md</c>.</summary>
+/// <summary>Replication slots, which retain log on every replica (S10). See <c>Slots/DESIGN.md</c>.</summary>
 public sealed partial class ShardStore
 {
-    /// <summary>Committed slots, and those that pending records lead to. Owner only, but for its committed table and its floor.</summary>
+    /// <summary>The committed and pending slot tables. Owner only, except for the committed table and the floor.</summary>
     public ReplicationSlotHistory ReplicationSlots => _state.Slots;
 
     /// <summary>
-    /// Appends operations on slots as one record. A creation holds the log from now on, everything else takes effect once it is committed. Like all control records it is
-    /// not refused for a lack of room; a failed log throws.
+    /// Appends slot operations as one record. A new slot retains log immediately; all other operations take effect on commit. Like all
+    /// control records it is never rejected for lack of room. Throws if the log has failed.
     /// </summary>
     public Lsn AppendSlots(Term term, long timestamp, ReadOnlySpan<SlotOperation> operations)
     {
@@ -22,10 +22,13 @@ public sealed partial class ShardStore
         return lsn;
     }
 
-    /// <summary>Nothing lies in that range but advances of slots and time records, as far as is known. Owner only.</summary>
+    /// <summary>Whether the range is known to hold only slot advances and time records. Owner only.</summary>
     public bool IsQuiet(Lsn first, Lsn last) => _state.Quiet.AreAll(first, last);
 
-    /// <summary>Bytes of the log files that somebody holds who needs the record and all behind it; without the newest, which is kept anyway. Any thread.</summary>
+    /// <summary>
+    /// The segment bytes retained by a reader that needs <paramref name="lsn"/> and all later records. Excludes the newest segment, which
+    /// is always kept. Any thread.
+    /// </summary>
     public long LogBytesFrom(Lsn lsn)
     {
         long bytes = 0;
@@ -35,7 +38,10 @@ public sealed partial class ShardStore
         return bytes;
     }
 
-    /// <summary>A segment ends at or behind <paramref name="from"/> and before <paramref name="to"/>: a slot that has moved so far holds one less. Any thread.</summary>
+    /// <summary>
+    /// Whether a segment ends at or after <paramref name="from"/> and before <paramref name="to"/>, so that advancing a slot over that
+    /// range frees it. Any thread.
+    /// </summary>
     public bool EndsSegmentWithin(Lsn from, Lsn to)
     {
         foreach (var segment in Log.Segments)

@@ -7,8 +7,9 @@ namespace Cluster.Storage;
 public sealed partial class ShardStore
 {
     /// <summary>
-    /// Begins a snapshot of what is committed and durable here now. From this moment its files, and the log behind it, are kept; appends, commits, cuts, releases and merges
-    /// go on. Owner only; touches no disk and costs as much as there are files. The result is completed on a worker, or disposed.
+    /// Begins a snapshot of the records that are committed and durable here. Its files and the log after it are pinned from now on.
+    /// Appends, commits, truncations, releases and merges continue. Complete the result on a worker, or dispose it. Owner only; no disk
+    /// access; linear in the number of files.
     /// </summary>
     public SnapshotStart BeginSnapshot(SnapshotOptions? options = null)
     {
@@ -16,7 +17,7 @@ public sealed partial class ShardStore
         return new SnapshotStart(_options.Log, Log, _state, options ?? new SnapshotOptions());
     }
 
-    /// <summary>What a snapshot took the place of is not needed any more: this store has opened. If that fails now, the next opening does it.</summary>
+    /// <summary>Deletes the data that a snapshot replaced, now that this store has opened. After a failure the next open retries.</summary>
     private static void DeleteReplaced(ShardLogOptions options)
     {
         try
@@ -25,7 +26,7 @@ public sealed partial class ShardStore
         }
         catch (StorageFailedException)
         {
-            // It costs space, which the space guard watches; it is no reason not to serve.
+            // The leftover only wastes space, which the space guard monitors. The shard can still serve.
         }
     }
 }

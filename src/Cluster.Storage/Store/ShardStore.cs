@@ -9,14 +9,16 @@ using Cluster.Storage.State;
 namespace Cluster.Storage;
 
 /// <summary>
-/// One shard on disk: its log, the directory of committed keys, and the overlay of records that wait for their commit.
-/// One owner (the shard's actor) appends, commits and cuts; committed reads are open to any thread.
+/// One shard on disk: its log, the directory of committed keys and the overlay of uncommitted records. One owner (the shard's actor)
+/// appends, commits and truncates. Any thread may read committed data.
 /// </summary>
 /// <remarks>
-/// Invariants: (I1) every record of the log up to <see cref="LastLsn"/> has been shown to the key state exactly once, in LSN order:
-/// the directory holds those up to <see cref="CommitLsn"/>, the overlay the others. (I2) the commit LSN never goes back while the
-/// store is open, and no cut goes below it. (I3) a location points into a segment of the log or, once a merge has moved the value, into a data file.
-/// After a crash the directory is rebuilt up to the commit LSN that the log proves; later records are pending again.
+/// Invariants:
+/// I1 Every record up to <see cref="LastLsn"/> has been applied to the key state exactly once, in LSN order. The directory holds those up
+///   to <see cref="CommitLsn"/>, the overlay the rest.
+/// I2 The commit LSN never decreases while the store is open, and no truncation goes below it.
+/// I3 A location points into a log segment or, once a merge has moved the value, into a data file.
+/// After a crash the directory is rebuilt up to the commit LSN that the log proves. Later records are pending again.
 /// </remarks>
 public sealed partial class ShardStore : IDisposable
 {
@@ -40,7 +42,7 @@ public sealed partial class ShardStore : IDisposable
         _merge = options.Merge.Enabled ? new MergeWorker(options, log, state) : null;
     }
 
-    /// <summary>Recovers or creates the shard. Blocks on the disk: never on a dispatcher.</summary>
+    /// <summary>Recovers or creates the shard. Blocks on the disk, so never call it on a dispatcher.</summary>
     public static ShardStore Open(ShardStoreOptions options)
     {
         // A value's offset in its file is kept in 32 bits; the last record may begin just below the limit.
@@ -119,18 +121,17 @@ public sealed partial class ShardStore : IDisposable
     /// <summary>Everything up to here is in the key directory and visible to committed reads. Any thread.</summary>
     public Lsn CommitLsn => _state.CommitLsn;
 
-    /// <summary>Committed keys. Any thread.</summary>
+    /// <summary>The number of committed keys. Any thread.</summary>
     public long Count => _state.Directory.Count;
 
-    /// <summary>Committed keys that expire at some time. Any thread.</summary>
+    /// <summary>The number of committed keys with an expiry time. Any thread.</summary>
     public long ExpiringCount => _state.Directory.ExpiringCount;
 
     /// <summary>When the first committed key expires, in µs since 1970; null if none does. Owner only.</summary>
     public long? EarliestExpiry => _state.Directory.EarliestExpiry;
 
     /// <summary>
-    /// Keys with the pending records counted in; depends on <see cref="LastPendingLsn"/>. Owner only; costs a look at every pending
-    /// operation.
+    /// The key count including pending records; depends on <see cref="LastPendingLsn"/>. Visits every pending operation. Owner only.
     /// </summary>
     public long CountWithPending() => _state.Overlay.CountWith(_state.Directory);
 
@@ -140,10 +141,10 @@ public sealed partial class ShardStore : IDisposable
     /// <summary>The newest pending record that emptied the whole shard, or none. Owner only.</summary>
     public Lsn PendingWholeShardLsn => _state.Overlay.WholeShardLsn;
 
-    /// <summary>Key operations that wait for their commit. Owner only.</summary>
+    /// <summary>The number of uncommitted key operations. Owner only.</summary>
     public int PendingOperations => _state.Overlay.Operations;
 
-    /// <summary>Bytes of the records that wait for their commit. Owner only.</summary>
+    /// <summary>The size of the uncommitted records. Owner only.</summary>
     public long PendingBytes => _state.Overlay.Bytes;
 
     /// <summary>Unmanaged memory of the key directory, in bytes. Owner only.</summary>
@@ -169,75 +170,77 @@ public sealed partial class ShardStore : IDisposable
     public KeyLookup FindCommitted(ReadOnlySpan<byte> key) => _state.FindCommitted(key);
 
     /// <summary>
-    /// Adds committed keys whose time is over at <paramref name="now"/> (µs since 1970) to <paramref name="found"/>, earliest first, from the cursor on;
-    /// not those that a pending record changes or deletes. Looks at up to <paramref name="max"/> keys and moves the cursor behind them; at the end it is
-    /// back at its start. The leader appends a delete for each that <see cref="Find"/> still calls expired then: nothing is deleted by clock alone (S11).
-    /// Owner only; never touches the disk.
+    /// Adds committed keys that have expired at <paramref name="now"/> (µs since 1970) to <paramref name="found"/>, earliest first. Skips
+    /// keys that a pending record changes or deletes. Visits up to <paramref name="max"/> keys and advances the cursor, which wraps around
+    /// at the end. The leader appends a delete for each key that <see cref="Find"/> still reports as expired: the clock alone deletes
+    /// nothing (S11). Owner only; no disk access.
     /// </summary>
     public void NextExpired(long now, int max, ref ExpiryCursor cursor, List<ExpiredKey> found) => _state.NextExpired(now, max, ref cursor, found);
 
     /// <summary>
-    /// Copies the value (or as much of it as <paramref name="value"/> holds) if the log's buffer still has it. With
-    /// <paramref name="now"/> (µs since 1970) a value whose time is over is reported as expired. Never blocks. Any thread.
+    /// Copies as much of the value as fits in <paramref name="value"/>, if it is still in memory. Checks expiry if <paramref name="now"/>
+    /// (µs since 1970) is given. Never blocks. Any thread.
     /// </summary>
     public ValueReadOutcome ReadFromMemory(ValueLocation location, ReadOnlySpan<byte> key, Span<byte> value, long now = 0) =>
         ValueReader.Read(_files, location, key, value, now, mayBlock: false);
 
     /// <summary>
-    /// As <see cref="ReadFromMemory"/>, from memory or else from the file. With the place's <paramref name="pin"/> it is gone only if it was not committed, and was cut. Blocks.
-    /// Any thread.
+    /// Like <see cref="ReadFromMemory"/>, but falls back to the file. With a <paramref name="pin"/> the value is gone only if it was
+    /// uncommitted and has been truncated. Blocks. Any thread.
     /// </summary>
     public ValueReadOutcome ReadFromDisk(ValueLocation location, ReadOnlySpan<byte> key, Span<byte> value, long now = 0, ValuePin? pin = null) =>
         ValueReader.Read(_files, location, key, value, now, mayBlock: true, pin);
 
     /// <summary>
-    /// Holds the file that a value lies in, so that it can be read later as it was found, whatever becomes of the key. Null: the place is gone; never if the owner has looked the
-    /// key up since its last other call. Never blocks. Any thread.
+    /// Pins the file that holds a value, so that the value stays readable even if the key changes. Returns null if the location is gone,
+    /// which cannot happen directly after a lookup by the owner. Never blocks. Any thread.
     /// </summary>
     public ValuePin? Pin(ValueLocation location) => _files.TryPin(location);
 
     /// <summary>
-    /// Copies the part of the value that begins at <paramref name="offset"/>, as much as there is and the span holds (<paramref name="copied"/>), without
-    /// touching the rest. Outcomes as of <see cref="ReadFromMemory"/>. Never blocks. Any thread.
+    /// Copies as much of the value as fits, starting at <paramref name="offset"/>, without reading the rest. The outcomes are those of
+    /// <see cref="ReadFromMemory"/>. Never blocks. Any thread.
     /// </summary>
     public ValueReadOutcome ReadRangeFromMemory(ValueLocation location, ReadOnlySpan<byte> key, int offset, Span<byte> part, out int copied, long now = 0) =>
         ValueReader.ReadRange(_files, location, key, offset, part, out copied, now, mayBlock: false);
 
-    /// <summary>As <see cref="ReadRangeFromMemory"/>, from memory or else from the file, as <see cref="ReadFromDisk"/>. Blocks. Any thread.</summary>
+    /// <summary>
+    /// Like <see cref="ReadRangeFromMemory"/>, but falls back to the file as <see cref="ReadFromDisk"/> does. Blocks. Any thread.
+    /// </summary>
     public ValueReadOutcome ReadRangeFromDisk(ValueLocation location, ReadOnlySpan<byte> key, int offset, Span<byte> part, out int copied, long now = 0, ValuePin? pin = null) =>
         ValueReader.ReadRange(_files, location, key, offset, part, out copied, now, mayBlock: true, pin);
 
     /// <summary>
-    /// Opens a value that is to be copied piece by piece: its file is held until the stream is disposed, whatever becomes of the key. Copied: <paramref name="value"/>
-    /// is not null. Blocks. Any thread.
+    /// Opens a value for copying in chunks. Its file stays pinned until the stream is disposed, even if the key changes.
+    /// <paramref name="value"/> is set if the outcome is Copied. Blocks. Any thread.
     /// </summary>
     public ValueReadOutcome OpenValue(ValueLocation location, ReadOnlySpan<byte> key, out ValueStream? value, long now = 0) =>
         ValueReader.Open(_files, location, key, now, out value);
 
     /// <summary>
-    /// Names the order of the scans. Another process hashes under another secret: a cursor that was given under another epoch means nothing here,
-    /// and its scan begins anew (keys may then be told twice, none that stays is missed). Any thread.
+    /// Identifies the scan order. Each process hashes with its own secret, so a cursor from another epoch is meaningless and its scan
+    /// restarts. The scan may then return a key twice, but it never misses a key that exists throughout. Any thread.
     /// </summary>
     public ulong ScanEpoch => _state.Hash("the order of scans"u8).High;
 
     /// <summary>
-    /// Walks the committed keys in an order that no growth changes, <see cref="KeyDirectory.Scan"/>; their names are read with
-    /// <see cref="ReadKey"/>. A cursor belongs to stores of one <see cref="ScanEpoch"/>. Any thread; never touches the disk.
+    /// Scans the committed keys in an order that is stable under growth; see <see cref="KeyDirectory.Scan"/>. Read their names with
+    /// <see cref="ReadKey"/>. A cursor is valid for one <see cref="ScanEpoch"/>. Any thread; no disk access.
     /// </summary>
     public ulong ScanCommitted(ulong cursor, int count, List<ValueLocation> found) => _state.Directory.Scan(cursor, count, found);
 
     /// <summary>
-    /// Copies the key that a scan has found, or as much of it as <paramref name="key"/> holds. Gone: it was cut or released meanwhile.
-    /// With <paramref name="now"/> a key whose time is over is reported as expired, and copied all the same. Blocks. Any thread.
+    /// Copies as much of a scanned key as fits in <paramref name="key"/>. Returns Gone if it has since been truncated or released. If
+    /// <paramref name="now"/> is given, an expired key is reported as such but still copied. Blocks. Any thread.
     /// </summary>
     public ValueReadOutcome ReadKey(ValueLocation location, Span<byte> key, out int keyLength, long now = 0) =>
         ValueReader.ReadKey(_files, location, key, out keyLength, now, mayBlock: true);
 
-    /// <summary>As <see cref="ReadKey"/>, from the log's buffer only: NotInMemory if it does not have the key any more. Never blocks. Any thread.</summary>
+    /// <summary>Like <see cref="ReadKey"/>, but returns NotInMemory instead of waiting for the disk. Any thread.</summary>
     public ValueReadOutcome ReadKeyFromMemory(ValueLocation location, Span<byte> key, out int keyLength, long now = 0) =>
         ValueReader.ReadKey(_files, location, key, out keyLength, now, mayBlock: false);
 
-    /// <summary>Reads committed records one after the other, from behind <paramref name="after"/> on. The reader blocks on the disk.</summary>
+    /// <summary>Returns a reader of the committed records that follow <paramref name="after"/>. The reader blocks on the disk.</summary>
     public CommittedRecordReader ReadCommitted(Lsn after) => new(this, after);
 
     /// <summary>Wakes the writer after a burst of appends.</summary>
@@ -263,10 +266,10 @@ public sealed partial class ShardStore : IDisposable
     }
 
     /// <summary>
-    /// Drops everything behind <paramref name="keep"/>, which must not be below the commit LSN. Lookups see the cut at once; until
-    /// <paramref name="done"/> is called, on a writer thread (or at once if there is nothing to cut), nothing may be appended, and
-    /// <see cref="LastLsn"/>, <see cref="LastTerm"/>, <see cref="Digest"/> and <see cref="Terms"/> have no meaning. After a failure
-    /// the store must be reopened. Owner only.
+    /// Truncates the log after <paramref name="keep"/>, which must not be below the commit LSN. Lookups reflect this immediately.
+    /// <paramref name="done"/> runs on a writer thread, or inline if there is nothing to remove. Until then nothing may be appended, and
+    /// <see cref="LastLsn"/>, <see cref="LastTerm"/>, <see cref="Digest"/> and <see cref="Terms"/> are undefined. After a failure the store
+    /// must be reopened. Owner only.
     /// </summary>
     public void CutAfter(Lsn keep, Action<Exception?> done)
     {
@@ -291,8 +294,8 @@ public sealed partial class ShardStore : IDisposable
     }
 
     /// <summary>
-    /// Frees memory that waited for readers, and takes over places of merged values, a bounded amount per call. Owner only, now and then. True:
-    /// there is more to do, call again soon.
+    /// Frees memory that readers have left and applies the new locations of merged values, a bounded amount per call. The owner calls it
+    /// periodically. Returns true if work remains.
     /// </summary>
     public bool ReclaimMemory()
     {
@@ -301,8 +304,8 @@ public sealed partial class ShardStore : IDisposable
     }
 
     /// <summary>
-    /// Ends the merge, flushes and closes the log; <paramref name="done"/> is called once it is closed, on a writer thread. Whoever asks again while it closes is told
-    /// with the first, and later at once. Then dispose the store.
+    /// Stops merging, flushes and closes the log, then calls <paramref name="done"/> on a writer thread. Repeated calls get the same
+    /// outcome, immediately if the store is already closed. Dispose the store afterwards.
     /// </summary>
     public void Close(Action<Exception?> done)
     {
@@ -315,7 +318,7 @@ public sealed partial class ShardStore : IDisposable
             Log.Close(_closing.End);
     }
 
-    /// <summary>Frees the unmanaged memory. After <see cref="Close"/>, or without it to model a crash. Lookups throw from then on.</summary>
+    /// <summary>Frees the unmanaged memory. Call it after <see cref="Close"/>, or alone to model a crash. Later lookups throw.</summary>
     public void Dispose()
     {
         if (_disposed)

@@ -3,21 +3,20 @@ using Cluster.Storage.Log;
 
 namespace Cluster.Storage;
 
-/// <summary>What one shard's store needs to know.</summary>
 public sealed record ShardStoreOptions
 {
     public required ShardLogOptions Log { get; init; }
 
     /// <summary>
-    /// Key operations that may wait for their commit before client writes are refused. About 80 bytes of memory each.
-    /// Records from a leader are taken up to <see cref="ShardStore.FollowerShare"/> times that.
+    /// The limit on uncommitted key operations, above which client writes are rejected. Each takes about 80 bytes of memory. A follower
+    /// accepts <see cref="ShardStore.FollowerShare"/> times as many.
     /// </summary>
     public int PendingOperationsMax { get; init; } = 256 * 1024;
 
-    /// <summary>Bytes of the records that may wait for their commit; records from a leader as above.</summary>
+    /// <summary>The same limit in record bytes.</summary>
     public long PendingBytesMax { get; init; } = 128L << 20;
 
-    /// <summary>Whether sealed segments get hint files, from which the next opening builds the key directory.</summary>
+    /// <summary>Whether sealed segments get hint files, from which recovery rebuilds the key directory.</summary>
     public bool Hints { get; init; } = true;
 
     public MergeOptions Merge { get; init; } = new();

@@ -1,8 +1,8 @@
 namespace Cluster.Storage;
 
 /// <summary>
-/// The end of something that ends once, however many ask for it: each is called once, with the outcome, after it has ended. Any thread;
-/// the calls come on the thread that ends it, or, for who asks later, on his own.
+/// Coordinates a shutdown that runs once, however many callers request it. Each callback runs once with the outcome: on the thread that
+/// completes the shutdown, or inline if it is already complete. Any thread.
 /// </summary>
 internal sealed class Ending
 {
@@ -12,7 +12,7 @@ internal sealed class Ending
     private bool _begun;
     private bool _ended;
 
-    /// <summary>True for the first: the caller brings it about, with <see cref="End"/> as what is called then.</summary>
+    /// <summary>Returns true to the first caller, which must perform the shutdown and then call <see cref="End"/>.</summary>
     public bool Begins(Action<Exception?> done)
     {
         lock (_gate)

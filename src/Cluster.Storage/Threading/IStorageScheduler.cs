@@ -1,31 +1,31 @@
 namespace Cluster.Storage.Log;
 
 /// <summary>
-/// Runs the rounds in which storage reaches the disk. A round of a lane calls <see cref="IStorageParticipant.WriteStep"/> of all
-/// participants that were scheduled, then <see cref="IStorageParticipant.SyncStep"/> of each: their syncs come together while
-/// owners fill the next buffers. The real one is <see cref="WriterPool"/>; tests step rounds by hand on their own thread.
+/// Schedules disk I/O in rounds. In each round a lane calls <see cref="IStorageParticipant.WriteStep"/> on all scheduled participants, then
+/// <see cref="IStorageParticipant.SyncStep"/> on each. Syncs are thus grouped while the owners fill the next buffers. Production uses
+/// <see cref="WriterPool"/>; tests step the rounds on their own thread.
 /// </summary>
 public interface IStorageScheduler
 {
     /// <summary>The lane for a new participant. All its steps run on that lane, never two at once.</summary>
     IStorageLane Assign();
 
-    /// <summary>A lane for work that no commit waits for (merges): its rounds may take long. All steps of a participant run on it, never two at once.</summary>
+    /// <summary>A lane for slow work that no commit waits for, such as merges. A participant's steps never run concurrently.</summary>
     IStorageLane AssignBackground();
 }
 
 public interface IStorageLane
 {
-    /// <summary>Takes part in the next round. Any thread. Scheduling twice before a round may give one call or two.</summary>
+    /// <summary>Adds the participant to the next round. Scheduling it twice may result in one call or two. Any thread.</summary>
     void Schedule(IStorageParticipant participant);
 
-    /// <summary>Takes part in a round once that time has passed.</summary>
+    /// <summary>Adds the participant to a round after the delay.</summary>
     void ScheduleAfter(IStorageParticipant participant, TimeSpan delay);
 }
 
 public interface IStorageParticipant
 {
-    /// <summary>Writes what has gathered, without a sync. Never throws: a failure is the participant's to report.</summary>
+    /// <summary>Writes the buffered data without syncing. Never throws: the participant reports its own failures.</summary>
     void WriteStep();
 
     /// <summary>Makes durable what <see cref="WriteStep"/> wrote, and reports it. Never throws.</summary>

@@ -1,14 +1,14 @@
 namespace Cluster.Storage;
 
 /// <summary>
-/// How many use a thing that is freed with the last of them. Begins with one, the owner's; a thing that was freed is never used again.
-/// A field of the thing, never copied. Any thread.
+/// A thread-safe reference count that starts at one, for the owner. Once it reaches zero the object is never used again. Keep it in a field
+/// and never copy it.
 /// </summary>
 internal struct ReferenceCount()
 {
     private int _count = 1;
 
-    /// <summary>False: freed already.</summary>
+    /// <summary>Returns false if the object has already been freed.</summary>
     public bool TryAdd()
     {
         while (true)
@@ -21,9 +21,9 @@ internal struct ReferenceCount()
         }
     }
 
-    /// <summary>Only for who knows that it is not freed: a holder, or under the lock that the owner's end is counted under.</summary>
+    /// <summary>The caller must hold a reference, or the lock under which the owner releases its own.</summary>
     public void Add() => Interlocked.Increment(ref _count);
 
-    /// <summary>True: that was the last one, so the caller frees the thing.</summary>
+    /// <summary>Returns true for the last reference. The caller then frees the object.</summary>
     public bool RemoveIsLast() => Interlocked.Decrement(ref _count) == 0;
 }

@@ -4,17 +4,17 @@ namespace Cluster.Storage.Log;
 
 /// <summary>One writer thread: waits for participants, then runs their round. It allocates nothing per round.</summary>
 /// <remarks>
-/// Waking a sleeping thread costs a good part of what a sync costs. After a round the lane therefore looks for new work for a moment before it sleeps,
-/// giving its core to whoever wants it, and only as long as that has paid lately: an idle or slow shard costs nothing.
+/// Waking a thread costs a large fraction of a sync. After a round the lane therefore polls briefly for new work before it sleeps, yielding
+/// its core. It polls only while that has recently paid off, so an idle or slow shard costs nothing.
 /// </remarks>
 internal sealed class WriterLane : IStorageLane, IDisposable
 {
     private const int LuckMax = 8;
 
-    /// <summary>Without luck one round in so many is tried again.</summary>
+    /// <summary>While polling does not pay off, it is retried once in this many rounds.</summary>
     private const int TryAgainRounds = 32;
 
-    /// <summary>200 µs: the owner who waited for the sync has to be woken itself (about 70 µs) before it can bring the next records.</summary>
+    /// <summary>200 µs. An owner that waited for the sync takes about 70 µs to wake before it can submit more records.</summary>
     private static readonly long LookTicks = Stopwatch.Frequency / 5_000;
 
     private readonly long _lookTicks;
@@ -29,7 +29,7 @@ internal sealed class WriterLane : IStorageLane, IDisposable
     private int _luck = LuckMax / 2;
     private int _rounds;
 
-    /// <param name="looks">False: what comes can wait until the thread wakes.</param>
+    /// <param name="looks">Whether to poll before sleeping. False for work that can wait for a wake-up.</param>
     public WriterLane(string name, bool looks = true)
     {
         _lookTicks = looks && Environment.ProcessorCount > 1 ? LookTicks : 0;
@@ -104,7 +104,7 @@ internal sealed class WriterLane : IStorageLane, IDisposable
         _luck = Math.Max(_luck - 1, 0);
     }
 
-    /// <summary>Waits for the next round. False at the end.</summary>
+    /// <summary>Waits for the next round. Returns false on shutdown.</summary>
     private bool Next()
     {
         lock (_gate)

@@ -1,7 +1,7 @@
 namespace Cluster.Storage.Log;
 
 /// <summary>
-/// The writer threads of a node, each with its set of participants, assigned in turn, and one thread for background work, made when it is first asked for.
+/// The writer threads of a node. Participants are assigned round-robin. One more thread, started on first use, runs background work.
 /// </summary>
 public sealed class WriterPool : IStorageScheduler, IDisposable
 {
@@ -26,7 +26,7 @@ public sealed class WriterPool : IStorageScheduler, IDisposable
             return _background ??= new WriterLane("storage-background", looks: false);
     }
 
-    /// <summary>Ends the threads after their current rounds. Logs are closed before.</summary>
+    /// <summary>Stops the threads after their current rounds. Close the logs first.</summary>
     public void Dispose()
     {
         _background?.Dispose();

@@ -3,8 +3,8 @@ using Cluster.Storage.Files;
 namespace Cluster.Storage.Time;
 
 /// <summary>
-/// A monotonic clock that also runs while the machine is suspended (CLOCK_BOOTTIME). The runtime's own stands still then, and
-/// a lease that was measured by it would outlive its time. Wall time and timers are the system's.
+/// A monotonic clock that keeps running while the machine is suspended (CLOCK_BOOTTIME). The runtime's clock stops during a suspend, so a
+/// lease measured with it would last too long. Wall time and timers are the system's.
 /// </summary>
 public sealed class BootClock : TimeProvider
 {

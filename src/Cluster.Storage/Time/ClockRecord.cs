@@ -15,7 +15,7 @@ public readonly record struct ClockRecord
     /// <summary>How many leaps of the time of day the cluster has followed.</summary>
     public long Epoch { get; init; }
 
-    /// <summary>Cluster time less the time of day, µs. Added to a timestamp it gives a value that compares with expiry times.</summary>
+    /// <summary>Cluster time minus the time of day, in µs. Adding it to a timestamp makes it comparable with expiry times.</summary>
     public long ExpiryOffset { get; init; }
 
     /// <summary>How far the time of day leapt before this record, µs. 0 if the record only ends timestamps from the future.</summary>
@@ -30,7 +30,7 @@ public readonly record struct ClockRecord
     public static bool IsValid(ReadOnlySpan<byte> payload) =>
         payload.Length == Bytes && payload[0] == Version && Field(payload, 0) >= 0 && Field(payload, 3) >= 0;
 
-    /// <summary>Reads a payload that was found valid.</summary>
+    /// <summary>Reads a payload that has already been validated.</summary>
     public static ClockRecord Read(ReadOnlySpan<byte> payload) => new()
     {
         Epoch = Field(payload, 0),

@@ -5,10 +5,10 @@ using Cluster.Storage.State;
 namespace Cluster.Storage.Time;
 
 /// <summary>What a node remembers of cluster time across a restart (docs/formats/state-files.md).</summary>
-/// <param name="Boot">Identifies the run of the steady clock. Empty if the system cannot tell.</param>
-/// <param name="Steady">The steady clock when this was saved, µs.</param>
-/// <param name="Time">Cluster time then, µs.</param>
-/// <param name="Leaps">As of then.</param>
+/// <param name="Boot">Identifies the boot that the monotonic clock counts from. Empty if unknown.</param>
+/// <param name="Steady">The monotonic clock when this was saved, in µs.</param>
+/// <param name="Time">Cluster time at that moment, in µs.</param>
+/// <param name="Leaps">The leaps followed up to that moment.</param>
 public sealed record ClockState(Guid Boot, long Steady, long Time, ClockLeaps Leaps)
 {
     public const string FileName = "clock.state";

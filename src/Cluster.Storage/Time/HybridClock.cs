@@ -1,11 +1,9 @@
 namespace Cluster.Storage.Time;
 
 /// <summary>
-/// Cluster time on one node, in µs (docs/time.md). It runs on the steady clock, so no step of the wall clock moves it. It starts at the
-/// wall clock's reading; from then on only <see cref="Set"/> moves it. The time of day is cluster time plus <see cref="Leaps"/>.
-/// Any thread.
-///
-/// Invariant H1: no value is further ahead of <see cref="Now"/> than twice the permitted skew, whatever was given out or seen before.
+/// Cluster time on one node, in µs (docs/time.md). It starts at the wall clock's reading and then follows the monotonic clock, so wall
+/// clock steps do not affect it. Only <see cref="Set"/> adjusts it. The time of day is cluster time plus <see cref="Leaps"/>. Any thread.
+/// Invariant H1: no value is ahead of <see cref="Now"/> by more than twice the permitted skew, whatever was issued or observed before.
 /// </summary>
 public sealed class HybridClock
 {
@@ -33,22 +31,22 @@ public sealed class HybridClock
     /// <summary>How far two clocks that agree may differ, µs.</summary>
     public long SkewMax { get; }
 
-    /// <summary>The machine's wall clock as it is, µs since 1970.</summary>
+    /// <summary>The machine's unadjusted wall clock, in µs since 1970.</summary>
     public long MachineWall => (_time.GetUtcNow().UtcTicks - DateTime.UnixEpoch.Ticks) / TimeSpan.TicksPerMicrosecond;
 
     public long Steady => (long)(_time.GetTimestamp() * _microsPerTick);
 
-    /// <summary>Cluster time less the steady clock.</summary>
+    /// <summary>Cluster time minus the monotonic clock.</summary>
     public long Offset => Volatile.Read(ref _offset);
 
     public long Now => Steady + Offset;
 
     public ClockLeaps Leaps => _leaps;
 
-    /// <summary>The machine's timers and steady clock, with the agreed time of day in place of its wall clock.</summary>
+    /// <summary>The machine's timers and monotonic clock, with the agreed time of day in place of its wall clock.</summary>
     public TimeProvider TimeOfDay { get; }
 
-    /// <summary>The highest birth of a client session that this node knows of.</summary>
+    /// <summary>The latest session creation time that this node has seen.</summary>
     public long NewestBirth => Volatile.Read(ref _newestBirth);
 
     /// <summary>Cluster time for a record: above every value given or observed before, as far as H1 allows.</summary>
@@ -65,7 +63,7 @@ public sealed class HybridClock
         }
     }
 
-    /// <summary>Takes up a peer's value, unless it is further ahead than the permitted skew.</summary>
+    /// <summary>Advances to a peer's value, unless it is ahead by more than the permitted skew.</summary>
     public void Observe(long remote)
     {
         if (remote <= Now + SkewMax)
@@ -73,8 +71,8 @@ public sealed class HybridClock
     }
 
     /// <summary>
-    /// The birth of a new session. Births only order sessions, so H1 does not bound them. A shard refuses unknown sessions that are no
-    /// younger than one it has evicted, and that one may have been born in the future.
+    /// The creation time for a new session. These times only order sessions, so H1 does not bound them. A shard rejects unknown sessions
+    /// that are no newer than one it has evicted, and the evicted one may have a creation time in the future.
     /// </summary>
     public long NextBirth() => Math.Max(Next(), NewestBirth + 1);
 
@@ -85,14 +83,14 @@ public sealed class HybridClock
 
     public long ToTimeOfDay(long clusterTime) => Shift(clusterTime, _leaps.Sum);
 
-    /// <summary>Takes up what the nodes have agreed on.</summary>
+    /// <summary>Adopts the time that the nodes have agreed on.</summary>
     public void Set(long offset, ClockLeaps leaps)
     {
         Volatile.Write(ref _offset, offset);
         _leaps = leaps;
     }
 
-    /// <summary>Moves a time, within 1 and the end of time.</summary>
+    /// <summary>Shifts a time, clamped to the range from 1 to long.MaxValue.</summary>
     public static long Shift(long time, long by) => by > 0 && time > long.MaxValue - by ? long.MaxValue : Math.Max(1, time + by);
 
     private static void Raise(ref long place, long value)

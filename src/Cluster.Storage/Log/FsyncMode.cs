@@ -9,6 +9,6 @@ public enum FsyncMode : byte
     /// <summary>Acknowledged once written; synced every <see cref="ShardLogOptions.FsyncInterval"/>.</summary>
     Interval = 2,
 
-    /// <summary>Acknowledged once written; the operating system syncs when it likes.</summary>
+    /// <summary>Acknowledged once written; the operating system decides when to sync.</summary>
     Os = 3,
 }

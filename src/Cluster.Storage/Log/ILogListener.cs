@@ -1,9 +1,9 @@
 namespace Cluster.Storage.Log;
 
-/// <summary>Hears from a shard's log, on a writer thread: an implementation only passes the news on.</summary>
+/// <summary>Receives log events on a writer thread. Implementations should only forward them.</summary>
 public interface ILogListener
 {
-    /// <summary>Everything up to here may be acknowledged. Monotonic between cuts; several records at once.</summary>
+    /// <summary>Everything up to this LSN may be acknowledged. Monotonic between truncations; one call may cover many records.</summary>
     void Flushed(Lsn through);
 
     /// <summary>The shard is poisoned: nothing more becomes durable until it is reopened. Called once.</summary>
@@ -15,13 +15,13 @@ public interface ILogListener
     }
 
     /// <summary>
-    /// The owner should call <see cref="ShardStore.ReclaimMemory"/> soon, until it has nothing more to do. May come at any time, and again.
+    /// The owner should soon call <see cref="ShardStore.ReclaimMemory"/> until it returns false. May be raised at any time, repeatedly.
     /// </summary>
     void WorkForOwner()
     {
     }
 
-    /// <summary>Writing goes on after a stall.</summary>
+    /// <summary>Writing has resumed after a stall.</summary>
     void FlushResumed()
     {
     }

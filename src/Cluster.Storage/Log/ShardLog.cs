@@ -1,8 +1,8 @@
 namespace Cluster.Storage.Log;
 
 /// <summary>
-/// The log of one shard. One owner (the shard's actor) appends; a writer thread makes it durable; readers on any thread.
-/// Invariants: SyncedLsn ≤ FlushedLsn ≤ LastLsn; records up to FlushedLsn are never lost or changed, except by a cut.
+/// The log of one shard. One owner (the shard's actor) appends, a writer thread makes records durable, and any thread may read. Invariants:
+/// SyncedLsn ≤ FlushedLsn ≤ LastLsn; only a truncation removes or changes records up to FlushedLsn.
 /// </summary>
 public sealed class ShardLog
 {
@@ -15,8 +15,8 @@ public sealed class ShardLog
     private readonly LogPins _pins;
 
     /// <summary>
-    /// LSN of the first record while there is no segment. Written before the last segment goes: a cut takes it out while the appender still ends with what is cut, and a log
-    /// that is closed still begins where it did.
+    /// The first LSN while there is no segment. Set before the last segment is removed: during a truncation the appender still has the old
+    /// end, and a closed log must keep reporting the same start.
     /// </summary>
     private long _firstWithoutSegment;
 
@@ -56,7 +56,7 @@ public sealed class ShardLog
         }
         catch (Exception error)
         {
-            // A sync that failed here must not be believed when a later opening repeats it.
+            // If a sync failed here, a later open must not trust a retry of it.
             if (error is StorageFailedException { Failure: not (StorageFailure.NoSpace or StorageFailure.NotWritable) })
                 options.NodeState?.SavePoisoned(options.Shard, poisoned: true, static _ => { });
             opening.Dispose();
@@ -68,22 +68,21 @@ public sealed class ShardLog
 
     public LogRecovery Recovery { get; }
 
-    /// <summary>The oldest record still here; one past the last if there is none. Any thread.</summary>
+    /// <summary>The oldest retained record; one past the last if there is none. Any thread.</summary>
     public Lsn FirstLsn => _segments.Current is [var oldest, ..] ? oldest.First : new Lsn(Volatile.Read(ref _firstWithoutSegment));
 
     /// <summary>Last record of the newest sealed segment; none if there is no such segment. Any thread.</summary>
     internal Lsn SealedThrough => _writer.SealedThrough;
 
-    /// <summary>Where the log's steps run.</summary>
     internal IStorageLane Lane => _writer.Lane;
 
     /// <summary>Oldest first. Any thread.</summary>
     internal Segment[] Segments => _segments.Current;
 
-    /// <summary>The segment with that number, held for the caller, or null if it is gone. Any thread.</summary>
+    /// <summary>Acquires a reference to the segment, or returns null if it is gone. Any thread.</summary>
     internal Segment? AcquireSegment(int number) => _segments.Acquire(number);
 
-    /// <summary>The oldest sealed segment with records after that one, held for the caller; null if there is none. Any thread.</summary>
+    /// <summary>Acquires the oldest sealed segment with records after this LSN, or returns null. Any thread.</summary>
     internal Segment? AcquireSealed(Lsn after)
     {
         foreach (var segment in _segments.Current)
@@ -108,7 +107,7 @@ public sealed class ShardLog
     public Lsn FlushedLsn => _writer.Flushed;
 
     /// <summary>Everything up to here was synced by this process. Equal to FlushedLsn under fsync = always. Any thread.</summary>
-    // A seal in the middle of a round has synced what is reported flushed at its end.
+    // Sealing a segment mid-round syncs records that are reported as flushed only when the round ends.
     public Lsn SyncedLsn => Lsn.Min(_writer.Synced, _writer.Flushed);
 
     /// <summary>Rolling digest after LastLsn. Owner only.</summary>
@@ -117,30 +116,30 @@ public sealed class ShardLog
     /// <summary>The timeline. Owner only.</summary>
     public TermTable Terms => _appender.Terms;
 
-    /// <summary>Why the log refuses everything, or null. Any thread.</summary>
+    /// <summary>The error that poisoned the log, or null. Any thread.</summary>
     public Exception? Failure => _writer.Failure;
 
-    /// <summary>Why client writes should be refused for the time being (the disk is full), or null. Any thread.</summary>
+    /// <summary>The transient error, such as a full disk, for which client writes should be rejected; or null. Any thread.</summary>
     public Exception? Stall => _writer.Stall;
 
-    /// <summary>As <see cref="Stall"/>, or because the disk is nearly full: before harm is done. Any thread.</summary>
+    /// <summary>Like <see cref="Stall"/>, but also set early, when the disk is nearly full. Any thread.</summary>
     public Exception? Shortage => _writer.Stall ?? _options.Environment.Space?.Shortage;
 
     /// <summary>Bytes appended since the log was opened, written or not. Owner only.</summary>
     public long AppendedBytes => _appender.LaidOutBytes;
 
-    /// <summary>Record bytes that wait for the disk. Owner only.</summary>
+    /// <summary>Owner only.</summary>
     public long UnflushedBytes => _appender.LaidOutBytes - _writer.FlushedBytes;
 
-    /// <summary>False while too many bytes wait for the disk: the owner should refuse or delay writes. Owner only.</summary>
+    /// <summary>False while too many bytes are unflushed. The owner should then reject or delay writes. Owner only.</summary>
     public bool HasRoom => UnflushedBytes < _options.UnflushedBytesMax;
 
-    /// <summary>Three quarters of that room are used. Owner only.</summary>
+    /// <summary>The unflushed bytes exceed three quarters of their limit. Owner only.</summary>
     public bool IsNearlyFull => UnflushedBytes > _options.UnflushedBytesMax - _options.UnflushedBytesMax / 4;
 
     /// <summary>
-    /// Begins a record and returns its payload to be filled at once; <see cref="Commit"/> ends it. The timestamp is raised to the
-    /// last one if it is older. Owner only.
+    /// Begins a record and returns its payload buffer. Fill it immediately, then call <see cref="Commit"/>. A timestamp older than the
+    /// previous record's is raised to match it. Owner only.
     /// </summary>
     public Span<byte> Append(RecordKind kind, Term term, long timestamp, in SessionStamp session, int payloadLength)
     {
@@ -148,23 +147,22 @@ public sealed class ShardLog
         return _appender.Begin(kind, term, timestamp, session, payloadLength);
     }
 
-    /// <summary>The same with a stamp, <see cref="Sessions.RecordStamp"/>, or an empty span for none.</summary>
+    /// <summary>Begins a record with an encoded <see cref="Sessions.RecordStamp"/>, which may be empty.</summary>
     public Span<byte> Append(RecordKind kind, Term term, long timestamp, scoped ReadOnlySpan<byte> stamp, int payloadLength)
     {
         CheckAppendable();
         return _appender.Begin(kind, term, timestamp, stamp, payloadLength);
     }
 
-    /// <summary>The record that was begun is now part of the log and visible to readers. Owner only.</summary>
+    /// <summary>Adds the record in progress to the log and makes it visible to readers. Owner only.</summary>
     public Lsn Commit(out RecordLocation location) => _appender.Commit(out location);
 
-    /// <summary>Gives up the record that was begun. Owner only.</summary>
+    /// <summary>Discards the record in progress. Owner only.</summary>
     public void Abandon() => _appender.Abandon();
 
     /// <summary>
-    /// Appends whole encoded records that continue the log; all or none. <paramref name="appended"/> is shown each of them in its
-    /// final place. Throws <see cref="InvalidRecordException"/> or, if a digest is given and differs, <see cref="DigestMismatchException"/>.
-    /// Owner only.
+    /// Atomically appends encoded records that continue the log. <paramref name="appended"/> receives each at its final location. Throws
+    /// <see cref="InvalidRecordException"/>, or <see cref="DigestMismatchException"/> if the expected digest differs. Owner only.
     /// </summary>
     public Lsn AppendEncoded(ReadOnlySpan<byte> records, ulong? expectedDigest, IRecordReplay appended)
     {
@@ -184,10 +182,10 @@ public sealed class ShardLog
         return _appender.LastLsn;
     }
 
-    /// <summary>Begins a record of that length which comes piece by piece and will continue the log. Owner only.</summary>
+    /// <summary>Allocates the next record of the log, to be received in chunks. Owner only.</summary>
     public PreparedRecord Prepare(int length) => new(length, _appender.Digest);
 
-    /// <summary>As <see cref="AppendEncoded"/>, for one that is complete. It belongs to the log now, or, if this throws, still to the caller.</summary>
+    /// <summary>Like <see cref="AppendEncoded"/>, for a complete prepared record. The log takes ownership unless this throws.</summary>
     public Lsn AppendPrepared(PreparedRecord record, ulong? expectedDigest, IRecordReplay appended)
     {
         CheckAppendable();
@@ -208,21 +206,21 @@ public sealed class ShardLog
             _writer.Lane.Schedule(_writer);
     }
 
-    /// <summary>When the segment was begun that the next record goes to, µs since 1970; null if that has no record yet. Owner only.</summary>
+    /// <summary>When the active segment was started, in µs since 1970; null if it has no record yet. Owner only.</summary>
     public long? SegmentBegunAt => _appender.SegmentBegunAt;
 
     /// <summary>
-    /// The next record begins a new segment, whatever the size of this one, which is sealed before that is written: what waits for whole segments (an archive) need not wait
-    /// for a quiet shard to fill one. Nothing happens without a next record. Owner only.
+    /// Makes the next record seal the active segment and start a new one, regardless of size. The archive then need not wait for a quiet
+    /// shard to fill a segment. Has no effect until a record is appended. Owner only.
     /// </summary>
     public void EndSegment() => _appender.EndSegment();
 
-    /// <summary>Noted in the batches to come; what a recovery then knows as committed. Owner only.</summary>
+    /// <summary>Sets the commit LSN that later batches store for recovery. Owner only.</summary>
     public void SetCommitLsn(Lsn commit) => _writer.SetCommit(commit);
 
     /// <summary>
-    /// Records after <paramref name="after"/>, from memory, at least one whatever its size, then as many as fit. Any thread.
-    /// Unflushed records are included.
+    /// Reads the buffered records that follow <paramref name="after"/>, including unflushed ones: as many as fit, but at least one. Any
+    /// thread.
     /// </summary>
     public LogReadOutcome TryRead(Lsn after, int maxBytes, out LogSlice? slice)
     {
@@ -235,8 +233,8 @@ public sealed class ShardLog
     }
 
     /// <summary>
-    /// The same from the segment files; every checksum is verified. Blocks. Any thread. AtEnd says that what follows is not in a file
-    /// yet. Throws <see cref="WalCorruptException"/> or <see cref="StorageFailedException"/>.
+    /// Reads from the segment files and verifies every checksum. AtEnd means that the next record is not in a file yet. Throws
+    /// <see cref="WalCorruptException"/> or <see cref="StorageFailedException"/>. Blocks. Any thread.
     /// </summary>
     public LogReadOutcome ReadFromDisk(Lsn after, int maxBytes, out LogSlice? slice)
     {
@@ -249,13 +247,15 @@ public sealed class ShardLog
     }
 
     /// <summary>
-    /// Copies a part of a record that starts <paramref name="offset"/> bytes behind its first byte, from memory or else from the
-    /// file, whose checksum is not verified. False if the record was cut or released. May block. Any thread.
+    /// Copies part of a record, starting at <paramref name="offset"/>, from memory or from the file. Verifies no checksum. Returns false if
+    /// the record was truncated or released. May block. Any thread.
     /// </summary>
     public bool TryReadAt(RecordLocation location, int offset, Span<byte> destination) =>
         TryReadFromBuffer(location, offset, destination) || _reader.TryReadFromFile(location, offset, destination, mayBlock: true);
 
-    /// <summary>As <see cref="TryReadAt"/>, but false if neither the buffer nor the operating system has it in memory. Never blocks.</summary>
+    /// <summary>
+    /// As <see cref="TryReadAt"/>, but false if neither the buffer nor the operating system has it in memory. Never blocks.
+    /// </summary>
     public bool TryReadFromMemory(RecordLocation location, int offset, Span<byte> destination) =>
         TryReadFromBuffer(location, offset, destination) || _reader.TryReadFromFile(location, offset, destination, mayBlock: false);
 
@@ -267,10 +267,10 @@ public sealed class ShardLog
     }
 
     /// <summary>
-    /// Removes everything behind <paramref name="keep"/>, which must not be below the commit LSN, after saving it to a file. Until
-    /// <paramref name="done"/> is called, on a writer thread, the owner appends nothing and reads none of its own properties.
-    /// On a disk that takes nothing for now (full, read-only) it waits and goes on by itself; what finds no space of the tail alone is not saved,
-    /// and an event says so. A failure poisons the log. Owner only.
+    /// Saves the records after <paramref name="keep"/> to a file and removes them. <paramref name="keep"/> must not be below the commit
+    /// LSN. Until <paramref name="done"/> runs on a writer thread, the owner must not append or read owner-only properties. On a full or
+    /// read-only disk the truncation waits and resumes automatically. If only the saved copy does not fit, it is skipped and an event
+    /// reports that. Any other failure poisons the log. Owner only.
     /// </summary>
     public void CutAfter(Lsn keep, Action<Exception?> done, Func<long>? mergedTimestamp = null)
     {
@@ -301,22 +301,27 @@ public sealed class ShardLog
             _buffer.Clear();
             var terms = _appender.Terms;
             terms.CutAfter(keep);
-            // A record that the log has released is the last one that was merged.
+            // If the last kept record has been released, it is the last merged one.
             _appender.ContinueFrom(keep, terms.TermAt(keep), cut.Timestamp ?? mergedTimestamp?.Invoke() ?? 0, digest, terms, null);
         })));
     }
 
     /// <summary>
-    /// Unlinks sealed segments that end below <paramref name="floor"/>, oldest first; the newest sealed one always stays, and so does
-    /// what is pinned (<see cref="Pin"/>). The caller answers for the rest of rule S10. <paramref name="done"/> is called on a writer thread. Any thread.
+    /// Unlinks sealed segments that end below <paramref name="floor"/>, oldest first. Keeps the newest sealed segment and pinned records
+    /// (<see cref="Pin"/>). The caller is responsible for the rest of rule S10. Any thread.
     /// </summary>
-    /// <param name="floor">See above.</param>
-    /// <param name="done">Gets null, or why it was not done, in whole or in part; unless the log is poisoned by it, it may be tried again.</param>
-    /// <param name="atOnce">What replaces the released records is durable already: nothing that waits for the disk is waited for, so that a full one gets room.</param>
+    /// <param name="floor">The first LSN to retain.</param>
+    /// <param name="done">
+    /// Called on a writer thread with null or the error. A failed release may be retried unless it poisoned the log.
+    /// </param>
+    /// <param name="atOnce">
+    /// Set if the replacement of the released records is already durable. The release then bypasses pending writes, so that it can free
+    /// space on a full disk.
+    /// </param>
     public void ReleaseBelow(Lsn floor, Action<Exception?> done, bool atOnce = false) => _writer.Enqueue(new LogCommand(
         atOnce ? CommandTime.AtOnce : CommandTime.InOrder, AfterAllAppended(), refusal => Finish(refusal, done, mayWait: false, () =>
     {
-        // Under a weak mode what was written before, and may replace what goes now, is not synced yet.
+        // With a weak fsync mode, the records that supersede the released ones may not be synced yet.
         if (!atOnce)
             _writer.SyncAll();
         while (_segments.Current is [{ IsSealed: true } oldest, { IsSealed: true }, ..] segments && oldest.Last < floor
@@ -331,15 +336,15 @@ public sealed class ShardLog
     })));
 
     /// <summary>
-    /// Keeps the records behind <paramref name="after"/> until the pin is disposed, or holds more than <paramref name="bytesMax"/> file bytes that
-    /// a release would have freed. Null if some of them are already released. Any thread.
+    /// Retains the records that follow <paramref name="after"/> until the pin is disposed or holds back more than
+    /// <paramref name="bytesMax"/> file bytes. Returns null if some of them have already been released. Any thread.
     /// </summary>
     public LogPin? Pin(Lsn after, long bytesMax) => _pins.TryAdd(after, bytesMax);
 
-    /// <summary>As <see cref="Pin"/>, from the oldest record still here on. Any thread.</summary>
+    /// <summary>Like <see cref="Pin"/>, starting at the oldest retained record. Any thread.</summary>
     internal LogPin PinAll(long bytesMax) => _pins.AddOldest(bytesMax);
 
-    /// <summary>The segments that hold records up to that one, oldest first, each held for the caller. Any thread, with a pin that keeps them.</summary>
+    /// <summary>Acquires the segments with records up to this LSN, oldest first. The caller must have pinned them. Any thread.</summary>
     internal List<Segment> AcquireThrough(Lsn last)
     {
         var held = new List<Segment>();
@@ -355,8 +360,8 @@ public sealed class ShardLog
     }
 
     /// <summary>
-    /// Syncs what is in files, whatever the mode, and waits for nothing else; <see cref="SyncedLsn"/> then tells how far. <paramref name="done"/> is
-    /// called on a writer thread. Any thread.
+    /// Syncs the records already written, in any fsync mode, and advances <see cref="SyncedLsn"/>. Does not wait for unwritten records.
+    /// Calls <paramref name="done"/> on a writer thread. Any thread.
     /// </summary>
     internal void Sync(Action<Exception?> done) =>
         _writer.Enqueue(new LogCommand(CommandTime.AtOnce, AfterAllAppended(), refusal => Finish(refusal, done, mayWait: false, _writer.SyncAll)));
@@ -366,8 +371,8 @@ public sealed class ShardLog
         _writer.Enqueue(new LogCommand(CommandTime.AtOnce, AfterAllAppended(), refusal => Finish(refusal, done, mayWait: false, () => _writer.SaveState(doubtful: false))));
 
     /// <summary>
-    /// Flushes, leaves the clean-close mark and closes the files; <paramref name="done"/> is called on a writer thread. A log that
-    /// failed, or that a full disk holds up, is closed without the mark and reports why. Owner only; nothing may be called afterwards.
+    /// Flushes, writes the clean-close mark and closes the files, then calls <paramref name="done"/> on a writer thread. A failed or
+    /// stalled log closes without the mark and reports the cause. Owner only; no call may follow.
     /// </summary>
     public void Close(Action<Exception?> done)
     {
@@ -400,7 +405,7 @@ public sealed class ShardLog
                     error = failure;
                 }
 
-                // Readers on other threads are to find a closed log, not one that has released or lost its records.
+                // Concurrent readers must see a closed log, not one that appears to have released or lost its records.
                 Volatile.Write(ref _firstWithoutSegment, FirstLsn.Value);
                 _writer.MarkClosed();
                 _writer.State.Dispose();
@@ -424,14 +429,14 @@ public sealed class ShardLog
             throw new StorageFailedException(StorageFailure.Overloaded, "append", _options.Folder, 0, _writer.Stall);
     }
 
-    /// <summary>Whether what is appended now is in files, as far as no cut has removed it meanwhile.</summary>
+    /// <summary>Returns a check for whether all records appended so far have been written or truncated.</summary>
     private Func<bool> AfterAllAppended()
     {
         var after = _appender.Appended;
         return () => _writer.Written >= Lsn.Min(after, _appender.Appended);
     }
 
-    /// <returns>What it waits for; null if it is over.</returns>
+    /// <returns>The transient error to wait out, or null if the command has finished.</returns>
     private StorageFailedException? Finish(StorageFailedException? refusal, Action<Exception?> done, bool mayWait, Action work)
     {
         Exception? error = refusal;
@@ -449,7 +454,7 @@ public sealed class ShardLog
             }
             catch (Exception failure)
             {
-                // Half a change of files: only a recovery can tell what there is now.
+                // The files may be half changed. Only recovery can determine their state.
                 _writer.Poison(failure);
                 error = failure;
             }

@@ -2,7 +2,7 @@ using Cluster.Storage.Files;
 
 namespace Cluster.Storage.Log;
 
-/// <summary>The world outside Storage, in one place, so that a test can drive all of it on one thread in an order of its choice.</summary>
+/// <summary>All external dependencies of Storage, so that a test can drive them deterministically on one thread.</summary>
 public sealed record StorageEnvironment
 {
     public required IFileLayer Files { get; init; }
@@ -14,24 +14,24 @@ public sealed record StorageEnvironment
     /// <summary>Random segment ids. Called by one shard's owner or writer at a time, but by many shards.</summary>
     public required Func<ulong> RandomId { get; init; }
 
-    /// <summary>Changes with every boot of the machine: tells a crash of the process from a loss of the page cache.</summary>
+    /// <summary>Changes with every boot of the machine. Distinguishes a process crash from a loss of the page cache.</summary>
     public required Guid BootId { get; init; }
 
     public IStorageEvents Events { get; init; } = IStorageEvents.Silent;
 
-    /// <summary>Null: space is not watched, a full disk is met when a write fails (tests, tools).</summary>
+    /// <summary>Null in tests and tools: free space is not monitored, and a full disk shows only when a write fails.</summary>
     public SpaceGuard? Space { get; init; }
 
-    /// <summary>Whether an opening may use a second thread for reading and hashing. What it finds does not depend on it.</summary>
+    /// <summary>Whether recovery may use a second thread for reading and hashing. The result is the same either way.</summary>
     public bool Parallel { get; init; }
 
     public ICrashPoints CrashPoints { get; init; } = ICrashPoints.None;
 
     /// <summary>
-    /// What must not fail for lack of space: what finds none is done again with a step of the reserve. Each turn gives back a step, so this ends.
+    /// Runs an essential write. Whenever it runs out of space, releases a step of the reserve and retries, until none is left.
     /// </summary>
     /// <param name="forState">See <see cref="SpaceGuard.TryRelease"/>.</param>
-    /// <param name="write">May be done any number of times.</param>
+    /// <param name="write">Must be idempotent.</param>
     internal void WithReserve(bool forState, Action write)
     {
         while (true)
@@ -43,12 +43,12 @@ public sealed record StorageEnvironment
             }
             catch (StorageFailedException error) when (error is { MayPass: true, Failure: StorageFailure.NoSpace } && Space?.TryRelease(forState) == true)
             {
-                // Once more with what was given back.
+                // Retry with the freed space.
             }
         }
     }
 
-    /// <summary>The real world, with a writer pool that the caller owns.</summary>
+    /// <summary>The production environment. The caller owns the scheduler.</summary>
     public static StorageEnvironment ForProcess(IStorageScheduler scheduler, IStorageEvents? events = null) => new()
     {
         Files = new PosixFileLayer(),

@@ -4,8 +4,8 @@ using Cluster.Storage.Log;
 namespace Cluster.Storage.Repair;
 
 /// <summary>
-/// Finishes a cut before a repair judges the log, also when the state file or the cut's intent is damaged.
-/// In the middle of an opening's cut the newest records exist only in the <see cref="DoubtfulCopy"/>.
+/// Completes a truncation before a repair examines the log, even if the state file or the intent is corrupt. During a truncation by
+/// recovery, the newest records exist only in the <see cref="DoubtfulCopy"/>.
 /// </summary>
 internal static class InterruptedCut
 {
@@ -63,7 +63,7 @@ internal static class InterruptedCut
             : null;
     }
 
-    /// <summary>The whole batches of a segment file up to an LSN; null if its header is not valid.</summary>
+    /// <summary>Scans the valid batches of a segment up to an LSN. Returns null if the segment header is invalid.</summary>
     private static (SegmentHeader Header, Lsn Last, long Bytes, ulong Digest)? Scan(IFileLayer files, string path, Lsn through)
     {
         using var file = files.Open(path, FileOpening.Read);

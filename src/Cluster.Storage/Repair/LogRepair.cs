@@ -5,28 +5,27 @@ using Cluster.Storage.State;
 
 namespace Cluster.Storage.Repair;
 
-/// <summary>What a repair did. Records from LostFrom to LostThrough are known to be lost (none if LostFrom is none); more may be.</summary>
+/// <summary>
+/// The result of a repair. At least the records from LostFrom to LostThrough are lost; LostFrom is None if no loss is known.
+/// </summary>
 public sealed record LogRepairReport(Lsn Kept, Lsn LostFrom, Lsn LostThrough, string? CopyFolder, bool StateRebuilt, bool Counts);
 
 /// <summary>The folder cannot be repaired; the message says what to do instead. Nothing was changed.</summary>
 public sealed class LogRepairException(string message) : StorageException(message);
 
 /// <summary>
-/// Makes a damaged shard folder openable again by ending its log before the damage. Only ever by an operator's command, and not while a process
-/// has the folder. What is changed or removed is copied before; a crash on the way is followed by another repair.
-///
-/// The replica may then lack records that it has acknowledged. It is marked so, before anything is cut, and neither votes nor counts until a
-/// leader has given it a new incarnation; only an operator who has no other replica takes the mark away (accept loss).
+/// Makes a corrupt shard folder usable by truncating its log before the damage. Runs only on an operator's command, while no process uses
+/// the folder. Files are backed up before they change. After a crash, run the repair again.
+/// The replica may then lack records that it acknowledged, so it is marked before the truncation. It neither votes nor counts towards a
+/// quorum until a leader gives it a new incarnation. An operator with no other replica can clear the mark by accepting the loss.
 /// </summary>
 public static class LogRepair
 {
     private const int CopyBytes = 1 << 20;
 
-    /// <param name="environment">Files, clock and ids.</param>
-    /// <param name="folder">Of one shard.</param>
-    /// <param name="acceptLoss">The replica counts at once.</param>
-    /// <param name="progress">Of the examination: the bytes read, and those there are.</param>
-    /// <param name="cancellation">Heeded until the first change of the folder; then nothing was changed.</param>
+    /// <param name="acceptLoss">Lets the replica count towards a quorum immediately.</param>
+    /// <param name="progress">Receives the bytes verified so far and the total.</param>
+    /// <param name="cancellation">Observed only until the folder is first changed.</param>
     public static LogRepairReport Run(
         StorageEnvironment environment, string folder, bool acceptLoss, Action<long, long>? progress = null, CancellationToken cancellation = default)
     {
@@ -72,8 +71,8 @@ public static class LogRepair
     }
 
     /// <summary>
-    /// The data files lack values that only records behind the cut supersede. With those lost too a key has neither value, until a leader has sent them
-    /// again: the reason why such a replica does not count before.
+    /// The data files omit values that the truncated records superseded. Such a key has neither its old nor its new value until a leader
+    /// resends the records. That is why the replica must not count towards a quorum before then.
     /// </summary>
     private static void LowerManifest(StorageEnvironment environment, string folder, ShardManifest manifest, Lsn keep)
     {
@@ -104,7 +103,9 @@ public static class LogRepair
         intent.Apply(environment.Files, folder, state, environment.CrashPoints);
     }
 
-    /// <summary>State, and every segment from the damage on: what lies before is not touched. Complete and synced before it has its name.</summary>
+    /// <summary>
+    /// Backs up the state and all segments from the damage on. The backup is complete and synced before it gets its final name.
+    /// </summary>
     private static string Copy(StorageEnvironment environment, string folder, LogDamage? damage)
     {
         var files = environment.Files;

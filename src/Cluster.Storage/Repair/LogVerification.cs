@@ -3,7 +3,7 @@ using Cluster.Storage.State;
 
 namespace Cluster.Storage.Repair;
 
-/// <summary>What an examination of a shard's folder found. Nothing was changed by it.</summary>
+/// <summary>The result of verifying a shard folder.</summary>
 public sealed record LogVerification
 {
     public required string Folder { get; init; }
@@ -12,59 +12,58 @@ public sealed record LogVerification
 
     public required Guid ClusterId { get; init; }
 
-    /// <summary>Every batch of these was read and is whole, oldest first, up to the damage.</summary>
+    /// <summary>The segments before the damage, oldest first. All their batches are valid.</summary>
     public required IReadOnlyList<VerifiedSegment> Segments { get; init; }
 
     /// <summary>First record here; none if there are no records.</summary>
     public Lsn First => Segments is [var oldest, ..] && oldest.Last >= oldest.First ? oldest.First : Lsn.None;
 
-    /// <summary>The last record that is whole and continues the ones before.</summary>
+    /// <summary>The last record of the valid prefix.</summary>
     public required Lsn Last { get; init; }
 
-    /// <summary>The highest commit LSN that the whole part of the log, or the state file, knows.</summary>
+    /// <summary>The highest commit LSN in the valid prefix or the state file.</summary>
     public required Lsn Commit { get; init; }
 
-    /// <summary>What the state file says was synced; null if the state file cannot be read.</summary>
+    /// <summary>The synced LSN from the state file; null if that file is unreadable.</summary>
     public required Lsn? Synced { get; init; }
 
-    /// <summary>Why the list of the data files cannot be read, or null. A repair cannot bring it back.</summary>
+    /// <summary>Why the manifest is unreadable, or null. A repair cannot restore it.</summary>
     public required string? ManifestDamage { get; init; }
 
-    /// <summary>Why the state file, or the decision of an interrupted cut, cannot be read; or null.</summary>
+    /// <summary>Why the state file or a truncation intent is unreadable, or null.</summary>
     public required string? StateDamage { get; init; }
 
     /// <summary>The replica may have lost acknowledged records and does not count until it has a new incarnation.</summary>
     public required bool IsDoubtful { get; init; }
 
-    /// <summary>An interrupted cut waits for the next opening.</summary>
+    /// <summary>The next open will complete an interrupted truncation.</summary>
     public required bool CutUnfinished { get; init; }
 
-    /// <summary>The first damage, or null. What lies behind it is not judged.</summary>
+    /// <summary>The first damage found, or null. Later records are not verified.</summary>
     public required LogDamage? Damage { get; init; }
 
-    /// <summary>What stands for the beginning of the log; null if nothing was merged, or it cannot be read.</summary>
+    /// <summary>Null if nothing has been merged or the manifest is unreadable.</summary>
     public required ShardManifest? Manifest { get; init; }
 
-    /// <summary>Data files that the manifest names and that are whole: every byte was read.</summary>
+    /// <summary>The manifest's data files that were read in full and are valid.</summary>
     public required IReadOnlyList<VerifiedDataFile> DataFiles { get; init; }
 
-    /// <summary>Tails that were cut and saved, temporary files.</summary>
+    /// <summary>Saved truncated tails and temporary files.</summary>
     public required IReadOnlyList<string> Leftovers { get; init; }
 
-    /// <summary>The next opening takes it as it is; a torn tail is cut by it.</summary>
+    /// <summary>Whether the shard opens without a repair. Opening truncates a torn tail.</summary>
     public bool Opens => StateDamage is null && ManifestDamage is null && Damage is null or { IsTornTail: true };
 }
 
-/// <summary>One segment file that was read.</summary>
 public sealed record VerifiedSegment(SegmentName Name, Lsn First, Lsn Last, long Batches, long Bytes);
 
-/// <summary>Where the log stops being whole, and what lies behind it.</summary>
+/// <summary>The first invalid position in a log, and what is known to follow it.</summary>
 /// <param name="Path">The damaged file, or the folder if a file is missing.</param>
-/// <param name="Offset">In that file, in bytes.</param>
-/// <param name="Lsn">The record that belongs there.</param>
+/// <param name="Offset">The byte offset in that file.</param>
+/// <param name="Lsn">The record expected there.</param>
 /// <param name="Reason">What is wrong.</param>
-/// <param name="Evidence">What proves that the record was durable once; null: it is a torn tail and nothing durable is missing.</param>
-/// <param name="LastKnown">The newest record that is known to have existed behind it; below <paramref name="Lsn"/> if none is.</param>
+/// <param name="Evidence">The evidence that the record was once durable. Null for a torn tail, where nothing durable is missing.</param>
+/// <param name="LastKnown">The newest record known to have existed after the damage; below <paramref name="Lsn"/> if there is none.</param>
 public sealed record LogDamage(string Path, long Offset, Lsn Lsn, string Reason, string? Evidence, Lsn LastKnown)
 {
     public bool IsTornTail => Evidence is null;

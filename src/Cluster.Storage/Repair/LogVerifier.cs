@@ -6,9 +6,9 @@ using Cluster.Storage.State;
 namespace Cluster.Storage.Repair;
 
 /// <summary>
-/// Reads the whole folder of a shard that no process has open, believes nothing and changes nothing. Damage in it is a finding; what
-/// throws is what keeps it from being read: <see cref="StorageFailedException"/>, <see cref="ShardFolderException"/>,
-/// <see cref="InvalidRecordException"/> for records of a newer version.
+/// Verifies a shard folder that no process has open, without changing it. Damage is reported in the result. Throws only if the folder
+/// cannot be examined: <see cref="StorageFailedException"/>, <see cref="ShardFolderException"/>, or <see cref="InvalidRecordException"/>
+/// for records of a newer version.
 /// </summary>
 public sealed class LogVerifier
 {
@@ -36,14 +36,11 @@ public sealed class LogVerifier
         _cancellation = cancellation;
     }
 
-    /// <param name="files">Where the folder is.</param>
-    /// <param name="folder">Of one shard.</param>
-    /// <param name="progress">Gets the bytes that were read and those there are in all, now and then.</param>
-    /// <param name="cancellation">Ends it with an <see cref="OperationCanceledException"/>.</param>
+    /// <param name="progress">Periodically receives the bytes read and the total.</param>
     public static LogVerification Verify(IFileLayer files, string folder, Action<long, long>? progress = null, CancellationToken cancellation = default) =>
         new LogVerifier(files, folder, progress, cancellation).Run();
 
-    /// <summary>The same for the log of a persistence plugin, whose records a shard would refuse.</summary>
+    /// <summary>Verifies the log of a persistence plugin, whose records a shard would reject.</summary>
     public static LogVerification VerifyPluginLog(
         IFileLayer files, string folder, Action<long, long>? progress, CancellationToken cancellation) =>
         new LogVerifier(files, folder, progress, cancellation) { _isOfPlugin = true }.Run();
@@ -121,7 +118,7 @@ public sealed class LogVerifier
         _progress?.Invoke(_bytesDone, _bytesTotal);
     }
 
-    /// <summary>Whether manifest and log are parts of one history.</summary>
+    /// <summary>Describes why the manifest and the log do not form one history, or returns null.</summary>
     private string? MergedGap()
     {
         var first = _segments is [var oldest, ..] ? oldest.First : _last.Next;
@@ -234,7 +231,7 @@ public sealed class LogVerifier
 
     private LogDamage Damaged(List<SegmentName> names, int index, IDataFile file, SegmentHeader? header, Lsn lsn, long offset, string reason, Lsn synced)
     {
-        // A gap is before this segment, every other damage inside it.
+        // A gap lies before this segment; any other damage lies inside it.
         var later = names.Skip(header is null && names[index].First != lsn ? index : index + 1);
         var evidence = SyncedEvidence.Find(_files, _folder, lsn, synced, file, offset, header, later);
         var lastKnown = synced;
@@ -252,7 +249,7 @@ public sealed class LogVerifier
         return new LogDamage(file.Path, offset, lsn, reason, evidence, lastKnown);
     }
 
-    /// <summary>Of a file that does not say it in its name.</summary>
+    /// <summary>Finds the last LSN of a segment whose name does not include it.</summary>
     private Lsn LastOf(SegmentName name)
     {
         using var file = _files.Open(Path.Combine(_folder, name.ToString()), FileOpening.Read);

@@ -6,7 +6,6 @@ using Cluster.Storage.State;
 
 namespace Cluster.Storage.Repair;
 
-/// <summary>One data file that was read to its end.</summary>
 public sealed record VerifiedDataFile(DataFileInfo Info, int Sections, long Tombstones);
 
 /// <summary>Reads the manifest of a shard's folder and every byte of the data files it names. Changes nothing.</summary>

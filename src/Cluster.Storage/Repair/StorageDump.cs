@@ -5,7 +5,9 @@ using Cluster.Storage.State;
 
 namespace Cluster.Storage.Repair;
 
-/// <summary>Prints any file of a shard's folder that holds data, under the field names of docs/formats; its name tells what it is.</summary>
+/// <summary>
+/// Prints any data-bearing file of a shard folder, with the field names of docs/formats. The file name determines the format.
+/// </summary>
 public static class StorageDump
 {
     /// <summary>False if the file is damaged; the last line then says where. Blocks.</summary>

@@ -1,8 +1,8 @@
 namespace Cluster.Storage.Log;
 
 /// <summary>
-/// Free blocks above the pooled sizes, kept for a while: a shard's owner lays a large record out in one go, and touching as much memory for the first time takes many
-/// times as long as copying into it. Any thread.
+/// Briefly caches free blocks that are too large for the pool. A shard's owner lays out a large record in one step, and faulting in new
+/// memory takes many times longer than the copy itself. Any thread.
 /// </summary>
 internal static class LargeBlocks
 {
@@ -15,7 +15,7 @@ internal static class LargeBlocks
     private static readonly Timer Trimming = new(static _ => Trim());
     private static long s_keptBytes;
 
-    /// <summary>What to allocate for that many bytes, so that the next record of about the same size fits as well.</summary>
+    /// <summary>Rounds up, so that the next record of similar size also fits.</summary>
     public static int CapacityFor(int bytes) => (int)Math.Min(int.MaxValue, ((long)bytes + Step) / Step * Step);
 
     public static NativeBlock? TryTake(int bytes)
@@ -34,7 +34,7 @@ internal static class LargeBlocks
         }
     }
 
-    /// <summary>False if enough is kept: the caller frees it.</summary>
+    /// <summary>Returns false if the cache is full. The caller then frees the block.</summary>
     public static bool TryKeep(NativeBlock block)
     {
         lock (Gate)

@@ -4,13 +4,13 @@ using System.Runtime.InteropServices;
 
 namespace Cluster.Storage.Log;
 
-/// <summary>Page-aligned memory outside the managed heap, pooled by size. A block that is forgotten is freed by its finalizer.</summary>
+/// <summary>Page-aligned unmanaged memory, pooled by size. The finalizer frees a leaked block.</summary>
 internal sealed unsafe class NativeBlock
 {
     public const int SmallestBytes = 64 << 10;
     public const int LargestPooledBytes = 1 << 20;
 
-    /// <summary>Free memory that the process keeps at hand for all its shards.</summary>
+    /// <summary>The limit on pooled free memory, shared by all shards.</summary>
     private const long PooledBytesMax = 64L << 20;
 
     private static readonly ConcurrentBag<NativeBlock>[] Pool = [.. Enumerable.Range(0, 5).Select(_ => new ConcurrentBag<NativeBlock>())];

@@ -1,8 +1,8 @@
 namespace Cluster.Storage.Log;
 
 /// <summary>
-/// The recent end of a log in memory, shared by all its readers, bounded in bytes: the oldest chunks go first, chunks with records
-/// that are not flushed stay. The lock guards the list only; nobody reads record bytes or does I/O under it.
+/// The in-memory tail of a log, shared by all readers and bounded in bytes. The oldest chunks are evicted first; chunks with unflushed
+/// records are never evicted. The lock guards only the list and is not held for reading records or for I/O.
 /// </summary>
 internal sealed class WalBuffer(long bytesMax)
 {
@@ -35,7 +35,7 @@ internal sealed class WalBuffer(long bytesMax)
         }
     }
 
-    /// <summary>Drops everything, for a cut or the end. Slices keep what they hold.</summary>
+    /// <summary>Drops all chunks on truncation or close. Existing slices stay valid.</summary>
     public void Clear()
     {
         lock (_gate)
@@ -49,8 +49,8 @@ internal sealed class WalBuffer(long bytesMax)
     }
 
     /// <summary>
-    /// Collects the chunk that holds the record and its successors until they hold <paramref name="maxBytes"/>, each with a reference
-    /// for the caller. False if the record is not here.
+    /// Acquires the chunk that holds the record, and the following chunks up to <paramref name="maxBytes"/>. The caller must release each.
+    /// Returns false if the record is not buffered.
     /// </summary>
     public bool Acquire(Lsn lsn, int maxBytes, List<WalChunk> into)
     {
@@ -72,10 +72,10 @@ internal sealed class WalBuffer(long bytesMax)
         }
     }
 
-    /// <summary>The chunk with those bytes, with a reference for the caller, or null.</summary>
+    /// <summary>Acquires the chunk that holds the location, or returns null.</summary>
     public WalChunk? Acquire(RecordLocation location)
     {
-        // Most values that are read lie in files: no lock for them.
+        // Most reads miss the buffer, so detect that without the lock.
         if (Place(location.Segment, location.Offset) < Volatile.Read(ref _oldest))
             return null;
         lock (_gate)
@@ -101,7 +101,7 @@ internal sealed class WalBuffer(long bytesMax)
         }
     }
 
-    /// <summary>Orders places by segment, then by offset, which is below 4 GiB.</summary>
+    /// <summary>Orders locations by segment, then by offset, which is below 4 GiB.</summary>
     private static long Place(int segment, long offset) => ((long)segment << 32) | offset;
 
     private void NoteOldest() => Volatile.Write(ref _oldest, _chunks.Count == 0 ? long.MaxValue : Place(_chunks[0].Segment.Number, _chunks[0].FileStart));

@@ -1,17 +1,16 @@
 namespace Cluster.Storage.Log;
 
 /// <summary>
-/// A stretch of one segment file in memory, byte for byte as it is or will be on disk: batch headers and records. The owner fills it,
-/// the writer completes the headers of batches that it takes, readers on any thread read records below <see cref="Published"/>.
-///
+/// An exact in-memory image of part of a segment file: batch headers and records. The owner fills it, and the writer completes the headers
+/// of the batches it takes. Any thread may read records below <see cref="Published"/>.
 /// Invariants:
-/// I1  bytes of records below Published never change; header bytes may, so readers skip them by length and trust only the magic;
-/// I2  every seek entry names the start of a record or of a batch header below Published;
-/// I3  the memory lives while the reference count is above zero: one reference is the buffer's, one each slice's.
+/// I1 Record bytes below Published never change. Header bytes may, so readers trust only the magic and skip the rest.
+/// I2 Every seek entry points to the start of a record or batch header below Published.
+/// I3 The memory is valid while the reference count is above zero. The buffer and each slice hold one reference.
 /// </summary>
 internal sealed unsafe class WalChunk
 {
-    /// <summary>Distance of seek entries within a chunk, in bytes.</summary>
+    /// <summary>The spacing of seek entries within a chunk.</summary>
     private const int SeekStepBytes = 4 << 10;
 
     private readonly NativeBlock _block;
@@ -24,7 +23,7 @@ internal sealed unsafe class WalChunk
 
     /// <param name="segment">The segment whose file the chunk mirrors.</param>
     /// <param name="fileStart">Offset in that file of the chunk's first byte.</param>
-    /// <param name="first">LSN of the first record to come.</param>
+    /// <param name="first">The LSN that the chunk's first record will have.</param>
     public WalChunk(NativeBlock block, Segment segment, long fileStart, Lsn first)
     {
         _block = block;
@@ -46,23 +45,23 @@ internal sealed unsafe class WalChunk
 
     public int Capacity => _block.Capacity;
 
-    /// <summary>Owner only: end of what is laid out, published or not.</summary>
+    /// <summary>The end of the used bytes, published or not. Owner only.</summary>
     public int Used { get; set; }
 
-    /// <summary>The owner adds nothing to it any more: the buffer may let go of it although it is the last. Any thread.</summary>
+    /// <summary>The owner will add nothing more, so the buffer may evict the chunk even if it is the last. Any thread.</summary>
     public bool IsEnded { get => Volatile.Read(ref _isEnded); set => Volatile.Write(ref _isEnded, value); }
 
-    /// <summary>End of the committed records. Any thread.</summary>
+    /// <summary>The end of the records that are visible to readers. Any thread.</summary>
     public int Published => Volatile.Read(ref _published);
 
-    /// <summary>The newest committed record in the chunk; First.Value - 1 while there is none. Any thread.</summary>
+    /// <summary>The newest published record in the chunk; First - 1 if there is none. Any thread.</summary>
     public Lsn Last => new(Volatile.Read(ref _last));
 
     public byte* Address => _block.Address;
 
     public Span<byte> Span(int offset, int length) => new(_block.Address + offset, length);
 
-    /// <summary>Owner: the record [start, end) is complete and follows the one before.</summary>
+    /// <summary>Makes the complete record at [start, end) visible to readers. Owner only, in LSN order.</summary>
     public void Publish(Lsn lsn, int start, int end, ulong digestBefore)
     {
         if (_seekCount == 0 || start - _seek[_seekCount - 1].Offset >= SeekStepBytes)

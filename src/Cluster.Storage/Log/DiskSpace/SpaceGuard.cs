@@ -3,19 +3,18 @@ using Cluster.Storage.Files;
 namespace Cluster.Storage.Log;
 
 /// <summary>
-/// Watches the free space under a data folder, once a second, and holds a reserve there (S10). Client writes stop at the low mark, while there
-/// is still room for what was accepted, and go on at the high mark. When the disk is full all the same, the reserve goes to
-/// what keeps the shards governable: no-ops, configurations, votes. One per data folder.
-///
+/// Checks the free space of one data folder every second and keeps a reserve file there (S10). Client writes stop at the low watermark,
+/// while accepted writes still fit, and resume at the high watermark. If the disk fills anyway, the reserve is spent on what keeps the
+/// shards manageable: no-ops, configurations and votes.
 /// Invariants:
-/// I1  low, once reached, ends only at a measurement of at least the high mark plus what the reserve lacks;
-/// I2  the last quarter of the reserve is for the node's state file alone: a full disk never keeps a node from voting.
+/// I1 A shortage ends only when free space reaches the high watermark plus the amount needed to refill the reserve.
+/// I2 The last quarter of the reserve is only for the node state file, so a full disk never prevents a vote.
 /// </summary>
 public sealed class SpaceGuard : IStorageParticipant, IDisposable
 {
     public const string ReserveFileName = "space.reserve";
 
-    /// <summary>The reserve is given back in so many steps.</summary>
+    /// <summary>The reserve is released in this many steps.</summary>
     private const int Steps = 8;
 
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
@@ -40,7 +39,7 @@ public sealed class SpaceGuard : IStorageParticipant, IDisposable
         _reserve = reserve;
     }
 
-    /// <summary>Why client writes are to be refused, or null. Any thread.</summary>
+    /// <summary>Why client writes must be rejected, or null. Any thread.</summary>
     public StorageFailedException? Shortage => Volatile.Read(ref _shortage);
 
     /// <summary>Bytes of the reserve that are still held. Any thread.</summary>
@@ -54,8 +53,8 @@ public sealed class SpaceGuard : IStorageParticipant, IDisposable
     }
 
     /// <summary>
-    /// Measures, and fills the reserve if there is room above the high mark. A folder in which the reserve cannot be made (full,
-    /// read-only) has none. Blocks.
+    /// Measures free space and fills the reserve if there is room above the high watermark. A full or read-only folder gets no reserve.
+    /// Blocks.
     /// </summary>
     public static SpaceGuard Open(string folder, SpaceLimits limits, StorageEnvironment environment)
     {
@@ -67,7 +66,7 @@ public sealed class SpaceGuard : IStorageParticipant, IDisposable
         }
         catch (StorageFailedException)
         {
-            // The measurement below tells what is to be told.
+            // The measurement below reports any shortage.
         }
 
         var guard = new SpaceGuard(folder, limits, environment, reserve);
@@ -77,9 +76,9 @@ public sealed class SpaceGuard : IStorageParticipant, IDisposable
     }
 
     /// <summary>
-    /// A write found no space. True if a step of the reserve was given back, so that it may be tried again at once. Any thread.
+    /// Releases one step of the reserve after a write ran out of space. Returns true if the write can be retried now. Any thread.
     /// </summary>
-    /// <param name="forState">The write was one of the node's state file.</param>
+    /// <param name="forState">Whether the write may use the part reserved for the node state file.</param>
     public bool TryRelease(bool forState)
     {
         lock (_gate)
@@ -92,7 +91,7 @@ public sealed class SpaceGuard : IStorageParticipant, IDisposable
             try
             {
                 _reserve!.Truncate(Math.Max(0, held - step));
-                // Blocks of an uncommitted truncation cannot be used yet.
+                // The freed blocks are not reusable until the truncation is synced.
                 _reserve.Sync();
                 return true;
             }
@@ -103,7 +102,7 @@ public sealed class SpaceGuard : IStorageParticipant, IDisposable
         }
     }
 
-    /// <summary>Whether a write of that size is worth a try. Any thread.</summary>
+    /// <summary>Whether a write of this size is likely to fit. Any thread.</summary>
     public bool HasSpaceFor(long bytes)
     {
         try
@@ -132,7 +131,7 @@ public sealed class SpaceGuard : IStorageParticipant, IDisposable
     {
     }
 
-    /// <summary>Stops measuring. The reserve stays where it is.</summary>
+    /// <summary>Stops monitoring. The reserve file remains.</summary>
     public void Dispose()
     {
         lock (_gate)
@@ -170,7 +169,7 @@ public sealed class SpaceGuard : IStorageParticipant, IDisposable
             }
             catch (StorageFailedException)
             {
-                // What cannot be measured or reserved now is tried again in a second; a write that finds no space says so itself.
+                // Retried in a second. A write that runs out of space reports its own error.
             }
         }
     }

@@ -1,17 +1,17 @@
 namespace Cluster.Storage.Log;
 
-/// <summary>When a node calls its disk full, in bytes that an unprivileged writer may still write.</summary>
+/// <summary>Free space thresholds, in bytes available to an unprivileged process.</summary>
 public sealed record SpaceLimits
 {
     /// <summary>
-    /// Below this client writes are refused. It has to cover what was accepted before and is not written yet: the unflushed bytes of the
-    /// shards (<see cref="ShardLogOptions.UnflushedBytesMax"/> each, as a rule far less) and what others write in a second.
+    /// Client writes are rejected below this. It must cover the accepted but unwritten bytes of all shards (at most
+    /// <see cref="ShardLogOptions.UnflushedBytesMax"/> each, usually far less) plus what other processes write in a second.
     /// </summary>
     public long LowBytes { get; init; } = 128L << 20;
 
-    /// <summary>From here on they are taken again; above the low mark, so that a disk at the border does not open and close by turns.</summary>
+    /// <summary>Client writes resume at this level. The gap between the two limits prevents flapping.</summary>
     public long HighBytes { get; init; } = 256L << 20;
 
-    /// <summary>Kept allocated, and given back in steps when the file system has nothing left for a record or a vote that the cluster needs.</summary>
+    /// <summary>Preallocated space, released in steps when a control record or a vote does not fit on the disk.</summary>
     public long ReserveBytes { get; init; } = 16L << 20;
 }

@@ -1,8 +1,8 @@
 namespace Cluster.Storage.Log;
 
-/// <summary>How a folder with a log is known from outside.</summary>
+/// <summary>Recognizes a folder that holds a log.</summary>
 public static class LogFolder
 {
-    /// <summary>Every such folder has the state file from its first moment on.</summary>
+    /// <summary>A log folder has a state file from the moment it exists.</summary>
     public static bool IsOne(string path) => File.Exists(Path.Combine(path, ShardStateFile.FileName));
 }

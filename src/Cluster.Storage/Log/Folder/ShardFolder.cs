@@ -2,10 +2,10 @@ using Cluster.Storage.State;
 
 namespace Cluster.Storage.Log;
 
-/// <summary>The folder of a shard as a whole: created completely or not at all, and refused if it is another's.</summary>
+/// <summary>Creates a shard folder atomically, and rejects a folder that belongs to another shard or cluster.</summary>
 internal static class ShardFolder
 {
-    /// <summary>True if it was created now.</summary>
+    /// <summary>Returns true if this call created the folder.</summary>
     public static bool Ensure(ShardLogOptions options)
     {
         var files = options.Environment.Files;
@@ -14,7 +14,7 @@ internal static class ShardFolder
         {
             if (!files.FileExists(Path.Combine(folder, ShardStateFile.FileName)))
                 throw new ShardFolderException(ShardFolderProblem.HalfCreated, folder, $"{folder} has no {ShardStateFile.FileName}: it is no shard folder, or was not created to the end. Set it aside.");
-            // Whoever created it may have died before its name was durable: what is synced in a folder that has no name is lost with it.
+            // Its creator may have died before the name was durable. Losing the name would lose even the synced files inside.
             files.SyncFolder(Path.GetDirectoryName(folder)!);
             return false;
         }
@@ -22,7 +22,7 @@ internal static class ShardFolder
         if (!options.CreateIfMissing)
             throw new ShardFolderException(ShardFolderProblem.Missing, folder, $"{folder} is missing, although shard {options.Shard} had its data there. Bring it back, or let this replica start empty under a new incarnation.");
 
-        // Under another name until it is whole, so that a half-created folder never carries the shard's name.
+        // Build it under a temporary name, so that an incomplete folder never has the shard's name.
         var unfinished = folder + ".new";
         files.DeleteFolder(unfinished);
         files.CreateFolder(unfinished);

@@ -5,7 +5,7 @@ using Cluster.Storage.Files;
 
 namespace Cluster.Storage.Log;
 
-/// <summary>What the state file of a shard folder says (docs/formats/shard-state.md).</summary>
+/// <summary>The content of a shard folder's state file (docs/formats/state-files.md).</summary>
 internal readonly record struct ShardState(
     int Shard,
     Guid ClusterId,
@@ -21,8 +21,8 @@ internal readonly record struct ShardState(
     public const ushort Version = 1;
 
     /// <summary>
-    /// Acknowledged records may be missing when a process under that boot id takes over: it was said before, or the mode was weak and the
-    /// machine has rebooted without a clean close.
+    /// Whether a process with this boot id must assume that acknowledged records are missing. That is so if the state is already marked, or
+    /// if the fsync mode was weak and the machine rebooted without a clean close.
     /// </summary>
     public bool IsDoubtfulAfter(Guid bootId) => Doubtful || (Fsync != FsyncMode.Always && !ClosedCleanly && BootId != bootId);
 
@@ -70,8 +70,8 @@ internal readonly record struct ShardState(
 }
 
 /// <summary>
-/// Two places in one file, written in turn and in place: the newest valid one counts, so a torn write costs at most the newest. Cheap
-/// enough to be written every second. The file also marks a folder as completely created.
+/// Keeps two copies of the state in one file and overwrites them alternately. The newest valid copy wins, so a torn write loses at most the
+/// latest update. Cheap enough to write every second. The file also marks the folder as completely created.
 /// </summary>
 internal sealed class ShardStateFile : IDisposable
 {
@@ -90,7 +90,7 @@ internal sealed class ShardStateFile : IDisposable
 
     public string Path => _file.Path;
 
-    /// <summary>Creates the file in a folder that is still being made; the caller syncs the folder.</summary>
+    /// <summary>Creates the file in a folder under construction. The caller syncs the folder.</summary>
     public static void Create(IFileLayer files, string folder, in ShardState state)
     {
         using var file = files.Open(System.IO.Path.Combine(folder, FileName), FileOpening.Replace);
@@ -117,7 +117,7 @@ internal sealed class ShardStateFile : IDisposable
         }
     }
 
-    /// <summary>Reads it without a change; for a folder that is examined.</summary>
+    /// <summary>Reads the state without modifying the file.</summary>
     public static ShardState Peek(IFileLayer files, string folder)
     {
         using var file = new ShardStateFile(files.Open(System.IO.Path.Combine(folder, FileName), FileOpening.Read));

@@ -1,8 +1,8 @@
 namespace Cluster.Storage.Log;
 
 /// <summary>
-/// Keeps the records behind an LSN in the log, whatever <see cref="ShardLog.ReleaseBelow"/> is told, until it is disposed, or revoked because it holds more than its
-/// limit. It is this process's alone: a restart forgets it. Any thread.
+/// Protects the records after an LSN from <see cref="ShardLog.ReleaseBelow"/> until the pin is disposed, or revoked for exceeding its
+/// limit. Pins do not survive a restart. Any thread.
 /// </summary>
 public sealed class LogPin : IDisposable
 {
@@ -18,19 +18,19 @@ public sealed class LogPin : IDisposable
         BytesMax = bytesMax;
     }
 
-    /// <summary>Records behind this one are kept.</summary>
+    /// <summary>Records after this LSN are retained.</summary>
     public Lsn After => new(Volatile.Read(ref _after));
 
-    /// <summary>Once this much is kept for the pin's sake alone, it is revoked.</summary>
+    /// <summary>The limit on bytes retained only for this pin. Exceeding it revokes the pin.</summary>
     public long BytesMax { get; }
 
-    /// <summary>File bytes that the last release would have freed but for pins as old as this one.</summary>
+    /// <summary>The file bytes that the last release would have freed without pins as old as this one.</summary>
     public long BytesHeld => Volatile.Read(ref _bytesHeld);
 
-    /// <summary>The records may be gone: who relied on them needs a snapshot again.</summary>
+    /// <summary>The records may have been released, so their reader needs a new snapshot.</summary>
     public bool IsRevoked => Volatile.Read(ref _revoked) != 0;
 
-    /// <summary>The records up to there are no longer needed. Going back changes nothing.</summary>
+    /// <summary>Unpins the records up to this LSN. A lower LSN than before is ignored.</summary>
     public void Advance(Lsn after)
     {
         while (true)
@@ -41,7 +41,7 @@ public sealed class LogPin : IDisposable
         }
     }
 
-    /// <summary>Lets go for the log's sake; the holder finds out by <see cref="IsRevoked"/>.</summary>
+    /// <summary>Forcibly releases the pin. The holder notices through <see cref="IsRevoked"/>.</summary>
     public void Revoke()
     {
         Volatile.Write(ref _revoked, 1);

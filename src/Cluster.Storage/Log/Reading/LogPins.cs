@@ -1,8 +1,8 @@
 namespace Cluster.Storage.Log;
 
 /// <summary>
-/// The pins of one log. A release asks before each segment; a pin is taken only while its records are not released.
-/// Invariant: under the lock a segment is either claimed for release or held by a pin, never both.
+/// The pins of one log. A release checks them before each segment, and released records cannot be pinned. Invariant: under the lock, a
+/// segment is never both claimed for release and pinned.
 /// </summary>
 internal sealed class LogPins(Lsn releasedThrough)
 {
@@ -10,7 +10,7 @@ internal sealed class LogPins(Lsn releasedThrough)
     private readonly List<LogPin> _pins = [];
     private Lsn _released = releasedThrough;
 
-    /// <summary>Null if a record behind that one is already released.</summary>
+    /// <summary>Returns null if a record after this LSN has already been released.</summary>
     public LogPin? TryAdd(Lsn after, long bytesMax)
     {
         lock (_gate)
@@ -23,7 +23,7 @@ internal sealed class LogPins(Lsn releasedThrough)
         }
     }
 
-    /// <summary>The oldest place that can still be pinned, pinned.</summary>
+    /// <summary>Pins all records that have not been released.</summary>
     public LogPin AddOldest(long bytesMax)
     {
         lock (_gate)
@@ -40,9 +40,7 @@ internal sealed class LogPins(Lsn releasedThrough)
             _pins.Remove(pin);
     }
 
-    /// <summary>
-    /// Whether the oldest segment may go. Pins that hold more than their limit of what the release would free are revoked first.
-    /// </summary>
+    /// <summary>Claims the oldest segment for release unless it is pinned. First revokes pins that exceed their limit.</summary>
     public bool TryClaim(Segment oldest, ReadOnlySpan<Segment> segments, Lsn floor, Action<LogPin> revoked)
     {
         lock (_gate)
@@ -74,7 +72,7 @@ internal sealed class LogPins(Lsn releasedThrough)
         }
     }
 
-    /// <summary>Bytes of the segments that a release to that floor would free, were it not for a pin there.</summary>
+    /// <summary>The segment bytes below the floor that a pin at <paramref name="after"/> retains.</summary>
     private static long BytesFor(Lsn after, ReadOnlySpan<Segment> segments, Lsn floor)
     {
         long bytes = 0;

@@ -6,10 +6,10 @@ namespace Cluster.Storage.Log;
 /// <summary>Reads records by LSN: from the shared buffer, or from the segment files with every checksum verified. Any thread.</summary>
 internal sealed class LogReader(SegmentTable segments, WalBuffer buffer)
 {
-    /// <summary>At least this much is read from a file at once.</summary>
+    /// <summary>The minimum size of a file read.</summary>
     private const int DiskWindowBytes = 64 << 10;
 
-    /// <summary>Who reads that much at once reads on: the windows to come are fetched while this one is verified.</summary>
+    /// <summary>A read this large is probably sequential, so the next windows are prefetched while this one is verified.</summary>
     private const int PrefetchFromBytes = 256 << 10;
     private const int PrefetchWindows = 4;
 
@@ -50,7 +50,7 @@ internal sealed class LogReader(SegmentTable segments, WalBuffer buffer)
         }
         catch (WalCorruptException) when (segment.Last < wanted)
         {
-            return null; // cut while it was read
+            return null; // truncated during the read
         }
         finally
         {
@@ -93,8 +93,8 @@ internal sealed class LogReader(SegmentTable segments, WalBuffer buffer)
         var offset = entry.Offset;
         var digest = entry.DigestBefore;
 
-        // Batches before the one wanted are passed by their headers, at most a seek step of them. Each has to continue the one before: a damaged
-        // LSN would pass for an older batch, and its records would be missing without a word.
+        // Skip earlier batches by their headers, for at most one seek step. Each must continue the previous one. Otherwise a corrupt LSN
+        // could pass for an older batch, and its records would be skipped silently.
         var next = entry.First;
         Span<byte> start = stackalloc byte[BatchHeader.Bytes];
         BatchHeader header;
@@ -143,7 +143,7 @@ internal sealed class LogReader(SegmentTable segments, WalBuffer buffer)
             var batchEnd = at + header.Length;
             goOn = walk.Continue(0, window[..batchEnd], at, header.First);
 
-            // The batch says its digest; one that ends within the slice's reach alone is carried over its records.
+            // The header has the digest at the end of the batch. It must be computed only if the slice ends inside the batch.
             if (slice.Last == header.Last)
             {
                 slice.Digest = header.Digest;
@@ -159,7 +159,7 @@ internal sealed class LogReader(SegmentTable segments, WalBuffer buffer)
         }
     }
 
-    /// <summary>So that a walk over the batch cannot leave it, whatever a matching checksum may hide.</summary>
+    /// <summary>Checks that the record lengths stay within the batch, even if the checksum matches.</summary>
     private static bool RecordsFit(in BatchHeader header, ReadOnlySpan<byte> batch)
     {
         var at = BatchHeader.Bytes;

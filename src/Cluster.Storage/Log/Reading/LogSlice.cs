@@ -3,8 +3,8 @@ using System.Buffers;
 namespace Cluster.Storage.Log;
 
 /// <summary>
-/// Consecutive whole records of one shard, in one or several ranges of memory; no record spans two ranges. Shares the log's buffer
-/// without a copy and keeps it alive: dispose it exactly once, when the bytes have been used. Any thread, one at a time.
+/// Consecutive complete records of one shard in one or more memory ranges; no record spans two ranges. The slice references the log buffer
+/// without copying and keeps it alive, so dispose it exactly once. Any thread, one at a time.
 /// </summary>
 public sealed class LogSlice : IDisposable
 {
@@ -31,7 +31,7 @@ public sealed class LogSlice : IDisposable
     /// <summary>The shard's rolling digest after <see cref="Last"/>.</summary>
     public ulong Digest { get; internal set; }
 
-    /// <summary>All ranges together, in bytes.</summary>
+    /// <summary>The total size of all ranges, in bytes.</summary>
     public int Length { get; private set; }
 
     public int RangeCount => _ranges.Count;
@@ -43,7 +43,7 @@ public sealed class LogSlice : IDisposable
         return _rented is not null ? _rented.AsSpan(range.Offset, range.Length) : _chunks[range.Chunk].Span(range.Offset, range.Length);
     }
 
-    /// <summary>All ranges, one after the other.</summary>
+    /// <summary>Concatenates all ranges.</summary>
     public void CopyTo(Span<byte> destination)
     {
         for (var i = 0; i < _ranges.Count; i++)

@@ -4,18 +4,19 @@ using Cluster.Storage.Checksums;
 namespace Cluster.Storage.Log;
 
 /// <summary>
-/// Walks a stream of batches whose bytes are known to be valid and puts the records wanted into a slice: by their lengths alone, since LSNs
-/// follow each other. The digest at the slice's end is not computed on the way: the caller knows it at a place shortly before.
+/// Collects records from validated batches into a slice. LSNs are consecutive, so only the lengths are read. It does not compute the final
+/// digest, because the caller knows the digest at a nearby position.
 /// </summary>
 internal struct SliceWalk(LogSlice slice, Lsn wanted, int maxBytes)
 {
-    /// <summary>The record that comes next.</summary>
     private Lsn _next;
 
     /// <summary>Chunk and offset of the newest record in the slice.</summary>
     public (int Chunk, int Offset) LastPlace { get; private set; }
 
-    /// <summary>False once the slice is full. The bytes at <paramref name="start"/> are the record <paramref name="first"/>, or headers before it.</summary>
+    /// <summary>
+    /// False once the slice is full. The bytes at <paramref name="start"/> are the record <paramref name="first"/>, or headers before it.
+    /// </summary>
     public bool Continue(int chunk, ReadOnlySpan<byte> bytes, int start, Lsn first)
     {
         _next = first;
@@ -54,7 +55,7 @@ internal struct SliceWalk(LogSlice slice, Lsn wanted, int maxBytes)
         return !full && slice.Length < maxBytes;
     }
 
-    /// <summary>Carries the digest before the record at <paramref name="offset"/> over all records up to the one that ends at <paramref name="end"/>.</summary>
+    /// <summary>Extends the digest over the records from <paramref name="offset"/> to <paramref name="end"/>.</summary>
     public static ulong Digest(ReadOnlySpan<byte> bytes, int offset, int end, ulong digest)
     {
         while (offset < end)

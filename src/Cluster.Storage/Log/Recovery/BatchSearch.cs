@@ -3,12 +3,15 @@ using Cluster.Storage.Files;
 
 namespace Cluster.Storage.Log;
 
-/// <summary>Finds whole batches behind damage, where they need not begin at a known place: every occurrence of the magic is tried.</summary>
+/// <summary>Finds valid batches after a corrupt region, where batch offsets are unknown, by trying every occurrence of the magic.</summary>
 internal static class BatchSearch
 {
     private const int WindowBytes = 1 << 20;
 
-    /// <summary>Offset of the first batch of that segment, from that offset on, that has a matching checksum and is wanted; or null.</summary>
+    /// <summary>
+    /// The offset of the segment's first batch at or after <paramref name="from"/> that has a valid checksum and matches the predicate, or
+    /// null.
+    /// </summary>
     public static long? First(IDataFile file, long from, ulong segmentId, Func<BatchHeader, bool> wanted)
     {
         ReadOnlySpan<byte> magic = [(byte)'C', (byte)'L', (byte)'B', (byte)'1'];
@@ -32,7 +35,7 @@ internal static class BatchSearch
                     at++;
                 }
 
-                // Overlap by a header, so that none is missed on the border.
+                // Overlap the windows so that a header on the boundary is not missed.
                 offset += count < WindowBytes ? count : count - BatchHeader.Bytes;
             }
         }

@@ -3,12 +3,11 @@ using Cluster.Storage.Files;
 namespace Cluster.Storage.Log;
 
 /// <summary>
-/// After a failed sync the kernel may call pages clean that never reached the disk: syncing the same file again would prove nothing. Whether
-/// one failed is not always known, for the process may have died before its mark was durable. So after every unclean end on the same
-/// boot the records behind the stored synced LSN are written once more, into a fresh segment, before anybody counts them (S2).
-///
-/// The copy is filled while the opening scans, so that the log is read once; the files of the log change when the whole scan was good. On a full disk the reserve pays for it:
-/// a shard that did not open would never make room by merging.
+/// Rewrites records of unknown durability. After a failed sync the kernel may mark unwritten pages clean, so syncing the same file again
+/// proves nothing. The failure may be unknown, because the process may have died before recording it. After every unclean shutdown on the
+/// same boot, the records after the stored synced LSN are therefore copied to a new segment before they count as durable (S2).
+/// The copy is written during the recovery scan, so the log is read once. The log files change only after the scan succeeds. On a full disk
+/// the copy uses the reserve: a shard that cannot open could never free space by merging.
 /// </summary>
 internal sealed class DoubtfulCopy(ShardLogOptions options, Lsn synced, SegmentTable segments) : IDisposable
 {
@@ -17,8 +16,8 @@ internal sealed class DoubtfulCopy(ShardLogOptions options, Lsn synced, SegmentT
     private readonly IFileLayer _files = options.Environment.Files;
 
     /// <summary>
-    /// A segment is created only after the one before it was synced (S1), whatever the state file says: a rebuilt one says nothing.
-    /// So the copy is never larger than one segment.
+    /// A segment is created only after its predecessor is synced (S1). That holds even if the state file was rebuilt and has no synced LSN,
+    /// so the copy never exceeds one segment.
     /// </summary>
     private readonly Lsn _synced = SegmentListing.Read(options.Environment.Files, options.Folder) is [.., var newest]
         ? Lsn.Max(synced, newest.First - 1)
@@ -28,15 +27,15 @@ internal sealed class DoubtfulCopy(ShardLogOptions options, Lsn synced, SegmentT
     private long _shortenedLength;
     private bool _finished;
 
-    /// <summary>Where the records behind the synced LSN are from now on; null while there were none.</summary>
+    /// <summary>The new segment for the records after the synced LSN; null until there is such a record.</summary>
     public Segment? Segment { get; private set; }
 
     private string CopyPath => Path.Combine(options.Folder, CopyName);
 
-    /// <summary>Whether that batch is to be copied: it is behind the synced LSN, at least in part, or follows one that is.</summary>
+    /// <summary>Whether the batch extends past the synced LSN and must be copied.</summary>
     public bool Wants(in BatchHeader header) => header.Last > _synced;
 
-    /// <summary>Takes the next batch and returns where it is in the copy.</summary>
+    /// <summary>Copies the next batch and returns its offset in the copy.</summary>
     public long Add(Segment source, long sourceOffset, in BatchHeader header, ReadOnlySpan<byte> batch, ulong digestBefore, Term termBefore)
     {
         if (Segment is null)
@@ -50,7 +49,7 @@ internal sealed class DoubtfulCopy(ShardLogOptions options, Lsn synced, SegmentT
         return offset;
     }
 
-    /// <summary>The copy takes the place of what it was made from. An interruption is finished by the next opening.</summary>
+    /// <summary>Replaces the original records with the copy. If this is interrupted, the next open completes it.</summary>
     public void Finish(ShardStateFile state)
     {
         if (Segment is not { } copy)
@@ -67,7 +66,7 @@ internal sealed class DoubtfulCopy(ShardLogOptions options, Lsn synced, SegmentT
             Header = [],
             Replacement = CopyName,
         };
-        // From here on an intent may name the copy, even if its save fails: only an opening that finds no intent may delete it.
+        // From here on an intent may refer to the copy, even if saving it fails. Only a recovery that finds no intent may delete the copy.
         _finished = true;
         options.Environment.WithReserve(forState: true, () => intent.Save(_files, options.Folder, options.Environment.CrashPoints));
         intent.Apply(_files, options.Folder, state, options.Environment.CrashPoints);
@@ -82,7 +81,7 @@ internal sealed class DoubtfulCopy(ShardLogOptions options, Lsn synced, SegmentT
         options.Environment.Events.DoubtfulRecordsCopied(options.Shard, copy.First, copy.Last);
     }
 
-    /// <summary>Unless it was finished, the opening has failed: nothing of the copy stays.</summary>
+    /// <summary>Deletes an unfinished copy, which means that recovery failed.</summary>
     public void Dispose()
     {
         if (Segment is null || _finished)
@@ -94,7 +93,7 @@ internal sealed class DoubtfulCopy(ShardLogOptions options, Lsn synced, SegmentT
         }
         catch (StorageFailedException)
         {
-            // The next opening deletes it.
+            // The next open deletes it.
         }
     }
 

@@ -1,33 +1,35 @@
 namespace Cluster.Storage.Log;
 
-/// <summary>Is shown every valid record when a log opens, in LSN order, on the opening thread.</summary>
+/// <summary>Receives every valid record when a log opens, in LSN order, on the opening thread.</summary>
 public interface IRecordReplay
 {
     /// <summary>
-    /// Asked once, when the folder is known to be the shard's and before any record is read: what the replay has of the log's beginning from
-    /// other files. Null: nothing, the log has to tell everything.
+    /// Loads the prefix of the log that is available from other files. Called once, after the folder's identity is checked and before any
+    /// record is read. Returns null if the whole log must be replayed.
     /// </summary>
-    /// <param name="progress">Is told how much there is to read, and what was read.</param>
+    /// <param name="progress">Receives the number of bytes to read and the progress.</param>
     LogFloor? Begin(IOpeningProgress progress) => null;
 
     void OnRecord(in RecordView record, RecordLocation location);
 
-    /// <summary>The records up to here that are still to be shown are committed already: <see cref="OnCommitKnown"/> follows behind the batch of each.</summary>
+    /// <summary>
+    /// The upcoming records up to this LSN are already committed. <see cref="OnCommitKnown"/> follows each of their batches.
+    /// </summary>
     void OnCommitPromised(Lsn commit)
     {
     }
 
     /// <summary>
-    /// The records up to here, all of them shown before, are known to be committed. Comes now and then during an opening, so that a
-    /// long log need not be held as pending; <see cref="LogRecovery.CommitLsn"/> says the last word.
+    /// The records up to this LSN have been replayed and are committed. Called periodically, so that a long log need not be held as
+    /// pending. <see cref="LogRecovery.CommitLsn"/> has the final value.
     /// </summary>
     void OnCommitKnown(Lsn commit)
     {
     }
 
     /// <summary>
-    /// Asked before a sealed segment is read. An answer says that the replay knows all of it, and that all of it is committed: its records
-    /// are then not shown, and its content is not read by the opening.
+    /// Called before a sealed segment is read. A non-null result means that the whole segment is committed and has been restored from
+    /// another source. Recovery then neither reads nor replays it.
     /// </summary>
     SegmentSummary? TryRestore(in SealedSegment segment) => null;
 }

@@ -3,8 +3,8 @@ using Cluster.Storage.Files;
 namespace Cluster.Storage.Log;
 
 /// <summary>
-/// Opens a shard folder: creates it whole or not at all, finishes an interrupted cut, reads every batch, cuts a torn tail or refuses
-/// corruption (S2), and syncs what this process has not yet synced. Used once, on the opening thread.
+/// Recovers a shard folder, or creates it atomically. Completes an interrupted truncation, reads every batch, truncates a torn tail or
+/// rejects corruption (S2), and syncs the result. Used once, on the opening thread.
 /// </summary>
 internal sealed class LogOpening(ShardLogOptions options) : IDisposable
 {
@@ -22,7 +22,7 @@ internal sealed class LogOpening(ShardLogOptions options) : IDisposable
 
     public ShardStateFile State => _state!;
 
-    /// <summary>The segment to go on with, or null if the next record begins one.</summary>
+    /// <summary>The segment to append to, or null if the next record starts a new one.</summary>
     public Segment? Active { get; private set; }
 
     public TermTable Terms { get; private set; } = new();
@@ -70,14 +70,14 @@ internal sealed class LogOpening(ShardLogOptions options) : IDisposable
     }
 
     /// <summary>
-    /// The page cache may show what the disk never got: a sync has failed in an earlier process, or may have failed in one that died before
-    /// its mark was durable. After another boot what can be read is what the disk holds.
+    /// Whether the page cache may hold data that never reached the disk. A sync failed in an earlier process, or may have failed in one
+    /// that died before recording it. After a reboot, reads reflect the disk.
     /// </summary>
     private bool HasDoubtfulPages(in ShardState state) =>
         options.NodeState?.IsPoisoned(options.Shard) == true
         || (!state.ClosedCleanly && state.BootId == options.Environment.BootId);
 
-    /// <summary>With no segment at all the log goes on from there.</summary>
+    /// <summary>A log without segments continues from the floor.</summary>
     private void BeginAt(LogFloor floor)
     {
         _floor = floor;
@@ -100,7 +100,7 @@ internal sealed class LogOpening(ShardLogOptions options) : IDisposable
         }
     }
 
-    /// <summary>False: a torn tail was cut here, nothing follows.</summary>
+    /// <summary>Returns false if the log ends here because a torn tail was truncated.</summary>
     private bool ScanSegment(List<SegmentName> names, int index, IRecordReplay replay)
     {
         var name = names[index];
@@ -144,7 +144,7 @@ internal sealed class LogOpening(ShardLogOptions options) : IDisposable
         }
     }
 
-    /// <summary>What lies before the first segment was released; only its end is known, unless there is a floor.</summary>
+    /// <summary>The records before the first segment were released. Without a floor, only their final state is known.</summary>
     private void BeginWith(in SegmentHeader header, string path)
     {
         if (_floor is not null && header.First > _floor.Through.Next)
@@ -157,7 +157,7 @@ internal sealed class LogOpening(ShardLogOptions options) : IDisposable
         CheckFloor(path);
     }
 
-    /// <summary>The log and what stands for its beginning are one history.</summary>
+    /// <summary>Checks that the log and its floor belong to the same history.</summary>
     private void CheckFloor(string path)
     {
         if (_floor is not null && Last == _floor.Through && (Digest != _floor.Digest || LastTerm != _floor.LastTerm))
@@ -165,8 +165,8 @@ internal sealed class LogOpening(ShardLogOptions options) : IDisposable
     }
 
     /// <summary>
-    /// A segment that was synced and sealed need not be read if the replay knows it; its successor's header then has to continue what the
-    /// replay says about its end.
+    /// Skips a synced, sealed segment that the replay can restore. The next segment's header must then continue from the state that the
+    /// replay reports.
     /// </summary>
     private bool TryRestore(Segment segment, SegmentName name, IRecordReplay replay)
     {
@@ -283,7 +283,7 @@ internal sealed class LogOpening(ShardLogOptions options) : IDisposable
         Seal(segment);
     }
 
-    /// <summary>The rest of the segment, or all of it, is in the copy; its file changes when the copy takes its place.</summary>
+    /// <summary>Adopts a segment whose tail, or whole content, is in the copy. Its file changes only when the copy is installed.</summary>
     private void AdoptBeforeCopy(Segment segment, Segment copy)
     {
         if (segment.First < copy.First)
@@ -312,7 +312,7 @@ internal sealed class LogOpening(ShardLogOptions options) : IDisposable
         return false;
     }
 
-    /// <summary>Durable before anything is appended behind it, so that nothing of the old tail can come back.</summary>
+    /// <summary>Makes the truncation durable before any append, so that the old tail cannot reappear.</summary>
     private void CutTorn(List<SegmentName> names, int index, Segment? segment, IDataFile file, long offset)
     {
         for (var i = names.Count - 1; i > index; i--)

@@ -1,9 +1,9 @@
 namespace Cluster.Storage.Log;
 
-/// <summary>What opening a log found out.</summary>
+/// <summary>The result of opening a log.</summary>
 public sealed record LogRecovery
 {
-    /// <summary>The folder was created by this opening.</summary>
+    /// <summary>The folder was newly created.</summary>
     public required bool Created { get; init; }
 
     /// <summary>The highest commit LSN that the log itself proves, never above its last record.</summary>
@@ -18,6 +18,6 @@ public sealed record LogRecovery
     /// </summary>
     public required bool MayHaveLostAcknowledged { get; init; }
 
-    /// <summary>First LSN that a torn tail cost, none if there was none.</summary>
+    /// <summary>The first LSN lost to a torn tail; None if there was no torn tail.</summary>
     public required Lsn TornFrom { get; init; }
 }

@@ -1,37 +1,31 @@
 namespace Cluster.Storage.Log;
 
-/// <summary>What an opening does. In this order.</summary>
+/// <summary>The phases of opening a log, in order.</summary>
 public enum OpeningPhase
 {
-    /// <summary>The log's files are read, or their hints in their place. May be cancelled: nothing was changed yet.</summary>
+    /// <summary>Reading the segments or their hints. Can be cancelled, because nothing has changed yet.</summary>
     Reading,
 
-    /// <summary>What the reading found is made durable: a torn tail is cut, doubtful records are copied. Short; not cancelled.</summary>
+    /// <summary>Making the result durable: truncating a torn tail, copying unsynced records. Short, and cannot be cancelled.</summary>
     Settling,
 
-    /// <summary>The log is open.</summary>
     Open,
 }
 
-/// <summary>How far the opening of a shard has come.</summary>
-/// <param name="Shard">Its number.</param>
-/// <param name="Folder">Its folder.</param>
-/// <param name="Phase">What is under way.</param>
-/// <param name="BytesDone">Of the log's files; a file that a hint stands for counts as a whole.</param>
-/// <param name="BytesTotal">All of them.</param>
+/// <summary>The progress of opening a shard, in bytes of its files. A segment restored from its hint counts in full.</summary>
 public readonly record struct OpeningProgress(int Shard, string Folder, OpeningPhase Phase, long BytesDone, long BytesTotal);
 
-/// <summary>Hears from whoever reads files for an opening.</summary>
+/// <summary>Receives progress from the code that reads files during recovery.</summary>
 public interface IOpeningProgress
 {
-    /// <summary>So many more bytes will be dealt with.</summary>
+    /// <summary>Adds to the total number of bytes to process.</summary>
     void Expect(long bytes);
 
-    /// <summary>That many more are. Throws <see cref="OperationCanceledException"/>.</summary>
+    /// <summary>Adds to the bytes processed. Throws <see cref="OperationCanceledException"/> if recovery was cancelled.</summary>
     void Advance(long bytes);
 }
 
-/// <summary>Reports the progress of one opening to the events, every few megabytes, and ends it when it is cancelled.</summary>
+/// <summary>Reports recovery progress every few megabytes and checks for cancellation.</summary>
 internal sealed class OpeningWatch(ShardLogOptions options) : IOpeningProgress
 {
     private const long StepBytes = 4L << 20;
@@ -40,7 +34,7 @@ internal sealed class OpeningWatch(ShardLogOptions options) : IOpeningProgress
     private long _total;
     private long _next;
 
-    /// <summary>Asks the sizes of the files that will be read.</summary>
+    /// <summary>Adds up the sizes of the files to be read.</summary>
     public void Begin(IEnumerable<string> paths)
     {
         foreach (var path in paths)
@@ -54,7 +48,6 @@ internal sealed class OpeningWatch(ShardLogOptions options) : IOpeningProgress
         Report(OpeningPhase.Reading);
     }
 
-    /// <summary>That many more bytes are dealt with. Throws <see cref="OperationCanceledException"/>.</summary>
     public void Advance(long bytes)
     {
         options.OpeningCancelled.ThrowIfCancellationRequested();

@@ -1,9 +1,9 @@
 namespace Cluster.Storage.Log;
 
-/// <summary>A sealed, synced segment that an opening is about to read.</summary>
+/// <summary>A sealed, synced segment that recovery is about to read.</summary>
 public readonly record struct SealedSegment(SegmentName Name, SegmentHeader Header, int Number, long FileBytes);
 
-/// <summary>What reading a segment would have told, known from elsewhere. Everything in the segment is committed.</summary>
+/// <summary>The metadata that scanning a fully committed segment would yield, taken from another source.</summary>
 public sealed record SegmentSummary
 {
     public required ulong DigestAfter { get; init; }
@@ -16,7 +16,7 @@ public sealed record SegmentSummary
     /// <summary>Terms that begin in the segment, ascending.</summary>
     public required IReadOnlyList<TermStart> Terms { get; init; }
 
-    /// <summary>Some batch starts, ascending.</summary>
+    /// <summary>A sample of batch starts, ascending.</summary>
     public required IReadOnlyList<BatchPlace> Batches { get; init; }
 }
 

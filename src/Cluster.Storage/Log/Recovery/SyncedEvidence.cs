@@ -3,12 +3,12 @@ using Cluster.Storage.Files;
 namespace Cluster.Storage.Log;
 
 /// <summary>
-/// Tells a torn tail from corruption (S2). Damage at an LSN is corruption if anything proves that this LSN was once synced: the stored
-/// synced LSN, a later batch of the file that was written after the sync, or a later segment that has a valid batch.
+/// Distinguishes a torn tail from corruption (S2). Damage is corruption if there is evidence that its LSN was once synced: the stored
+/// synced LSN, a later batch written after that sync, or a later segment with a valid batch.
 /// </summary>
 internal static class SyncedEvidence
 {
-    /// <summary>What proves it, or null: then it is a torn tail.</summary>
+    /// <summary>Describes the evidence, or returns null for a torn tail.</summary>
     public static string? Find(IFileLayer files, string folder, Lsn damaged, Lsn storedSynced, IDataFile? file, long offset, SegmentHeader? segment, IEnumerable<SegmentName> later)
     {
         if (storedSynced >= damaged)

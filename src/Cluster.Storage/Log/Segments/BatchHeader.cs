@@ -4,8 +4,8 @@ using Cluster.Storage.Checksums;
 namespace Cluster.Storage.Log;
 
 /// <summary>
-/// The 64 bytes before each batch of records in a segment file (docs/formats/segment.md). A record's length can never equal
-/// <see cref="Magic"/>, so a walker over a batch stream tells headers from records by their first four bytes.
+/// The 64 bytes before each batch of records in a segment (docs/formats/segment.md). No record length can equal <see cref="Magic"/>, so the
+/// first four bytes distinguish a header from a record.
 /// </summary>
 public struct BatchHeader
 {
@@ -16,7 +16,7 @@ public struct BatchHeader
     public const int ChecksumStart = 8;
     public const ushort Version = 1;
 
-    /// <summary>The whole batch with its header.</summary>
+    /// <summary>The length of the batch, including this header.</summary>
     public int Length;
     public ulong SegmentId;
     public Lsn First;
@@ -33,7 +33,9 @@ public struct BatchHeader
 
     public readonly Lsn Last => First + (Count - 1);
 
-    /// <summary>Writes the header over the start of <paramref name="batch"/>, whose records are in place, and seals it with the checksum.</summary>
+    /// <summary>
+    /// Writes the header over the start of <paramref name="batch"/>, whose records are in place, and seals it with the checksum.
+    /// </summary>
     public readonly void Write(Span<byte> batch)
     {
         BinaryPrimitives.WriteUInt32LittleEndian(batch, Magic);
@@ -50,7 +52,7 @@ public struct BatchHeader
         BinaryPrimitives.WriteUInt32LittleEndian(batch[4..], Crc32C.Compute(batch[ChecksumStart..Length]));
     }
 
-    /// <summary>Reads the fields without the checksum. False if they cannot be those of a batch.</summary>
+    /// <summary>Parses the fields without verifying the checksum. Returns false if they are invalid.</summary>
     public static bool TryRead(ReadOnlySpan<byte> source, out BatchHeader header)
     {
         header = default;
@@ -74,7 +76,7 @@ public struct BatchHeader
             && header.Length <= Bytes + RecordFormat.RecordBytesMax;
     }
 
-    /// <summary>Whether the checksum of the whole batch holds.</summary>
+    /// <summary>Verifies the checksum of the whole batch.</summary>
     public static bool ChecksumHolds(ReadOnlySpan<byte> batch) =>
         BinaryPrimitives.ReadUInt32LittleEndian(batch[4..]) == Crc32C.Compute(batch[ChecksumStart..]);
 }

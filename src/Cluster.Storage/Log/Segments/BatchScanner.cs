@@ -5,15 +5,14 @@ using Cluster.Storage.Files;
 namespace Cluster.Storage.Log;
 
 /// <summary>
-/// Reads the batches of one segment file in order and believes nothing: checksum, segment id, contiguous LSNs, terms that never go
-/// back, the rolling digest. Stops at the first batch that is not valid; <see cref="Damage"/> then says why, or is null at a clean end
-/// (the file ends there, or only zeros follow).
+/// Reads the batches of a segment in order. Validates checksum, segment id, contiguous LSNs, non-decreasing terms and the rolling digest.
+/// Stops at the first invalid batch and sets <see cref="Damage"/>, which stays null if the file ends cleanly or only zeros follow.
 /// </summary>
 internal sealed class BatchScanner(IDataFile file, SegmentHeader segment) : IDisposable
 {
     private const int WindowBytes = 1 << 20;
 
-    /// <summary>The device reads ahead of the scan by so much.</summary>
+    /// <summary>The read-ahead distance.</summary>
     private const int PrefetchBytes = 8 << 20;
 
     private byte[] _window = ArrayPool<byte>.Shared.Rent(WindowFor(file.Length));
@@ -68,7 +67,7 @@ internal sealed class BatchScanner(IDataFile file, SegmentHeader segment) : IDis
         _window = [];
     }
 
-    /// <summary>A short file needs no long one.</summary>
+    /// <summary>Avoids a large window for a short file.</summary>
     private static int WindowFor(long bytes) => (int)Math.Clamp(bytes, BatchHeader.Bytes, WindowBytes);
 
     private bool Stop(string reason)
@@ -117,7 +116,7 @@ internal sealed class BatchScanner(IDataFile file, SegmentHeader segment) : IDis
         if (skip >= 0 && skip + needed <= _windowLength)
             return _window.AsSpan((int)skip, _windowLength - (int)skip);
 
-        // A length that the file cannot hold must not make anybody allocate.
+        // A corrupt length must not cause an allocation larger than the file.
         var available = Math.Max(0, file.Length - Offset);
         needed = (int)Math.Min(needed, available);
         if (needed > _window.Length)

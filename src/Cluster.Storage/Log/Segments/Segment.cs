@@ -3,8 +3,8 @@ using Cluster.Storage.Files;
 namespace Cluster.Storage.Log;
 
 /// <summary>
-/// One segment file as this process knows it. The owner of the log lays it out, the writer creates, extends and seals it, readers on
-/// any thread hold it with <see cref="TryAcquire"/>: its file stays readable, although it may be unlinked, until the last lets go.
+/// The in-memory state of a segment file. The log's owner decides its layout; the writer creates, extends and seals it. Readers on any
+/// thread call <see cref="TryAcquire"/>, which keeps the file readable until they release it, even if it is unlinked.
 /// </summary>
 internal sealed class Segment(int number, SegmentHeader header)
 {
@@ -17,7 +17,7 @@ internal sealed class Segment(int number, SegmentHeader header)
     /// <summary>A batch start, the first LSN there and the digest before it.</summary>
     internal readonly record struct SeekEntry(Lsn First, long Offset, ulong DigestBefore);
 
-    /// <summary>Distance of seek entries in the file: 24 bytes of memory per 64 KiB.</summary>
+    /// <summary>The spacing of seek entries in the file. Each takes 24 bytes of memory.</summary>
     private const int SeekStepBytes = 64 << 10;
 
     public int Number => number;
@@ -47,7 +47,7 @@ internal sealed class Segment(int number, SegmentHeader header)
         File = file;
     }
 
-    /// <summary>Writer or recovery: a batch is now in the file.</summary>
+    /// <summary>Notes that a batch is now in the file. Called by the writer or by recovery.</summary>
     public void Written(Lsn first, Lsn last, long offset, int length, ulong digestBefore)
     {
         lock (_gate)
@@ -56,12 +56,12 @@ internal sealed class Segment(int number, SegmentHeader header)
                 _seek.Add(new SeekEntry(first, offset, digestBefore));
         }
 
-        // In this order: whoever sees the record finds its bytes below the end. A cut goes the other way.
+        // Order matters: a reader that sees the LSN must also see its bytes. Truncation uses the reverse order.
         Volatile.Write(ref _writtenBytes, offset + length);
         Volatile.Write(ref _last, last.Value);
     }
 
-    /// <summary>Recovery, without having read the file: it ends there, with that record.</summary>
+    /// <summary>Sets the end of a segment that recovery restored without reading it.</summary>
     public void Restored(Lsn last, long length, IReadOnlyList<BatchPlace> batches)
     {
         lock (_gate)
@@ -74,7 +74,7 @@ internal sealed class Segment(int number, SegmentHeader header)
         Volatile.Write(ref _writtenBytes, length);
     }
 
-    /// <summary>Writer: the file now ends there, with that record.</summary>
+    /// <summary>Sets the end of the segment after a truncation. Writer only.</summary>
     public void CutTo(Lsn last, long length)
     {
         lock (_gate)

@@ -2,7 +2,7 @@ using Cluster.Storage.Files;
 
 namespace Cluster.Storage.Log;
 
-/// <summary>The segment files of a shard folder by name, oldest first. Two that begin with the same record, or a name that is none, are refused.</summary>
+/// <summary>Lists the segments of a shard folder, oldest first. Rejects invalid names and segments with the same first LSN.</summary>
 internal static class SegmentListing
 {
     public static List<SegmentName> Read(IFileLayer files, string folder)

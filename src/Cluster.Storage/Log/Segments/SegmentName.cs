@@ -3,8 +3,8 @@ using System.Globalization;
 namespace Cluster.Storage.Log;
 
 /// <summary>
-/// File names of segments: <c>wal-{first}.open</c> while it is appended to, <c>wal-{first}-{last}.seg</c> once sealed, LSNs as 16
-/// hexadecimal digits. Both ends stand in the name so that a listing shows a missing segment.
+/// A segment file name: <c>wal-{first}.open</c> while active, <c>wal-{first}-{last}.seg</c> once sealed. LSNs are 16 hexadecimal digits.
+/// The name includes both ends so that a listing reveals a missing segment.
 /// </summary>
 public readonly record struct SegmentName(Lsn First, Lsn Last)
 {

@@ -22,7 +22,7 @@ internal sealed class SegmentTable
             Volatile.Write(ref _segments, [.. _segments, segment]);
     }
 
-    /// <summary>Takes the segment out; its file is closed when the last reader lets go.</summary>
+    /// <summary>Removes the segment. Its file is closed when the last reader releases it.</summary>
     public void Remove(Segment segment)
     {
         lock (_gate)
@@ -43,7 +43,7 @@ internal sealed class SegmentTable
             segment.Release();
     }
 
-    /// <summary>The segment with that number, held for the caller, or null if it is gone.</summary>
+    /// <summary>Acquires a reference to the segment, or returns null if it is gone.</summary>
     public Segment? Acquire(int number)
     {
         var segments = Current;
@@ -62,7 +62,7 @@ internal sealed class SegmentTable
         return null;
     }
 
-    /// <summary>The last segment that begins at or before that record, held for the caller, or null.</summary>
+    /// <summary>Acquires the last segment that starts at or before this LSN, or returns null.</summary>
     public Segment? AcquireFor(Lsn lsn)
     {
         var segments = Current;

@@ -6,11 +6,10 @@ using Cluster.Storage.State;
 namespace Cluster.Storage.Log;
 
 /// <summary>
-/// The decision to end a log at <see cref="Keep"/>, durable before the first file is touched: an interrupted cut is finished when the
-/// log opens. Everything it does may be done twice.
-///
-/// A cut may fall inside a batch. Its header is then replaced by one that covers the records kept; the intent carries the new header,
-/// so that a torn write of it is repaired.
+/// The intent to truncate a log after <see cref="Keep"/>. It is durable before any file changes, so recovery can complete an interrupted
+/// truncation. Every step is idempotent.
+/// A truncation inside a batch replaces the batch header with one that covers the kept records. The intent contains the new header, so a
+/// torn write of it can be repaired.
 /// </summary>
 internal sealed record CutIntent
 {
@@ -21,19 +20,19 @@ internal sealed record CutIntent
 
     public required Lsn Keep { get; init; }
 
-    /// <summary>First LSN of the segment that is shortened; none if whole segments go.</summary>
+    /// <summary>The first LSN of the segment to shorten; None if only whole segments are removed.</summary>
     public required Lsn Shortened { get; init; }
 
     /// <summary>Length of that segment's file afterwards.</summary>
     public required long Length { get; init; }
 
-    /// <summary>Where its last batch gets a new header.</summary>
+    /// <summary>The offset of the batch header to replace.</summary>
     public required long HeaderOffset { get; init; }
 
-    /// <summary>That header; empty if the cut falls between batches.</summary>
+    /// <summary>The new header; empty if the truncation falls between batches.</summary>
     public required byte[] Header { get; init; }
 
-    /// <summary>A complete, synced segment under a temporary name that continues behind Keep; empty if there is none.</summary>
+    /// <summary>The temporary name of a complete, synced segment that continues after Keep; empty if there is none.</summary>
     public string Replacement { get; init; } = "";
 
     public static void Finish(IFileLayer files, string folder, ShardStateFile state, ICrashPoints crashPoints)
@@ -41,7 +40,7 @@ internal sealed record CutIntent
         if (Load(files, folder) is not { } intent)
             return;
 
-        // What can be read may be a name whose folder sync failed: made durable anew before anything is changed on its word.
+        // The intent may be readable although its folder sync failed. Make it durable again before acting on it.
         intent.Save(files, folder, crashPoints);
         intent.Apply(files, folder, state, crashPoints);
     }
@@ -61,10 +60,10 @@ internal sealed record CutIntent
         StateFile.Write(files, Path.Combine(folder, FileName), Magic, Version, content, crashPoints);
     }
 
-    /// <summary>Only a repair has no state file; it creates one afterwards.</summary>
+    /// <summary><paramref name="state"/> is null only during a repair, which creates the state file afterwards.</summary>
     public void Apply(IFileLayer files, string folder, ShardStateFile? state, ICrashPoints crashPoints)
     {
-        // Always written: what can be read may be the page of a save whose sync failed, over an older and higher one on the disk.
+        // Always write: the cached page may come from a save whose sync failed, while the disk still has an older, higher LSN.
         state?.Save(state.Current with { Synced = Lsn.Min(state.Current.Synced, Keep), Commit = Lsn.Min(state.Current.Commit, Keep) });
         crashPoints.Reached("cut.synced-lowered");
         UnlinkLater(files, folder, crashPoints);
@@ -77,7 +76,7 @@ internal sealed record CutIntent
         crashPoints.Reached("cut.done");
     }
 
-    /// <summary>Whether one waits to be finished. Throws <see cref="StateFileException"/> if it cannot be read.</summary>
+    /// <summary>Whether a truncation is unfinished. Throws <see cref="StateFileException"/> if its intent is unreadable.</summary>
     public static bool Exists(IFileLayer files, string folder) => Load(files, folder) is not null;
 
     internal static CutIntent? Load(IFileLayer files, string folder)
@@ -103,7 +102,7 @@ internal sealed record CutIntent
         };
     }
 
-    /// <summary>From the newest down: whatever a crash leaves is a log without gaps.</summary>
+    /// <summary>Unlinks the newest segment first, so that a crash never leaves a gap.</summary>
     private void UnlinkLater(IFileLayer files, string folder, ICrashPoints crashPoints)
     {
         var replacement = ReplacementName?.ToString();
@@ -153,7 +152,7 @@ internal sealed record CutIntent
 
     private void PutReplacement(IFileLayer files, string folder, ICrashPoints crashPoints)
     {
-        // Missing: an earlier attempt has renamed it already.
+        // If the file is missing, an earlier attempt has already renamed it.
         var source = Path.Combine(folder, Replacement);
         if (files.FileExists(source))
             files.Rename(source, Path.Combine(folder, ReplacementName!.Value.ToString()));

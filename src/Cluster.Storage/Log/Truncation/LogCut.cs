@@ -4,17 +4,16 @@ using Cluster.Storage.Files;
 namespace Cluster.Storage.Log;
 
 /// <summary>
-/// Removes a suffix of the log (S9), on the log's lane, after everything before was synced: the tail is saved, then the intent, then the
-/// files change. In memory the log ends at the new place when it is done.
-///
-/// <see cref="Run"/> may be called again after an obstacle that may pass: until the intent is durable nothing that counts was changed, and what the
-/// intent says may be done any number of times. A tail that finds no space, or cannot be read, is given up: nobody was told that its records last.
+/// Truncates the log (S9). Runs on the log's lane once all earlier records are synced. Saves the tail, saves the intent, changes the files,
+/// and finally updates the in-memory state.
+/// <see cref="Run"/> may be retried after a transient error: the log is unchanged until the intent is durable, and applying the intent is
+/// idempotent. A tail that does not fit or cannot be read is not saved, since its records were never committed.
 /// </summary>
 internal sealed class LogCut(ShardLogOptions options, SegmentTable segments, LogReader reader, LogWriter writer, Lsn keep, Lsn last)
 {
     private const int TailBatchBytes = 1 << 20;
 
-    /// <summary>As much of a tail is worth space from the reserve.</summary>
+    /// <summary>The largest tail that may be saved using the space reserve.</summary>
     private const int TailReserveBytes = 64 << 10;
 
     private readonly StorageEnvironment _environment = options.Environment;
@@ -24,10 +23,13 @@ internal sealed class LogCut(ShardLogOptions options, SegmentTable segments, Log
     private CutIntent? _intent;
     private ulong _digest;
 
-    /// <summary>Of the last record kept; null if the log has it no more. After <see cref="Run"/>. The next leader's records may be older than those cut.</summary>
+    /// <summary>
+    /// The timestamp of the last kept record, set by <see cref="Run"/>; null if that record has been released. Needed because the next
+    /// leader's records may be older than the truncated ones.
+    /// </summary>
     public long? Timestamp { get; private set; }
 
-    /// <summary>The rolling digest after the last record kept. Throws what may pass; then it is to be called again.</summary>
+    /// <summary>Returns the rolling digest after the last kept record. Call it again if it throws a transient error.</summary>
     public ulong Run()
     {
         if (_intent is null)
@@ -38,7 +40,7 @@ internal sealed class LogCut(ShardLogOptions options, SegmentTable segments, Log
             _environment.CrashPoints.Reached("cut.tail-saved");
             writer.LowerSynced(keep);
             var intent = Plan(keep, _digest);
-            // Like a vote it must not fail for lack of space: the last of the reserve is for that.
+            // Like a vote, this must not fail on a full disk, so it may use the last part of the reserve.
             _environment.WithReserve(forState: true, () => intent.Save(_environment.Files, options.Folder, _environment.CrashPoints));
             _intent = intent;
         }
@@ -77,7 +79,7 @@ internal sealed class LogCut(ShardLogOptions options, SegmentTable segments, Log
         }
         catch (StorageFailedException)
         {
-            // A leftover that nobody reads; verify lists it.
+            // The leftover file is never read. `cluster verify` lists it.
         }
     }
 
@@ -97,7 +99,7 @@ internal sealed class LogCut(ShardLogOptions options, SegmentTable segments, Log
         return slice.Digest;
     }
 
-    /// <summary>The tail in segment format under another name: every tool that reads segments reads it.</summary>
+    /// <summary>Saves the tail in segment format, so that the segment tools can read it.</summary>
     private void SaveTail(string path, Term term)
     {
         using var file = _environment.Files.Open(path, FileOpening.Create);
@@ -142,7 +144,7 @@ internal sealed class LogCut(ShardLogOptions options, SegmentTable segments, Log
             }
             catch (StorageFailedException error) when (error.Failure == StorageFailure.NoSpace && offset + bytes.Length <= TailReserveBytes && _environment.Space?.TryRelease(forState: false) == true)
             {
-                // Once more with what was given back.
+                // Retry with the freed space.
             }
         }
     }
@@ -194,7 +196,7 @@ internal sealed class LogCut(ShardLogOptions options, SegmentTable segments, Log
     private void Adopt(Lsn keep, CutIntent intent)
     {
         var current = segments.Current;
-        // The newest first: at no moment does the log seem to begin later than it does.
+        // Remove the newest first, so that the log never appears to start later than it does.
         for (var i = current.Length - 1; i >= 0; i--)
         {
             var segment = current[i];

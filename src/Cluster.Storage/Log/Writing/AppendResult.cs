@@ -1,17 +1,17 @@
 namespace Cluster.Storage;
 
-/// <summary>Why nothing was appended. Each means: definitely not in the log.</summary>
+/// <summary>Why an append was rejected. In every case the record is definitely not in the log.</summary>
 public enum AppendRefusal : byte
 {
     None,
 
-    /// <summary>Too many records wait for their commit; the replicas do not keep pace or there is no quorum.</summary>
+    /// <summary>Too many records are uncommitted: the replicas are lagging or there is no quorum.</summary>
     PendingFull,
 
-    /// <summary>Too many bytes wait for the own disk.</summary>
+    /// <summary>Too many bytes are waiting for the local disk.</summary>
     LogFull,
 
-    /// <summary>The disk is full; reads go on, and writes again once there is space.</summary>
+    /// <summary>The disk is full. Reads continue, and writes resume once there is space.</summary>
     DiskFull,
 
     /// <summary>A failed sync or write has poisoned the shard, or it is closed.</summary>

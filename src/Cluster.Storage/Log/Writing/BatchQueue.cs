@@ -1,8 +1,8 @@
 namespace Cluster.Storage.Log;
 
 /// <summary>
-/// Hands batches from the owner to the writer. A batch stays open over several bursts until the writer comes for it: the longer a
-/// sync takes, the more records share the next one. One lock per burst and per round, none per record.
+/// Passes batches from the owner to the writer. A batch stays open across bursts until the writer takes it, so the longer a sync takes, the
+/// more records share the next one. Locks once per burst and per round, never per record.
 /// </summary>
 internal sealed class BatchQueue
 {
@@ -12,14 +12,14 @@ internal sealed class BatchQueue
     private readonly Queue<WalBatch> _waiting = new();
     private readonly Stack<WalBatch> _spare = new();
 
-    /// <summary>Owner: an object for the next batch.</summary>
+    /// <summary>Owner only.</summary>
     public WalBatch Rent()
     {
         lock (_gate)
             return _spare.TryPop(out var spare) ? spare : new WalBatch();
     }
 
-    /// <summary>Writer: the batch was written. Its state stays Taken until it begins anew.</summary>
+    /// <summary>Recycles a written batch. Its state stays Taken until it is reused. Writer only.</summary>
     public void Return(WalBatch batch)
     {
         batch.Forget();
@@ -36,7 +36,7 @@ internal sealed class BatchQueue
             _waiting.Enqueue(batch);
     }
 
-    /// <summary>Owner: goes on with a batch that was offered. False if the writer has it.</summary>
+    /// <summary>Resumes filling an offered batch. Returns false if the writer has taken it. Owner only.</summary>
     public bool TryReopen(WalBatch batch)
     {
         lock (_gate)
@@ -52,7 +52,7 @@ internal sealed class BatchQueue
 
     public void Close(WalBatch batch) => Set(batch, WalBatch.Stage.Closed);
 
-    /// <summary>Writer: takes all that are complete, in order.</summary>
+    /// <summary>Takes all complete batches, in order. Writer only.</summary>
     public void TakeAll(List<WalBatch> into)
     {
         lock (_gate)

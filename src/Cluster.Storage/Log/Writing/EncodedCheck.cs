@@ -2,12 +2,15 @@ using Cluster.Storage.Checksums;
 
 namespace Cluster.Storage.Log;
 
-/// <summary>Judges foreign records before the first of them is appended: whole, known kinds, following the log's end in LSN, term and time.</summary>
+/// <summary>
+/// Validates received records before any is appended. They must be complete, of known kinds, and continue the log in LSN, term and
+/// timestamp.
+/// </summary>
 internal ref struct EncodedCheck(Lsn last, Term term, long timestamp, ulong digest)
 {
     public Lsn Last { get; private set; } = last;
 
-    /// <summary>The digest that the log would have after them.</summary>
+    /// <summary>The digest that the log would have after the records.</summary>
     public ulong Digest { get; private set; } = digest;
 
     public void All(ReadOnlySpan<byte> records)
@@ -20,7 +23,7 @@ internal ref struct EncodedCheck(Lsn last, Term term, long timestamp, ulong dige
         }
     }
 
-    /// <summary>The first of them, whose digest the caller knows or adds.</summary>
+    /// <summary>Validates the first record. The caller is responsible for its digest.</summary>
     public RecordView Next(ReadOnlySpan<byte> records)
     {
         var expected = Last.Next;

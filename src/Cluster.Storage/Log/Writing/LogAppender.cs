@@ -5,12 +5,11 @@ using Cluster.Storage.Checksums;
 namespace Cluster.Storage.Log;
 
 /// <summary>
-/// The owner's side of a log: lays records out in memory where they will lie in the file. Owner thread only.
-///
+/// The owner's side of a log: lays out records in memory exactly as they will be in the file. Owner only.
 /// Invariants:
-/// I1  a batch lies within one chunk, a chunk within one segment;
-/// I2  a record is visible (Publish) only when complete; the digest and the LSN advance with it;
-/// I3  timestamps and terms never go back from record to record.
+/// I1 A batch lies within one chunk, and a chunk within one segment.
+/// I2 A record is published only when it is complete. The digest and the LSN advance with it.
+/// I3 Terms never decrease. Timestamps decrease only at a clock record.
 /// </summary>
 internal sealed unsafe class LogAppender(ShardLogOptions options, SegmentTable segments, WalBuffer buffer, BatchQueue queue, Func<Lsn> flushed)
 {
@@ -26,7 +25,7 @@ internal sealed unsafe class LogAppender(ShardLogOptions options, SegmentTable s
 
     public Lsn LastLsn { get; private set; }
 
-    /// <summary>The same for readers on other threads.</summary>
+    /// <summary>The last LSN, for readers on other threads.</summary>
     public Lsn Appended => new(Volatile.Read(ref _appended));
 
     public Term LastTerm { get; private set; }
@@ -37,12 +36,12 @@ internal sealed unsafe class LogAppender(ShardLogOptions options, SegmentTable s
 
     public TermTable Terms { get; private set; } = new();
 
-    /// <summary>Bytes laid out since the log was opened; with the writer's count it tells what waits for the disk.</summary>
+    /// <summary>Bytes appended since the log was opened. Subtracting the writer's count gives the unflushed bytes.</summary>
     public long LaidOutBytes { get; private set; }
 
     public bool IsRecordOpen => _recordStart >= 0;
 
-    /// <summary>Continues behind what a recovery or a cut has left. No segment: the next record begins one.</summary>
+    /// <summary>Resumes after recovery or truncation. If <paramref name="segment"/> is null, the next record starts a new one.</summary>
     public void ContinueFrom(Lsn last, Term lastTerm, long lastTimestamp, ulong digest, TermTable terms, Segment? segment)
     {
         _chunk = null;
@@ -69,11 +68,8 @@ internal sealed unsafe class LogAppender(ShardLogOptions options, SegmentTable s
         return record[(RecordFormat.HeaderBytes + RecordFormat.SessionBytes)..];
     }
 
-    /// <param name="kind">Of the record.</param>
-    /// <param name="term">Of its leader.</param>
-    /// <param name="timestamp">µs of the hybrid clock.</param>
-    /// <param name="stamp">What <see cref="Sessions.RecordStamp.Write"/> wrote, or nothing.</param>
-    /// <param name="payloadLength">Of the span that is returned.</param>
+    /// <param name="timestamp">Hybrid time in µs.</param>
+    /// <param name="stamp">The output of <see cref="Sessions.RecordStamp.Write"/>, or empty.</param>
     public Span<byte> Begin(RecordKind kind, Term term, long timestamp, scoped ReadOnlySpan<byte> stamp, int payloadLength)
     {
         var record = Begin(kind, term, timestamp, RecordFormat.HeaderBytes + stamp.Length + payloadLength, payloadLength);
@@ -115,13 +111,13 @@ internal sealed unsafe class LogAppender(ShardLogOptions options, SegmentTable s
 
     public void Abandon() => _recordStart = -1;
 
-    /// <summary>When the segment was begun that the next record goes to, µs since 1970; null if that has no record yet.</summary>
+    /// <summary>When the active segment was started, in µs since 1970; null if it has no record yet.</summary>
     public long? SegmentBegunAt => _segment is not null && !_segmentEnds && _segmentEnd > SegmentHeader.Bytes ? _segment.Header.CreatedAt : null;
 
-    /// <summary>The next record begins a segment. One without a record goes on: it would end before its first.</summary>
+    /// <summary>Makes the next record start a new segment. An empty segment stays active, since it has no LSN range to seal.</summary>
     public void EndSegment() => _segmentEnds = _segmentEnd > SegmentHeader.Bytes;
 
-    /// <summary>Copies a whole record that was checked before.</summary>
+    /// <summary>Copies a record that has already been validated.</summary>
     public RecordView AppendChecked(ReadOnlySpan<byte> record, out RecordLocation location)
     {
         var target = Reserve(record.Length);
@@ -130,11 +126,11 @@ internal sealed unsafe class LogAppender(ShardLogOptions options, SegmentTable s
         return RecordView.FromTrusted(target);
     }
 
-    /// <summary>The same for one that lies ready: its memory becomes a chunk of its own.</summary>
+    /// <summary>Appends a validated record without copying: its memory becomes a separate chunk.</summary>
     public RecordView AppendPrepared(PreparedRecord prepared, ulong digest, out RecordLocation location)
     {
         if (_batch is not null)
-            queue.TryReopen(_batch); // so that it is closed behind what it has
+            queue.TryReopen(_batch); // so that it can be closed at its current end
         OpenBatch(prepared.Length, prepared);
         _recordStart = _chunk!.Used;
         var record = _chunk.Span(_recordStart, prepared.Length);
@@ -155,7 +151,9 @@ internal sealed unsafe class LogAppender(ShardLogOptions options, SegmentTable s
         return true;
     }
 
-    /// <summary>One that is larger than the whole buffer may be would stay as its last until the shard's next write, which may be never.</summary>
+    /// <summary>
+    /// Lets the buffer evict an oversized chunk. As the last chunk it would otherwise stay until the next write, which may never come.
+    /// </summary>
     private void EndChunk()
     {
         _chunk!.IsEnded = true; // before the writer can take its last batch
@@ -205,7 +203,7 @@ internal sealed unsafe class LogAppender(ShardLogOptions options, SegmentTable s
         return new RecordLocation(chunk.Segment.Number, chunk.FileStart + start, length);
     }
 
-    /// <summary>Whether the open batch can take it. A segment holds at least one record, however long.</summary>
+    /// <summary>Whether the record fits in the open batch. A segment holds at least one record, however long.</summary>
     private bool Fits(int length) =>
         !_segmentEnds
         && _chunk!.Used + length <= _chunk.Capacity
@@ -216,7 +214,7 @@ internal sealed unsafe class LogAppender(ShardLogOptions options, SegmentTable s
         if (_batch is { State: WalBatch.Stage.Filling, Count: > 0 })
             queue.Close(_batch);
         else if (_batch is { State: WalBatch.Stage.Filling })
-            _chunk!.Used = _batch.Start; // its only record was given up: the header's place is free again
+            _chunk!.Used = _batch.Start; // its only record was abandoned, so reclaim the header's space
 
         var needed = BatchHeader.Bytes + length;
         if (_segment is null || _segmentEnds || (_segmentEnd + needed > options.SegmentBytes && _segmentEnd > SegmentHeader.Bytes))

@@ -3,8 +3,8 @@ using System.Diagnostics.CodeAnalysis;
 namespace Cluster.Storage.Log;
 
 /// <summary>
-/// Rare work for the writer: cuts, releases, closing. Any thread adds, the lane takes. Those that need everything offered before them to be in
-/// files keep their order; those that do not (a release that makes room) go first.
+/// Queues infrequent work for the writer: truncate, release, close. Any thread adds; the lane takes. Commands that depend on earlier
+/// records run in order. The others, such as a release that frees space, go first.
 /// </summary>
 internal sealed class LogCommands
 {
@@ -17,7 +17,7 @@ internal sealed class LogCommands
             (command.When == CommandTime.AtOnce ? _atOnce : _inOrder).Enqueue(command);
     }
 
-    /// <summary>The next one, which stays until <see cref="Remove"/>.</summary>
+    /// <summary>Returns the next command, which stays queued until <see cref="Remove"/>.</summary>
     public bool TryPeek([NotNullWhen(true)] out LogCommand? command)
     {
         lock (_inOrder)
@@ -33,23 +33,23 @@ internal sealed class LogCommands
 
 internal enum CommandTime
 {
-    /// <summary>After everything offered before it is in files and synced, however long the disk keeps that waiting.</summary>
+    /// <summary>After all earlier records are written and synced, however long that takes.</summary>
     InOrder,
 
-    /// <summary>In order, but while the disk is full nothing is waited for: what is before it is refused.</summary>
+    /// <summary>In order, but does not wait for a full disk: earlier commands are then rejected.</summary>
     InOrderEvenIfStalled,
 
-    /// <summary>In the next round, whatever waits.</summary>
+    /// <summary>In the next round, ahead of any backlog.</summary>
     AtOnce,
 }
 
-/// <summary>
-/// Run gets null, or why it must not run. Its result: null if it is over, well or badly, or what it cannot go on for now; it is then called again later.
-/// </summary>
-/// <param name="When">See there.</param>
+/// <summary>A command that runs on the log's lane.</summary>
+/// <param name="When">How the command is ordered relative to writes.</param>
 /// <param name="IsDue">
-/// Whether all that it comes after is in files. Asked on the lane: a command may arrive in the middle of a round that began before its records were offered, and
-/// a batch that was offered may have been taken up again by the owner.
+/// Whether all earlier records are written. Evaluated on the lane: the command may arrive during a round that began before its records were
+/// offered, and the owner may have reopened an offered batch.
 /// </param>
-/// <param name="Run">See above.</param>
+/// <param name="Run">
+/// Receives null, or the reason why it must not run. Returns null when it has finished or failed, or a transient error to be retried later.
+/// </param>
 internal sealed record LogCommand(CommandTime When, Func<bool> IsDue, Func<StorageFailedException?, StorageFailedException?> Run);

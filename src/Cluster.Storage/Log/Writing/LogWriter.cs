@@ -3,22 +3,21 @@ using Cluster.Storage.Files;
 namespace Cluster.Storage.Log;
 
 /// <summary>
-/// The writer's side of a log: in each round takes the batches that are complete, completes their headers, writes them with as few
-/// calls as there are ranges, and syncs. All members run on the log's lane unless they say otherwise.
-///
+/// The writer's side of a log. Each round takes the complete batches, fills in their headers, writes them with as few calls as possible,
+/// and syncs. Members run on the log's lane unless stated otherwise.
 /// Invariants:
-/// I1  nothing is written into a segment before the one before it is synced and renamed (S1);
-/// I2  Flushed advances only after a sync that succeeded (fsync = always), or after a write (interval, os);
-/// I3  after a failed sync nothing is written or synced again: the log is poisoned until it is reopened;
-/// I4  a write that was refused for a cause that may pass (full, read-only, no descriptors) is tried again: before it everything was synced, so
-///     nothing is lost by waiting. Meanwhile clients are refused, so what waits is bounded by what was accepted before.
+/// I1 Nothing is written to a segment until its predecessor is synced and renamed (S1).
+/// I2 Flushed advances only after a successful sync (fsync = always) or write (interval, os).
+/// I3 After a failed sync nothing is written or synced again. The log is poisoned until it is reopened.
+/// I4 A write that fails with a transient error (full, read-only, no descriptors) is retried. Everything before it was synced, so waiting
+///   loses nothing. Client writes are rejected meanwhile, which bounds the backlog.
 /// </summary>
 internal sealed class LogWriter : IStorageParticipant
 {
     private static readonly TimeSpan StateInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan StallRetry = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>More than this that waits for a full disk is not written at the cost of the reserve.</summary>
+    /// <summary>The largest backlog that may be written using the space reserve.</summary>
     private const int ReserveWriteBytes = 64 << 10;
 
     private readonly ShardLogOptions _options;
@@ -75,13 +74,13 @@ internal sealed class LogWriter : IStorageParticipant
     /// <summary>Any thread.</summary>
     public Lsn Commit => new(Volatile.Read(ref _commit));
 
-    /// <summary>Record bytes that no longer wait for the disk. Any thread.</summary>
+    /// <summary>Any thread.</summary>
     public long FlushedBytes => Volatile.Read(ref _flushedBytes);
 
     /// <summary>Any thread.</summary>
     public Exception? Failure => Volatile.Read(ref _failure);
 
-    /// <summary>The files are let go, or about to be. Any thread.</summary>
+    /// <summary>The files are closed or about to be. Any thread.</summary>
     public bool IsClosed => Volatile.Read(ref _closed);
 
     /// <summary>Any thread.</summary>
@@ -97,7 +96,7 @@ internal sealed class LogWriter : IStorageParticipant
 
     public ShardStateFile State => _state;
 
-    /// <summary>Owner.</summary>
+    /// <summary>Owner only.</summary>
     public void SetCommit(Lsn commit) => Volatile.Write(ref _commit, commit.Value);
 
     /// <summary>Any thread.</summary>
@@ -139,7 +138,7 @@ internal sealed class LogWriter : IStorageParticipant
 
     public void SyncStep()
     {
-        // While a cut waits for space the stored synced LSN stays as low as the cut has made it.
+        // While a truncation waits for space, the stored synced LSN that it lowered must not be raised.
         if (_failure is null && !_closed && !_commandWaits)
         {
             try
@@ -156,10 +155,10 @@ internal sealed class LogWriter : IStorageParticipant
         RunCommands();
     }
 
-    /// <summary>The segment writer has put everything up to here into files.</summary>
+    /// <summary>The segment writer has written everything up to this LSN.</summary>
     internal void NoteWritten(Lsn through) => _written = through.Value;
 
-    /// <summary>The segment writer needs the batch no more.</summary>
+    /// <summary>Recycles a batch that the segment writer has finished with.</summary>
     internal void Return(WalBatch batch) => _queue.Return(batch);
 
     /// <summary>A sync covered everything up to here.</summary>
@@ -187,7 +186,7 @@ internal sealed class LogWriter : IStorageParticipant
         _lastStateSave = _environment.Time.GetTimestamp();
     }
 
-    /// <summary>Everything is in files and synced, whatever the mode.</summary>
+    /// <summary>Syncs everything written, in any fsync mode.</summary>
     internal void SyncAll()
     {
         if (_written > _synced || _segmentWriter.IsDirty)
@@ -196,7 +195,7 @@ internal sealed class LogWriter : IStorageParticipant
         AdvanceFlushed();
     }
 
-    /// <summary>A cut has made this the end.</summary>
+    /// <summary>Sets the end of the log after a truncation.</summary>
     internal void ResetTo(Lsn last)
     {
         _written = last.Value;
@@ -219,7 +218,7 @@ internal sealed class LogWriter : IStorageParticipant
             return;
         Volatile.Write(ref _failure, cause);
 
-        // The mark matters to an opening that finds a clean close behind it. After any other end on this boot it copies the records anyway.
+        // The mark matters only if recovery finds a clean close. After any other shutdown on this boot it copies the records anyway.
         _options.NodeState?.SavePoisoned(_options.Shard, poisoned: true, static _ => { });
         _options.Listener.FlushFailed(cause);
     }
@@ -251,7 +250,7 @@ internal sealed class LogWriter : IStorageParticipant
 
     private bool IsSyncDue() => IsDue(ref _syncArmed, _lastSync, _options.FsyncInterval);
 
-    /// <summary>True once that much has passed. If not, a round comes then: one is asked for unless one will come anyway.</summary>
+    /// <summary>Whether the interval has elapsed. If not, makes sure that a round is scheduled for when it does.</summary>
     private bool IsDue(ref long armedUntil, long last, TimeSpan interval)
     {
         var now = _environment.Time.GetTimestamp();
@@ -276,7 +275,7 @@ internal sealed class LogWriter : IStorageParticipant
         _options.Listener.Flushed(new Lsn(_written));
     }
 
-    /// <summary>Once a second while records arrive: notes what is synced, and looks whether the files still have their names.</summary>
+    /// <summary>Once a second while records arrive, stores the synced LSN and checks that the files have not been deleted.</summary>
     private void LookAfterState()
     {
         if (Synced <= _state.Current.Synced && _written == _lookedAtThrough)
@@ -294,12 +293,12 @@ internal sealed class LogWriter : IStorageParticipant
         }
         catch (StorageFailedException error) when (error.MayPass)
         {
-            // The older state stays true; the next round after the interval tries again.
+            // The previously stored state is still valid. Retry after the interval.
             Lane.ScheduleAfter(this, StateInterval);
         }
     }
 
-    /// <summary>A folder that was deleted under the process takes writes and syncs on, and nobody would ever read them again.</summary>
+    /// <summary>Writes and syncs still succeed after the folder is deleted, but their data could never be recovered.</summary>
     private void CheckNames()
     {
         if (_segmentWriter.Active is not { } active)
@@ -319,7 +318,7 @@ internal sealed class LogWriter : IStorageParticipant
 
     private void StallOn(StorageFailedException error)
     {
-        // The reserve is for the few records that keep a shard governable, not for a backlog of clients' writes.
+        // The reserve is for the few records that keep a shard manageable, not for a backlog of client writes.
         if (error.Failure == StorageFailure.NoSpace && WaitingBytes <= ReserveWriteBytes && _environment.Space?.TryRelease(forState: false) == true)
         {
             Lane.Schedule(this);
@@ -348,7 +347,9 @@ internal sealed class LogWriter : IStorageParticipant
         _options.Listener.FlushResumed();
     }
 
-    /// <summary>A command comes after everything offered before it; while the disk takes nothing it waits, unless somebody closes the log.</summary>
+    /// <summary>
+    /// Runs each command after the records offered before it. On a stalled disk commands wait, unless the log is closing.
+    /// </summary>
     private void RunCommands()
     {
         while (_commands.TryPeek(out var command))
@@ -359,7 +360,7 @@ internal sealed class LogWriter : IStorageParticipant
             var hurry = Volatile.Read(ref _hurry);
             if (refusal is null && command.When != CommandTime.AtOnce && !command.IsDue())
             {
-                // Whoever offered what is missing has asked for another round, unless the disk takes nothing.
+                // Offering the missing records has scheduled another round, unless the disk is stalled.
                 if (!hurry || _stall is null)
                     return;
                 if (command.When == CommandTime.InOrder)

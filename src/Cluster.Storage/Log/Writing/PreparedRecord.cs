@@ -3,9 +3,9 @@ using Cluster.Storage.Checksums;
 namespace Cluster.Storage.Log;
 
 /// <summary>
-/// A leader's record that is larger than what comes at once. It is put together where it will lie in the log's memory, and hashed as it grows, so that appending it moves
-/// nothing and takes no longer than appending a small one.
-/// Invariant: nothing of it belongs to the log before <see cref="ShardStore.AppendPrepared"/>; given up at any moment it leaves nothing. Owner only.
+/// A large record that arrives from the leader in chunks. It is assembled in its final memory and hashed incrementally, so appending it
+/// copies nothing and is as fast as appending a small record. It is not part of the log until <see cref="ShardStore.AppendPrepared"/> and
+/// can be discarded at any time before. Owner only.
 /// </summary>
 public sealed class PreparedRecord : IDisposable
 {
@@ -23,15 +23,15 @@ public sealed class PreparedRecord : IDisposable
         _block = NativeBlock.Rent(BatchHeader.Bytes + length);
     }
 
-    /// <summary>Of the whole record.</summary>
+    /// <summary>The length of the whole record.</summary>
     public int Length { get; }
 
-    /// <summary>Bytes that are here, from the first on.</summary>
+    /// <summary>The number of bytes received so far.</summary>
     public int Filled { get; private set; }
 
     public ReadOnlySpan<byte> Bytes => Span(0, Filled);
 
-    /// <summary>Where the next bytes belong; <see cref="Advance"/> says how many of them there are now.</summary>
+    /// <summary>The unfilled part. Call <see cref="Advance"/> after writing to it.</summary>
     public Span<byte> Rest => Span(Filled, Length - Filled);
 
     public void Advance(int bytes)
@@ -41,17 +41,17 @@ public sealed class PreparedRecord : IDisposable
         _hash.Advance(Bytes);
     }
 
-    /// <summary>Gives its memory back, unless the log has it.</summary>
+    /// <summary>Frees the memory, unless the log has taken it.</summary>
     public void Dispose()
     {
         _block?.Return();
         _block = null;
     }
 
-    /// <summary>The log's digest behind it. If the log has moved since it was begun, all of it is hashed again.</summary>
+    /// <summary>The log's digest after this record. Rehashes the record if the log has changed since it was prepared.</summary>
     internal ulong DigestAfter(ulong before) => before == _digestBefore ? _hash.Compute(Bytes) : XxHash64.Compute(Bytes, before);
 
-    /// <summary>The memory, with room for a batch header in front of the record. It is the taker's now.</summary>
+    /// <summary>Transfers the memory to the caller. It has room for a batch header before the record.</summary>
     internal NativeBlock Take()
     {
         var block = _block!;

@@ -4,14 +4,14 @@ using Cluster.Storage.Files;
 namespace Cluster.Storage.Log;
 
 /// <summary>
-/// Puts batches into segment files: creates, extends, seals and renames them. Runs on the log's lane. Every step may be repeated after
-/// a full disk refused it; none is repeated after a failed sync.
+/// Writes batches to segment files, which it creates, extends, seals and renames. Runs on the log's lane. Every step can be retried after a
+/// full disk; none is retried after a failed sync.
 /// </summary>
 internal sealed unsafe class SegmentWriter(ShardLogOptions options, Segment? active)
 {
     /// <summary>
-    /// Small writes carry the next zeros along, so that most syncs overwrite blocks that exist and need no journal commit
-    /// (docs/decisions/0001). Writes of half a step or more pay for their own growth, and on a disk that is nearly full all do.
+    /// Small writes also zero-fill ahead, so that most syncs overwrite existing blocks and need no journal commit (docs/decisions/0001).
+    /// This is skipped for writes of half a step or more, and on a nearly full disk.
     /// </summary>
     private const int ZeroStepBytes = 256 << 10;
 
@@ -25,12 +25,12 @@ internal sealed unsafe class SegmentWriter(ShardLogOptions options, Segment? act
 
     public Segment? Active => _active;
 
-    /// <summary>The active file holds bytes that no sync has covered.</summary>
+    /// <summary>The active file has unsynced bytes.</summary>
     public bool IsDirty => _dirty;
 
     public bool SyncFailed { get; private set; }
 
-    /// <summary>Takes the batches out of the list as they are written: what is left after a throw is to be tried again.</summary>
+    /// <summary>Removes batches from the list as they are written. After an exception, the list holds those to retry.</summary>
     public void Write(List<WalBatch> batches, LogWriter log)
     {
         while (batches.Count > 0)
@@ -89,7 +89,7 @@ internal sealed unsafe class SegmentWriter(ShardLogOptions options, Segment? act
         _environment.CrashPoints.Reached("seal.renamed");
     }
 
-    /// <summary>After a cut: the next batch begins a new segment.</summary>
+    /// <summary>Drops the active segment after a truncation. The next batch starts a new one.</summary>
     public void Forget()
     {
         _active = null;

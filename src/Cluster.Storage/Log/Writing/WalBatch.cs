@@ -1,8 +1,9 @@
 namespace Cluster.Storage.Log;
 
 /// <summary>
-/// One batch on its way from the owner to the writer. The state changes under the queue's lock; the rest is the owner's until taken. Once written
-/// the object serves again: the owner holds on to a taken one until it begins the next, and asks it for its state alone.
+/// A batch on its way from the owner to the writer. The state changes under the queue's lock; the other fields belong to the owner until
+/// the writer takes the batch. Written batches are recycled. The owner keeps its reference to a taken batch until it starts the next one,
+/// but reads only the state.
 /// </summary>
 internal sealed class WalBatch
 {
@@ -11,10 +12,10 @@ internal sealed class WalBatch
         /// <summary>The owner is within a burst of appends; the writer leaves it alone.</summary>
         Filling,
 
-        /// <summary>Complete as it is: the writer may take it, or the owner may go on with it in the next burst.</summary>
+        /// <summary>Complete. The writer may take it, or the owner may extend it in the next burst.</summary>
         Offered,
 
-        /// <summary>Full; only the writer's.</summary>
+        /// <summary>Full. Only the writer may take it.</summary>
         Closed,
 
         /// <summary>Taken by the writer; the owner must begin another.</summary>
@@ -45,7 +46,7 @@ internal sealed class WalBatch
 
     public Lsn Last => First + (Count - 1);
 
-    /// <summary>Owner: a batch without records yet.</summary>
+    /// <summary>Starts an empty batch. Owner only.</summary>
     public void Begin(WalChunk chunk, int start, Lsn first, ulong digestBefore)
     {
         Chunk = chunk;
@@ -58,6 +59,6 @@ internal sealed class WalBatch
         State = Stage.Filling;
     }
 
-    /// <summary>Writer: the chunk's memory may go.</summary>
+    /// <summary>Drops the reference to the chunk. Writer only.</summary>
     public void Forget() => Chunk = null!;
 }

@@ -3,7 +3,7 @@ using Akka.Configuration.Hocon;
 
 namespace Cluster.Node.Configuration;
 
-/// <summary>The keys of a configuration, as full paths of its values; a list is a value.</summary>
+/// <summary>Lists the full path of every value in a configuration. A list counts as one value.</summary>
 internal static class KeyPaths
 {
     public static IEnumerable<string> Of(Config config, bool withEmptyGroups = false)

@@ -3,7 +3,7 @@ using Cluster.Storage;
 
 namespace Cluster.Node.Configuration;
 
-/// <summary>Checks cluster.persistence at the start. The plugins read it later, when a mistake can no longer stop the node.</summary>
+/// <summary>Validates cluster.persistence at startup. The plugins read it later, when a mistake can no longer fail the start.</summary>
 internal static class PersistenceRules
 {
     private const string Section = "cluster.persistence";

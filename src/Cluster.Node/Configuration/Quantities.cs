@@ -3,7 +3,9 @@ using Akka.Configuration.Hocon;
 
 namespace Cluster.Node.Configuration;
 
-/// <summary>Durations and sizes in Akka's units. Akka alone reads "1,5" as 15 ms and lets a size overflow. Null: it is none.</summary>
+/// <summary>
+/// Parses durations and sizes in Akka's units; null if invalid. Akka itself reads "1,5" as 15 ms and lets sizes overflow.
+/// </summary>
 internal static class Quantities
 {
     public static TimeSpan? Duration(string text)

@@ -1,9 +1,6 @@
 namespace Cluster.Node.Configuration;
 
-/// <summary>
-/// The configuration cannot be used; the message is one line for the operator and names the key, or the file, and what was
-/// expected. The program ends with code 2.
-/// </summary>
+/// <summary>The configuration is invalid. The one-line message names the key or file and what was expected. The exit code is 2.</summary>
 public sealed class SettingsException : Exception
 {
     public SettingsException(string message)

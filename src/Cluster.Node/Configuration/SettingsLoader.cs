@@ -10,12 +10,12 @@ using Cluster.Storage.Slots;
 
 namespace Cluster.Node.Configuration;
 
-/// <summary>What the configuration says.</summary>
-/// <param name="AkkaConfig">For the ActorSystem: everything, but without the seed nodes, because the node joins by its own rule.</param>
+/// <summary>The loaded configuration.</summary>
+/// <param name="AkkaConfig">The ActorSystem's configuration. It omits the seed nodes, because the node decides when to join.</param>
 /// <param name="Warnings">One line each, for the log.</param>
 public sealed record LoadedSettings(ClusterSettings Settings, Config AkkaConfig, ImmutableArray<string> Warnings);
 
-/// <summary>Puts the layers together, checks every key, and reads the settings.</summary>
+/// <summary>Merges the layers, validates every key and reads the settings.</summary>
 public static class SettingsLoader
 {
     private const string SeedNodesKey = "akka.cluster.seed-nodes";
@@ -24,7 +24,7 @@ public static class SettingsLoader
     private const string TlsPasswordKey = "cluster.tls.password";
     private const string EnableSslKey = "akka.remote.dot-netty.tcp.enable-ssl";
 
-    /// <summary>Cannot be overridden: what the node has stored cannot be read without it.</summary>
+    /// <summary>Cannot be overridden: stored data is unreadable without these bindings.</summary>
     private const string StoredFormats = """
         akka.actor.serializers.cluster-slots = "Cluster.Actors.Slots.SlotSerializer, Cluster.Actors"
         akka.actor.serialization-bindings."Cluster.Actors.Slots.ISlotPayload, Cluster.Actors" = cluster-slots
@@ -42,7 +42,7 @@ public static class SettingsLoader
     internal static LoadedSettings Load(
         IReadOnlyList<string> files, IReadOnlyList<string> definitions, string? dataDir, out IReadOnlySet<string> keysRead)
     {
-        // The strongest first.
+        // Highest priority first.
         var layers = new List<ConfigLayer>();
         if (dataDir is not null) layers.Add(new ConfigLayer("--data", Definition.OfText("cluster.data-dir", dataDir)));
         layers.AddRange(definitions.Select(Definition.Parse).Reverse());
@@ -61,7 +61,7 @@ public static class SettingsLoader
         PersistenceRules.Check(reader, settings.DataDir);
         keysRead = reader.KeysRead;
         SettingsRules.Check(settings, warnings);
-        // Whoever prints the configuration of the ActorSystem does not print the secret.
+        // Remove the secret so that printing the ActorSystem's configuration does not reveal it.
         var akka = HoconParser.Parse($"""
             {StoredFormats}
             {SeedNodesKey} = []
@@ -73,7 +73,7 @@ public static class SettingsLoader
             cluster.archive.heartbeat-url = ""
             {EnableSslKey} = {(settings.EnableSsl ? "on" : "off")}
             """).WithFallback(PersistenceFolders(merged, settings.DataDir)).WithFallback(merged);
-        // One tree: Akka would merge a chain of fallbacks anew for every section that it reads.
+        // Flatten to one tree: Akka would re-merge a chain of fallbacks for every section it reads.
         return new LoadedSettings(settings, akka.Root.ToConfig(), [.. warnings]);
     }
 
@@ -147,7 +147,7 @@ public static class SettingsLoader
         };
     }
 
-    /// <summary>Where the node's own persistent actors keep what they know, unless it is said.</summary>
+    /// <summary>The default folders of the node's persistence plugins.</summary>
     private static Config PersistenceFolders(Config merged, string dataDir)
     {
         var folders = Config.Empty;
@@ -171,7 +171,6 @@ public static class SettingsLoader
     private static TlsFiles Tls(SettingsReader reader) =>
         new(PathOf(reader.Text("cluster.tls.certificate")), PathOf(reader.Text("cluster.tls.key")), reader.Text(TlsPasswordKey), reader.Switch("cluster.tls.verify"));
 
-    /// <summary>Empty stays empty.</summary>
     private static string PathOf(string file) => file.Length == 0 ? "" : Path.GetFullPath(file);
 
     private static SharedSecrets SecretOf(SettingsReader reader, out string file)
@@ -212,8 +211,8 @@ public static class SettingsLoader
         AutoOrInteger(reader, "cluster.bootstrap-expect", seeds == 0 ? 1 : 0, 0, 100);
 
     /// <summary>
-    /// One for each node that the cluster is formed of to lead: more divide the clients among them, and each write pays for a smaller round of its quorum. Three at least:
-    /// one node may grow to three, and the number stays.
+    /// `auto` is one shard per founding node: more shards split the clients into smaller, less efficient quorum rounds. The minimum is
+    /// three, because a single node may grow to three and the shard count is fixed.
     /// </summary>
     private static int ShardsOf(SettingsReader reader, int founders) => AutoOrInteger(reader, "cluster.shards", Math.Max(3, founders), 1, 1024);
 

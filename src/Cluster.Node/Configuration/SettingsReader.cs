@@ -3,7 +3,7 @@ using Akka.Configuration;
 
 namespace Cluster.Node.Configuration;
 
-/// <summary>Reads typed values and says where a wrong one came from. Keeps account of the keys that were read.</summary>
+/// <summary>Reads typed values, reports the origin of invalid ones, and tracks which keys were read.</summary>
 internal sealed class SettingsReader(Config merged, IReadOnlyList<ConfigLayer> layers)
 {
     public HashSet<string> KeysRead { get; } = new(StringComparer.Ordinal);
@@ -26,7 +26,7 @@ internal sealed class SettingsReader(Config merged, IReadOnlyList<ConfigLayer> l
         var value = merged.HasPath(key) ? merged.GetValue(key) : null;
         if (value is null || !value.IsString()) throw Wrong(key, "a text");
 
-        // Akka reads a quoted null as no text at all: a password of that name must not become none.
+        // Akka reads a quoted "null" as null. Such a password must not disable authentication.
         return value.GetString() ?? throw Wrong(key, "a text other than null");
     }
 
@@ -92,7 +92,7 @@ internal sealed class SettingsReader(Config merged, IReadOnlyList<ConfigLayer> l
         return new SettingsException($"{Origin(key)}{key}: expected {expected}, got {shown}{line}");
     }
 
-    /// <summary>"FILE: " for a key that a file has set; a -D names its key anyway.</summary>
+    /// <summary>The message prefix for a key: "FILE: " or "-D ".</summary>
     private string Origin(string key)
     {
         foreach (var layer in layers)

@@ -5,7 +5,7 @@ using Cluster.Storage.Time;
 
 namespace Cluster.Node.Configuration;
 
-/// <summary>What the settings must fulfil together, beyond the range of each.</summary>
+/// <summary>Validates constraints that span several settings.</summary>
 internal static partial class SettingsRules
 {
     public static void Check(ClusterSettings settings, List<string> warnings)
@@ -60,7 +60,7 @@ internal static partial class SettingsRules
         Require(!IsAny(settings.Remoting.Host), $"akka.remote.dot-netty.tcp.hostname: expected the address at which other nodes reach this one, got '{settings.Remoting.Host}'");
     }
 
-    /// <summary>Without a shared secret nothing identifies a caller, so what changes the cluster or shows its insides stays on this machine.</summary>
+    /// <summary>Without a shared secret callers are unauthenticated, so remoting and HTTP must stay on loopback.</summary>
     private static void CheckExposure(ClusterSettings settings, List<string> warnings)
     {
         (string Key, string Host)[] guarded = [("akka.remote.dot-netty.tcp.hostname", settings.Remoting.Host), ("cluster.http.host", settings.Http.Host)];

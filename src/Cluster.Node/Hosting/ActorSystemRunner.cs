@@ -11,16 +11,16 @@ using Microsoft.Extensions.Logging;
 namespace Cluster.Node.Hosting;
 
 /// <summary>
-/// Keeps the node in an ActorSystem. When one ends without having been asked to (the node was downed or quarantined, or has to join another
-/// cluster) a new one is built in the same process, with back-off; storage stays as it is.
+/// Runs the node's ActorSystem. If it ends unexpectedly (the node was downed or quarantined, or must join another Akka cluster), a new one
+/// is built in the same process, with backoff. Storage stays open.
 /// </summary>
-/// <param name="certificate">That of cluster.tls, or null.</param>
+/// <param name="certificate">The cluster.tls certificate, or null.</param>
 internal sealed class ActorSystemRunner(ClusterSettings settings, Config config, NodeCertificate? certificate, ILoggerFactory logs, Action<ActorSystem> populate)
 {
     private static readonly TimeSpan ShortestPause = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(30);
 
-    /// <summary>A system that lived this long was fine; the next failure starts from the shortest pause.</summary>
+    /// <summary>A system that ran this long resets the backoff.</summary>
     private static readonly TimeSpan Settled = TimeSpan.FromSeconds(60);
 
     private static readonly TimeSpan TerminateTimeout = TimeSpan.FromSeconds(5);
@@ -51,10 +51,10 @@ internal sealed class ActorSystemRunner(ClusterSettings settings, Config config,
         _running = KeepAsync(system);
     }
 
-    /// <summary>Any thread: this ActorSystem is of no use any more.</summary>
+    /// <summary>Requests a new ActorSystem. Thread-safe.</summary>
     public void Rebuild(string reason) => _rebuild.TrySetResult(reason);
 
-    /// <summary>Leaves the cluster, for no longer than the time given, and ends the ActorSystem.</summary>
+    /// <summary>Leaves the cluster within the timeout and terminates the ActorSystem.</summary>
     public async Task StopAsync(TimeSpan timeout)
     {
         await _stop.CancelAsync().ConfigureAwait(false);
@@ -100,7 +100,7 @@ internal sealed class ActorSystemRunner(ClusterSettings settings, Config config,
 
     private static TimeSpan Doubled(TimeSpan pause) => pause * 2 < LongestPause ? pause * 2 : LongestPause;
 
-    /// <summary>Nobody would confirm a leave: skips the phases that ask for it, and with them their time-outs.</summary>
+    /// <summary>No node would confirm a leave, so this skips the leave phases and their timeouts.</summary>
     private static Task TerminateWithoutLeave(ActorSystem system) => system.WhenTerminated.IsCompleted
         ? Task.CompletedTask
         : Task.WhenAll(
@@ -160,7 +160,7 @@ internal sealed class ActorSystemRunner(ClusterSettings settings, Config config,
         }
     }
 
-    /// <summary>So that an occupied port is one line of ours: remoting says it in twenty before it fails.</summary>
+    /// <summary>Reports a port in use in one line. Remoting would log twenty before it fails.</summary>
     private void TryPort()
     {
         if (settings.Remoting.Port == 0 || !IPAddress.TryParse(settings.Remoting.Host, out var address)) return;
@@ -168,7 +168,7 @@ internal sealed class ActorSystemRunner(ClusterSettings settings, Config config,
         socket.Bind(new IPEndPoint(address, settings.Remoting.Port));
     }
 
-    /// <summary>Others know the node by the port that the first system was given.</summary>
+    /// <summary>Later systems must reuse the first system's port, which the other nodes know.</summary>
     private void KeepPort(ActorSystem system)
     {
         if (((ExtendedActorSystem)system).Provider.DefaultAddress.Port is { } port)

@@ -10,17 +10,17 @@ using Cluster.Storage.Archive.Verify;
 
 namespace Cluster.Node.Hosting;
 
-/// <summary>Makes the archiver of a node from its settings.</summary>
+/// <summary>Creates a node's archiver from its settings.</summary>
 internal static class ArchiveHosting
 {
-    /// <summary>Below the data folder; emptied at every start.</summary>
+    /// <summary>Inside the data folder. Emptied at every start.</summary>
     public const string SpoolFolder = "archive-spool";
 
     public static NodeArchive Create(ArchiveTarget target, NodeStorage storage, ClusterSettings settings, ClusterLineage lineage, int shards, TimeProvider time)
     {
         var root = RootOf(target, lineage);
 
-        // Few attempts at once: the archiver comes back by itself, with longer and longer waits.
+        // Few immediate attempts: the archiver retries with its own backoff.
         var retries = new RetryPolicy { Attempts = 2, AttemptTimeout = TimeSpan.FromSeconds(20), Time = time };
         var archiver = new NodeArchiver(new ArchiverOptions
         {

@@ -39,7 +39,7 @@ internal sealed class ClockKeeper : IAsyncDisposable
         _running = RunAsync();
     }
 
-    /// <summary>The node has shards from now on. They are woken when the clocks have news for them.</summary>
+    /// <summary>Registers the callback that wakes the shards when the clock state changes.</summary>
     public void Attach(Action wakeShards) => _wakeShards = wakeShards;
 
     public async ValueTask DisposeAsync()
@@ -92,7 +92,7 @@ internal sealed class ClockKeeper : IAsyncDisposable
             _log.LogInformation("the wall clock of this node is within the permitted skew of its peers");
     }
 
-    /// <summary>On a thread of its own: a disk that hangs must not stop the ticks.</summary>
+    /// <summary>Saves on a separate thread, so that a hung disk does not stop the ticks.</summary>
     private void SaveIfDue()
     {
         if (!_saving.IsCompleted || _clocks.State(_boot) is not { } state) return;

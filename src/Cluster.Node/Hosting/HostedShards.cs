@@ -16,15 +16,15 @@ using VoterConfiguration = Cluster.Actors.Shards.Core.Configuration;
 namespace Cluster.Node.Hosting;
 
 /// <summary>
-/// The shards of the node as they outlive an ActorSystem: open replicas, queues, published states, the timer and the threads for
-/// cold reads. Made once, when the topology is known; every ActorSystem gets the same ones.
+/// The shard state that outlives an ActorSystem: open replicas, queues, published states, the timer and the cold-read threads. Created
+/// once, when the topology is known.
 /// </summary>
 internal sealed class HostedShards : NodeShards
 {
-    /// <summary>In the first topology of a cluster every replica is in its first life.</summary>
+    /// <summary>The incarnation of every replica in a cluster's first topology.</summary>
     private const long FirstIncarnation = 1;
 
-    /// <summary>With an archive: so old at most is what it knows of an idle shard.</summary>
+    /// <summary>The maximum age of an idle shard's newest record when archiving is on.</summary>
     private static readonly TimeSpan TimeRecordInterval = TimeSpan.FromSeconds(10);
 
     private readonly NodeStorage _storage;
@@ -38,7 +38,9 @@ internal sealed class HostedShards : NodeShards
     private readonly NodeTransfers _transfers;
     private readonly ConcurrentDictionary<int, LocalShard> _local = [];
 
-    /// <summary>Shards that were replicated here once and have no folder any more. Their incarnation is negative: nothing is missing that anybody counts on.</summary>
+    /// <summary>
+    /// Shards whose replica was removed from this node. Their incarnation is negative, so the missing folder is not data loss.
+    /// </summary>
     private readonly HashSet<int> _vacated;
 
     public HostedShards(NodeStorage storage, ClusterSettings settings, ClusterLineage lineage, int shards, NodeClocks clocks, TimeProvider time)
@@ -104,7 +106,7 @@ internal sealed class HostedShards : NodeShards
         return ShardActor.Props(services, LocalShardOf(shard, topology.BirthOf(shard)));
     }
 
-    /// <summary>Flushes and closes the replicas. No ActorSystem uses them any more.</summary>
+    /// <summary>Flushes and closes the replicas. Call only after the last ActorSystem has ended.</summary>
     public override void Dispose()
     {
         Archive?.FinishAsync().GetAwaiter().GetResult();
@@ -118,7 +120,7 @@ internal sealed class HostedShards : NodeShards
     private string FolderOf(int shard) => Path.Combine(_storage.Folder, ShardFolders.NameOf(shard));
 
     /// <summary>Called by one guardian at a time.</summary>
-    /// <param name="voters">The first ones: what its log begins with.</param>
+    /// <param name="voters">The initial voters of the shard's log.</param>
     private LocalShard LocalShardOf(int shard, ImmutableArray<Guid> voters)
     {
         if (_local.TryGetValue(shard, out var known)) return known;

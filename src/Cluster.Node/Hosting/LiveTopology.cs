@@ -6,8 +6,8 @@ using Cluster.Actors.Topology;
 namespace Cluster.Node.Hosting;
 
 /// <summary>
-/// The topology as HTTP and clients see it: the newest snapshot of the nodes, and what the directory of shards says now. Built when
-/// asked for, at most every few milliseconds, and for every snapshot: who has waited for a newer topology is given it.
+/// The topology shown to HTTP and RESP clients: the latest node snapshot plus the current shard directory. It is built on demand and cached
+/// briefly. A new snapshot invalidates the cache, so a caller that waited for a newer topology gets it.
 /// </summary>
 internal sealed class LiveTopology : ITopologyView
 {
@@ -63,7 +63,7 @@ internal sealed class LiveTopology : ITopologyView
         };
     }
 
-    /// <summary>A node without a replica knows who has one, and no more.</summary>
+    /// <summary>A node without a replica knows only which nodes have one.</summary>
     private static ImmutableArray<ReplicaStatus> Hearsay(ShardMembers members) =>
     [
         .. members.Voters.Select(node => new ReplicaStatus(node, node == members.Leader ? ShardRole.Leader : ShardRole.Follower, node == members.Leader ? ShardState.Leading : ShardState.Replicating, 0, 0)),

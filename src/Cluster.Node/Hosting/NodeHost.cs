@@ -18,15 +18,15 @@ using Microsoft.Extensions.Logging;
 namespace Cluster.Node.Hosting;
 
 /// <summary>
-/// The life of a node's process: data folder → listeners (clients wait) → ActorSystem → topology and shards known →
-/// ready; and the same way back. Storage and listeners live as long as the process, the ActorSystem may be replaced.
+/// A node's lifecycle: data folder → listeners (clients wait) → ActorSystem → topology and shards → ready. Shutdown reverses it. Storage
+/// and listeners last as long as the process. The ActorSystem may be replaced.
 /// </summary>
 internal sealed class NodeHost : INodeHost, IAsyncDisposable
 {
     /// <summary>How long a clean leave may take; the data is safe without it.</summary>
     private static readonly TimeSpan LeaveTimeout = TimeSpan.FromSeconds(8);
 
-    /// <summary>How long the shards of this node may take to get other leaders. Each gives up by itself earlier.</summary>
+    /// <summary>The time allowed for all leadership transfers. Each transfer has its own shorter timeout.</summary>
     private static readonly TimeSpan HandOverTimeout = TimeSpan.FromSeconds(4);
 
     private static readonly TimeSpan LeaderPoll = TimeSpan.FromMilliseconds(5);
@@ -42,7 +42,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
     private readonly TaskCompletionSource<string> _refused = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource<NodeEntry> _ready = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _admission = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    /// <summary>Of everything that shards measure.</summary>
+    /// <summary>The time source for all shard timers.</summary>
     private readonly TimeProvider _time = BootClock.Instance ?? TimeProvider.System;
     private readonly FeatureRange _levels = FeatureRange.OfThisProcess();
     private volatile IActorRef? _guardian;
@@ -77,7 +77,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
     /// <summary>Completes with the node's addresses when it prints its ready line.</summary>
     public Task<NodeEntry> Ready => _ready.Task;
 
-    /// <summary>What clients are told: the announced address, with the port that is really listened on.</summary>
+    /// <summary>The address advertised to clients, with the actual port.</summary>
     private string RespAddress
     {
         get
@@ -90,7 +90,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
 
     private string HttpAddress => $"{_settings.Http.Host}:{_listeners!.HttpPort}";
 
-    /// <summary>A node that was told "0.0.0.0" would ask itself instead of its peer.</summary>
+    /// <summary>A peer given "0.0.0.0" would connect to itself.</summary>
     private string AnnouncedHttpAddress =>
         _settings.Http.Host is "0.0.0.0" or "::" ? $"{_settings.Remoting.Host}:{_listeners!.HttpPort}" : HttpAddress;
 
@@ -136,14 +136,14 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
             _log.LogWarning("cluster.resp.max-clients is lowered to {Clients}: raise the limit of open files (ulimit -n)", clients);
     }
 
-    /// <summary>A node that must not run says so before it listens to anybody.</summary>
+    /// <summary>Fails the start before any port is opened.</summary>
     private void RefuseUnfit(NodeStorage storage)
     {
         var state = new BootstrapFile(storage.Environment.Files, storage.Folder).Load();
         if (state.Refusal(storage.Folder, storage.State.ClusterId, _levels) is { } reason) throw new NodeRefusedException(reason);
     }
 
-    /// <summary>Links that stand stay: whoever has proven a secret once is known.</summary>
+    /// <summary>Reloads the secrets. Authenticated links stay open.</summary>
     private void TakeUpSecrets()
     {
         try
@@ -175,7 +175,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
     {
         _topology.Attach(_node!);
         _log.LogInformation("in cluster {Cluster}: {Nodes} nodes, {Shards} shards, topology {Epoch}", topology.ClusterId, topology.Nodes.Length, topology.ShardCount, topology.Epoch);
-        if (Interlocked.Exchange(ref _started, 1) == 1) return; // a new ActorSystem on the same shards: clients never noticed
+        if (Interlocked.Exchange(ref _started, 1) == 1) return; // only the ActorSystem was replaced
         var prepared = topology.Nodes.Length == 1
             ? Task.CompletedTask // it leads at once
             : Task.Factory.StartNew(FirstLeadership.Prepare, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
@@ -184,7 +184,9 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
 
     void INodeHost.RebuildNeeded(string reason) => _actors!.Rebuild(reason);
 
-    /// <summary>Starts the node's actors in a new ActorSystem. What they share was made with the first one, whose port holds from then on.</summary>
+    /// <summary>
+    /// Starts the node's actors in a new ActorSystem. Their shared context, including the port, is created with the first system.
+    /// </summary>
     private void Populate(ActorSystem system)
     {
         _node ??= CreateContext(((ExtendedActorSystem)system).Provider.DefaultAddress);
@@ -226,7 +228,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         };
     }
 
-    /// <summary>Off the dispatchers; a shard's own recovery begins with its actor.</summary>
+    /// <summary>Runs off the dispatchers. Each shard's recovery starts with its actor.</summary>
     private HostedShards OpenShards(TopologyContent topology)
     {
         _storage!.BelongTo(topology.ClusterId);
@@ -243,8 +245,8 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
 
     private static string HostAndPort(string address) => address[(address.IndexOf('@') + 1)..];
 
-    /// <summary>Runs until asked to stop; returns the exit code of the process.</summary>
-    /// <exception cref="NodeRefusedException">The cluster, or this node's own data, does not let it be what it was told to be.</exception>
+    /// <summary>Runs until asked to stop and returns the exit code.</summary>
+    /// <exception cref="NodeRefusedException">The cluster or the node's own data conflicts with its configuration.</exception>
     public async Task<int> RunAsync(Task stopAsked)
     {
         var first = await Task.WhenAny(stopAsked, _refused.Task).ConfigureAwait(false);
@@ -254,8 +256,8 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
     }
 
     /// <summary>
-    /// The way back: no new clients; other leaders for the shards, while the clients that are here are still served; their connections closed between two
-    /// answers; out of the cluster, shards closed, folder released.
+    /// Shuts down in order: stop accepting clients, transfer leaderships while serving existing clients, close connections between replies,
+    /// leave the cluster, close the shards, unlock the folder.
     /// </summary>
     public async ValueTask DisposeAsync()
     {
@@ -290,8 +292,8 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
     }
 
     /// <summary>
-    /// The shards are known and their actors run: clients may come. Leaders are waited for a little, so that the first commands do not
-    /// have to; without a majority of the cluster there will be none, and the node serves what it can.
+    /// Admits clients once the shard actors run. It waits briefly for leaders so that the first commands need not. Without a majority no
+    /// leader is elected, and the node serves what it can.
     /// </summary>
     private async Task BecomeReadyAsync(NodeShards shards, string remoting, Task prepared)
     {
@@ -308,7 +310,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
             Links = _node!.Links, Archive = shards.Archive, Changes = new ChangeFeed(_node, new SlotClient(shards.Router)), Slots = new SlotManagerClient(_node),
         };
         _admission.TrySetResult();
-        // From here on the other nodes' replicas serve clients that come here; this node is ready when its own are open.
+        // Commands are now forwarded to other nodes' replicas. This node is ready once its own are open.
         while (!_stopping && shards is HostedShards { Opening: > 0 and var opening })
         {
             _health.NotReadyBecause = $"opening {opening} of {shards.Directory.Shards} shards";
@@ -316,7 +318,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         }
 
         while (MayWait() && LeaderlessShards(shards.Directory) > 0) await timer.WaitForNextTickAsync().ConfigureAwait(false);
-        // Others may be stopped as soon as this node says that it is ready: then it gets their shards. A failure costs them time, no more.
+        // Once this node is ready, others may stop and transfer their shards to it. A failed warm-up only costs latency.
         await prepared.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (prepared.Exception is { } failure) _log.LogWarning(failure.GetBaseException(), "what a leader runs could not be compiled beforehand: the first writers of each shard wait for it");
         if (_stopping) return;

@@ -10,15 +10,16 @@ using Microsoft.Extensions.Logging;
 namespace Cluster.Node.Hosting;
 
 /// <summary>
-/// The data folder, held for as long as the process runs: its lock, the node's state file and the writer threads. It outlives every
-/// ActorSystem: a node that was downed closes nothing on disk.
+/// The data folder's lock, the node state file and the writer threads. They outlive every ActorSystem: a downed node closes no files.
 /// </summary>
 internal sealed class NodeStorage : IDisposable
 {
     private readonly DataFolderLock _lock;
     private readonly WriterPool _writers;
 
-    /// <summary>Votes have a thread of their own: two follow each other in every election, and none should stand behind the syncs of all shards of a lane.</summary>
+    /// <summary>
+    /// Votes have a dedicated thread. An election needs two syncs in sequence, and neither should queue behind a lane's log syncs.
+    /// </summary>
     private readonly WriterPool _votes;
 
     private NodeStorage(string folder, DataFolderLock @lock, WriterPool writers, WriterPool votes, StorageEnvironment environment, NodeStateFile state)
@@ -62,7 +63,7 @@ internal sealed class NodeStorage : IDisposable
         }
     }
 
-    /// <summary>Under a new id the node would be no member of its own shards, and would have forgotten its votes.</summary>
+    /// <summary>With a new id the node would not be a member of its own shards and would have forgotten its votes.</summary>
     private static void CheckIdentity(string folder)
     {
         if (new PosixFileLayer().FileExists(Path.Combine(folder, NodeStateFile.FileName)) || ShardFolders.In(folder).Count == 0) return;
@@ -71,7 +72,7 @@ internal sealed class NodeStorage : IDisposable
             + "restore it, or move the folder away and start with an empty one, as a new node");
     }
 
-    /// <summary>A folder that is still being restored has shards that end anywhere.</summary>
+    /// <summary>The shards of a partly restored folder end at arbitrary positions.</summary>
     private static void CheckWhole(string folder, DataFolderLock folderLock)
     {
         try
@@ -85,8 +86,8 @@ internal sealed class NodeStorage : IDisposable
         }
     }
 
-    /// <summary>The folder is one of this cluster from now on. Blocks until that is durable.</summary>
-    /// <exception cref="NodeRefusedException">It is one of another cluster.</exception>
+    /// <summary>Assigns the folder to the cluster and blocks until that is durable.</summary>
+    /// <exception cref="NodeRefusedException">The folder belongs to another cluster.</exception>
     public void BelongTo(Guid cluster)
     {
         if (State.ClusterId == cluster) return;
@@ -101,7 +102,7 @@ internal sealed class NodeStorage : IDisposable
         saved.Task.GetAwaiter().GetResult();
     }
 
-    /// <summary>After the shards were closed.</summary>
+    /// <summary>Call after the shards are closed.</summary>
     public void Dispose()
     {
         Environment.Space?.Dispose();

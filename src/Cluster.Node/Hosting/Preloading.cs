@@ -12,10 +12,10 @@ using Cluster.Storage;
 
 namespace Cluster.Node.Hosting;
 
-/// <summary>Loads on a second core what the start needs later, while the first reads the settings and opens the data folder.</summary>
+/// <summary>Preloads startup code on a second core while the first reads the settings and opens the data folder.</summary>
 internal static class Preloading
 {
-    /// <summary>Nobody waits for it. What fails here fails again where it is needed, and is reported there.</summary>
+    /// <summary>Not awaited. A failure here recurs at the point of use and is reported there.</summary>
     public static void Begin()
     {
         if (Environment.ProcessorCount > 1) _ = Task.Factory.StartNew(Load, TaskCreationOptions.LongRunning);

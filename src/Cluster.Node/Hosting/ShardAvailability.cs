@@ -3,18 +3,18 @@ using Cluster.Actors.Shards;
 
 namespace Cluster.Node.Hosting;
 
-/// <summary>What a node can serve, judged from published state alone: a probe wakes no shard. Any thread.</summary>
+/// <summary>Computes readiness from published state only, so a probe wakes no shard. Thread-safe.</summary>
 internal sealed class ShardAvailability(NodeContext node, ShardDirectory directory)
 {
     private const int NamedShardsMax = 8;
 
-    /// <summary>Commands reach a leader of every shard, also where the local replica is still opening.</summary>
+    /// <summary>Whether every shard's leader is known, even if the local replica is still opening.</summary>
     public bool KnowsAllLeaders => Cells(from: 0).All(cell => LeaderOf(cell) is not null);
 
-    /// <summary>A running replica knows its leader. For the other shards the reports of the nodes count.</summary>
+    /// <summary>The leader according to the running local replica, or else according to the node reports.</summary>
     public Guid? LeaderOf(ShardCell cell) => cell.IsRunning ? cell.Leadership.Leader : ReportedLeader(cell);
 
-    /// <summary>Why the node should get no clients; null if it should.</summary>
+    /// <summary>Why the node is not ready; null if it is.</summary>
     public string? Problem()
     {
         string?[] problems =
@@ -23,14 +23,14 @@ internal sealed class ShardAvailability(NodeContext node, ShardDirectory directo
                 cell => cell.HasLocalReplica && cell.State == ShardState.Fenced),
             Describe("the disk is full or cannot be written", 0, cell => cell is { IsRunning: true, IsDiskFull: true }),
             Describe("writes wait for the archive", 0, cell => cell is { State: ShardState.Leading, WritesStopped: true }),
-            // The last report bridges the moment of a hand-over in which a replica knows no leader.
+            // The last report covers the moment during a leadership transfer when a replica knows no leader.
             Describe("no leader is reachable", 0,
                 cell => (LeaderOf(cell) ?? ReportedLeader(cell)) is not { } leader || IsUnlinked(leader)),
         ];
         return string.Join("; ", problems.OfType<string>()) is { Length: > 0 } text ? text : null;
     }
 
-    /// <summary>Reports travel beside the peer links, and commands on them.</summary>
+    /// <summary>Commands need a peer link, but reports arrive without one.</summary>
     private bool IsUnlinked(Guid leader) => node.Links.All.Any(link => link.Node == leader && !link.Connected);
 
     private Guid? ReportedLeader(ShardCell cell) =>

@@ -11,11 +11,10 @@ internal static class ShardFolders
 
     public static string NameOf(int shard) => shard == ShardId.Meta ? Meta : Prefix + shard.ToString("d4", CultureInfo.InvariantCulture);
 
-    /// <summary>Full paths of those that are there, by name. Folders that were set aside have other names.</summary>
+    /// <summary>The full paths of the shard folders, sorted. Folders that were set aside are excluded.</summary>
     public static IReadOnlyList<string> In(string dataFolder) =>
         [.. Directory.EnumerateDirectories(dataFolder, Prefix + "*").Where(static path => TryParse(Path.GetFileName(path), out _)).Order(StringComparer.Ordinal)];
 
-    /// <summary>Whether a shard's folder has that name.</summary>
     public static bool IsName(string name) => TryParse(name, out _);
 
     private static bool TryParse(string name, out int shard)

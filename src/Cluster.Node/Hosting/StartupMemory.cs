@@ -2,13 +2,13 @@ using System.Runtime.InteropServices;
 
 namespace Cluster.Node.Hosting;
 
-/// <summary>Returns what only the start needed. An idle node would keep it for long. Only for a node with a process of its own.</summary>
+/// <summary>Releases memory that only startup needed, which an idle node would keep for long. Not for embedded nodes.</summary>
 internal static class StartupMemory
 {
     /// <summary>From the ready line until the compiler has freed its scratch memory.</summary>
     public static readonly TimeSpan SettleTime = TimeSpan.FromSeconds(10);
 
-    /// <summary>A node with a larger heap is at work: it needs the memory, and the collection would stop its clients for too long.</summary>
+    /// <summary>A larger heap means a busy node: it needs the memory, and the collection would pause its clients too long.</summary>
     private const long HeapBytesMax = 32 << 20;
 
     public static unsafe void Release()

@@ -2,7 +2,7 @@ using System.Runtime.InteropServices;
 
 namespace Cluster.Node.Hosting;
 
-/// <summary>SIGTERM and Ctrl-C ask for a clean stop. A second one of them ends the process at once.</summary>
+/// <summary>SIGTERM and Ctrl-C request a graceful stop. A second signal ends the process immediately.</summary>
 internal sealed class StopSignals : IDisposable
 {
     private readonly TaskCompletionSource _asked = new(TaskCreationOptions.RunContinuationsAsynchronously);

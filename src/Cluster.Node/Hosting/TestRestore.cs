@@ -12,15 +12,16 @@ using Microsoft.Extensions.Logging;
 namespace Cluster.Node.Hosting;
 
 /// <summary>
-/// Restores the newest state of the archive now and then, as an operator would, and deletes it again: an archive that was never restored from is a hope. The node that leads the meta shard does it. Of an
-/// encrypted archive without an identity the hashes and the chain of digests are compared. What a crash leaves is deleted by the next run, and no node starts on it.
+/// Periodically restores the latest archived state and deletes it again, to prove that the archive is usable. The meta shard's leader runs
+/// it. For an encrypted archive without an identity it checks only hashes and the digest chain. The next run deletes what a crash leaves,
+/// and no node can start on it.
 /// </summary>
 internal sealed class TestRestore : IAsyncDisposable
 {
-    /// <summary>Below the data folder.</summary>
+    /// <summary>Inside the data folder.</summary>
     public const string FolderName = "test-restore";
 
-    /// <summary>Whoever leads the meta shard may change: each node looks so often whether it is due and its own to do.</summary>
+    /// <summary>How often each node checks whether a test is due and whether it leads the meta shard.</summary>
     private static readonly TimeSpan LookInterval = TimeSpan.FromSeconds(10);
 
     private static readonly TimeSpan RetryAfter = TimeSpan.FromHours(1);
@@ -42,7 +43,7 @@ internal sealed class TestRestore : IAsyncDisposable
         _running = Task.Run(RunAsync);
     }
 
-    /// <summary>Null if it is turned off.</summary>
+    /// <summary>Returns null if test restores are disabled.</summary>
     public static TestRestore? Start(ArchiveTarget target, ArchiveRoot root, string dataFolder, Func<bool> isOurs, ILogger log) =>
         target.TestRestoreInterval == TimeSpan.Zero ? null : new TestRestore(target, root, dataFolder, isOurs, log);
 
@@ -68,7 +69,7 @@ internal sealed class TestRestore : IAsyncDisposable
     {
         using var timer = new PeriodicTimer(LookInterval);
 
-        // The first one soon after the start: not knowing is worst.
+        // Run the first test soon after startup.
         long due = TimeProvider.System.GetTimestamp();
         try
         {
@@ -81,7 +82,7 @@ internal sealed class TestRestore : IAsyncDisposable
         }
         catch (OperationCanceledException)
         {
-            // The node stops.
+            // The node is stopping.
         }
     }
 

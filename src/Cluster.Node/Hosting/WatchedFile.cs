@@ -1,6 +1,6 @@
 namespace Cluster.Node.Hosting;
 
-/// <summary>Tells when a file, or one of several that belong together, has another content: looked at every second, since not every file system tells by itself.</summary>
+/// <summary>Reports changes to a group of files. It polls every second, because not every file system sends notifications.</summary>
 internal sealed class WatchedFile : IDisposable
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
@@ -10,8 +10,8 @@ internal sealed class WatchedFile : IDisposable
     private readonly Timer _timer;
     private readonly (DateTime Written, long Length)[] _seen;
 
-    /// <param name="changed">Called on a thread of the pool, once per change, never twice at once; it must not throw.</param>
-    /// <param name="paths">They need not be there all the time.</param>
+    /// <param name="changed">Called on a pool thread once per change, never concurrently. It must not throw.</param>
+    /// <param name="paths">The files, which may be temporarily missing.</param>
     public WatchedFile(Action changed, params string[] paths)
     {
         _paths = paths;
@@ -41,11 +41,11 @@ internal sealed class WatchedFile : IDisposable
         }
         catch (ObjectDisposedException)
         {
-            // The node stops.
+            // The node is stopping.
         }
     }
 
-    /// <summary>Of what a link points to: that is how secrets are mounted.</summary>
+    /// <summary>Follows symbolic links, which mounted secrets use.</summary>
     private static (DateTime Written, long Length) Stamp(string path)
     {
         try

@@ -5,7 +5,7 @@ using Microsoft.AspNetCore.Http;
 
 namespace Cluster.Node.Http;
 
-/// <summary>What the node answers over HTTP: GET and HEAD, but for the replication slots, and POST where something is to be done.</summary>
+/// <summary>Routes HTTP requests. Actions use POST, replication slots have their own methods, and the rest is GET or HEAD.</summary>
 internal sealed class HttpEndpoints(RespServices resp, NodeHealth health, TopologyGatherer topology, SlotsEndpoint slots, ArchiveGatherer archive, HttpGuard guard)
 {
     private static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(30);
@@ -104,8 +104,8 @@ internal sealed class HttpEndpoints(RespServices resp, NodeHealth health, Topolo
     }
 
     /// <summary>
-    /// `?after=EPOCH`: the answer waits until there is a newer topology, half a minute at most, or for the seconds of `&wait=`. A node that is behind never answers with an older one: who has heard
-    /// a higher epoch keeps that. False if a number is none.
+    /// Long poll for `?after=EPOCH`: waits for a newer topology for the `wait` seconds, at most 30. A lagging node never returns an older
+    /// topology, so the caller keeps its higher epoch. Returns false if a number is invalid.
     /// </summary>
     private async Task<bool> WaitAsync(HttpContext context)
     {

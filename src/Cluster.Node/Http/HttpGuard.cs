@@ -6,29 +6,30 @@ using Microsoft.AspNetCore.Http;
 namespace Cluster.Node.Http;
 
 /// <summary>
-/// Who may ask over HTTP: where it listens on more than loopback, whoever shows the shared secret, as a bearer token or as a password. Only the two answers about health are for
-/// everybody: they say nothing, and who asks for them (balancers, kubelets) has no secret.
+/// Authenticates HTTP requests. Beyond loopback the shared secret is required, as a bearer token or password. The two health routes are
+/// open: they reveal nothing, and load balancers and kubelets have no secret.
 /// </summary>
 internal sealed class HttpGuard(SharedSecrets secrets, bool isExposed, BrowserGuard browsers)
 {
     public bool Admits(HttpRequest request) =>
         !isExposed || !secrets.AreNeeded || request.Path.StartsWithSegments("/health", StringComparison.Ordinal) || HasSecret(request.Headers.Authorization.ToString());
 
-    /// <summary>Why a request that may be a foreign page's is refused, with or without the secret; null if it is not.</summary>
+    /// <summary>Why a possible cross-site request is rejected, with or without the secret; null if it is allowed.</summary>
     public string? Forbids(HttpRequest request) =>
         browsers.Refusal(request, secrets.AreNeeded && HasSecret(request.Headers.Authorization.ToString()));
 
     public static void Refuse(HttpResponse response) => response.Headers.WWWAuthenticate = new[] { "Bearer", "Basic realm=\"cluster\"" };
 
     /// <summary>
-    /// What nodes show each other: made out of the secret, which itself would be readable on the way. Whoever reads this on the way can ask over HTTP, and cannot act as a node.
+    /// The token used between nodes, derived from the secret so that the secret is never sent. An eavesdropper could use it for HTTP, but
+    /// not to act as a node.
     /// </summary>
     public static AuthenticationHeaderValue? TokenOf(SharedSecrets secrets) =>
         secrets.AreNeeded ? new AuthenticationHeaderValue("Bearer", Convert.ToHexString(secrets.Prove("http"u8))) : null;
 
     private bool HasSecret(string authorization)
     {
-        // Not by the header's grammar: a secret may hold commas and quotes.
+        // Split by hand: a secret may contain commas and quotes, which the header's grammar forbids.
         if (authorization.Split(' ', 2, StringSplitOptions.TrimEntries) is not [var scheme, { Length: > 0 } shown]) return false;
         if (scheme.Equals("Bearer", StringComparison.OrdinalIgnoreCase)) return secrets.Contain(Encoding.UTF8.GetBytes(shown)) || IsToken(shown);
         if (!scheme.Equals("Basic", StringComparison.OrdinalIgnoreCase)) return false;

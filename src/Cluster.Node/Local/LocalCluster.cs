@@ -3,13 +3,12 @@ using Cluster.Node.CommandLine;
 namespace Cluster.Node.Local;
 
 /// <summary>
-/// Starts the nodes of a plan, passes on what they print (ready lines to stdout, logs with the node's name in front to stderr), and
-/// stops them all when asked. A node that ends by itself is reported and stays down; one that ends before it was
-/// ready ends the cluster, with its own code.
+/// Runs the nodes of a plan and relays their output: ready lines to stdout, and logs to stderr prefixed with the node name. A node that
+/// exits is reported and not restarted. If it exits before it is ready, the cluster stops with its exit code.
 /// </summary>
 internal sealed class LocalCluster(LocalPlan plan, TextWriter output, TextWriter errors) : IAsyncDisposable
 {
-    /// <summary>A node leaves the cluster cleanly in less; then it is killed.</summary>
+    /// <summary>A node that has not stopped by then is killed.</summary>
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(20);
 
     private readonly TextWriter _output = TextWriter.Synchronized(output);

@@ -15,7 +15,7 @@ internal sealed record LocalPlan(ImmutableArray<LocalNode> Nodes)
 {
     private const string SeedNodesKey = "akka.cluster.seed-nodes";
 
-    /// <exception cref="SettingsException">The definitions are wrong; found here, before any process starts.</exception>
+    /// <exception cref="SettingsException">A definition is invalid. No process has been started.</exception>
     public static LocalPlan Create(int nodes, IReadOnlyList<string> definitions, string? dataDir)
     {
         var loaded = SettingsLoader.Load([], definitions, dataDir);
@@ -28,7 +28,7 @@ internal sealed record LocalPlan(ImmutableArray<LocalNode> Nodes)
             string name = "node-" + (i + 1).ToString(CultureInfo.InvariantCulture);
             var arguments = ImmutableArray.CreateBuilder<string>();
             arguments.AddRange("node", "--data", Path.Combine(settings.DataDir, name));
-            // First what local decides unless the user says otherwise, then the user's own, then what must differ per node.
+            // In rising priority: the defaults of `local`, the user's definitions, the per-node values.
             Define(arguments, "cluster.bootstrap-expect", nodes.ToString(CultureInfo.InvariantCulture));
             foreach (string definition in definitions) arguments.AddRange("-D", definition);
             Define(arguments, "cluster.node-name", name);
@@ -54,7 +54,7 @@ internal sealed record LocalPlan(ImmutableArray<LocalNode> Nodes)
         return $"[{string.Join(", ", addresses)}]";
     }
 
-    /// <summary>Ranges that run into each other would make a node fail with a message about a port that nobody has written.</summary>
+    /// <summary>Overlapping ranges would make a node fail on a port that the user never specified.</summary>
     private static void CheckPorts(ClusterSettings settings, int nodes)
     {
         (string Key, int First)[] ranges =

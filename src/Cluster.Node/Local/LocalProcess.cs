@@ -4,8 +4,7 @@ using System.Reflection;
 namespace Cluster.Node.Local;
 
 /// <summary>
-/// A child process: this program again. Its stdin is a pipe that nobody writes to and that the system closes when this
-/// process ends in whatever way; the child watches it.
+/// A child process of this program. Its stdin is an unused pipe that closes whenever the parent exits. The child watches it.
 /// </summary>
 internal sealed class LocalProcess : IDisposable
 {

@@ -6,7 +6,7 @@ internal static partial class NativeSignals
 {
     public const int Terminate = 15;
 
-    /// <summary>A process that is gone already needs no signal, so the result is of no interest.</summary>
+    /// <summary>The result is ignored: a process that has exited needs no signal.</summary>
     public static void Send(int process, int signal) => _ = Kill(process, signal);
 
     [LibraryImport("libc", EntryPoint = "kill")]

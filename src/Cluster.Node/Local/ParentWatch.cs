@@ -1,8 +1,8 @@
 namespace Cluster.Node.Local;
 
 /// <summary>
-/// Ends this process when the one that started it ends, however it ends: reads the pipe on stdin, whose other end only the parent
-/// has. Nothing is left to serve then, so there is no clean leave; the log is written for a stop at any point.
+/// Exits when the parent process ends, which closes the pipe on stdin. There is no graceful leave: nothing is left to serve, and the log
+/// tolerates a stop at any point.
 /// </summary>
 internal static class ParentWatch
 {
@@ -24,7 +24,7 @@ internal static class ParentWatch
         }
         catch (IOException)
         {
-            // A broken pipe says the same.
+            // A broken pipe also means that the parent has ended.
         }
 
         Environment.Exit(CommandLine.ExitCode.Failed);

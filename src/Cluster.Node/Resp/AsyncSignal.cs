@@ -3,8 +3,8 @@ using System.Threading.Tasks.Sources;
 namespace Cluster.Node.Resp;
 
 /// <summary>
-/// An auto-reset event for one waiter, without allocation: any number of <see cref="Set"/> before a wait count as one.
-/// The waiter continues on the thread pool, never on the thread that sets.
+/// An allocation-free auto-reset event for one waiter. Several calls of <see cref="Set"/> before a wait count as one. The waiter resumes on
+/// the thread pool, never inline.
 /// </summary>
 internal sealed class AsyncSignal : IValueTaskSource
 {

@@ -4,7 +4,7 @@ using Cluster.Actors.Shards.Core;
 
 namespace Cluster.Node.Resp;
 
-/// <summary>What a connection has told about itself and asked for. Touched by the connection's reader only.</summary>
+/// <summary>Per-connection client state. Accessed only by the connection's reader.</summary>
 internal sealed class ClientSession(long id, EndPoint? remote, EndPoint? local)
 {
     public long Id { get; } = id;
@@ -15,7 +15,7 @@ internal sealed class ClientSession(long id, EndPoint? remote, EndPoint? local)
 
     public DateTimeOffset Since { get; } = TimeProvider.System.GetUtcNow();
 
-    /// <summary>It has said a password, or needs none.</summary>
+    /// <summary>The client has authenticated, or no password is required.</summary>
     public bool IsKnown { get; set; }
 
     public string Name
@@ -58,16 +58,16 @@ internal sealed class ClientSession(long id, EndPoint? remote, EndPoint? local)
     /// <summary>2, or 3 after HELLO 3.</summary>
     public int Protocol { get; set; } = 2;
 
-    /// <summary>After READONLY: reads are answered from this node's replica, committed but perhaps old.</summary>
+    /// <summary>Set by READONLY: the local replica serves reads, which are committed but may be stale.</summary>
     public bool ReadOnly { get; set; }
 
-    /// <summary>READONLY reads are refused by a replica that may be further behind its leader; zero: they are not.</summary>
+    /// <summary>A replica that may lag by more than this rejects READONLY reads. Zero means no limit.</summary>
     public TimeSpan MaxStaleness { get; set; }
 
-    /// <summary>Of each shard that it has given CLUSTER WAITBOOKMARK a place in, the highest LSN: its reads must not go back behind that. Null: none.</summary>
+    /// <summary>The highest LSN passed to CLUSTER WAITBOOKMARK per shard, or null. Reads must not return an older state.</summary>
     private Dictionary<int, long>? _bookmarks;
 
-    /// <summary>When its writes are answered; default: as configured.</summary>
+    /// <summary>The commit policy of this connection's writes.</summary>
     public WritePolicy Policy { get; set; }
 
     /// <summary>Shards that it has written to, for CLUSTER BOOKMARK; null: none.</summary>
@@ -85,15 +85,15 @@ internal sealed class ClientSession(long id, EndPoint? remote, EndPoint? local)
         _bookmarks[shard] = Math.Max(lsn, BookmarkOf(shard));
     }
 
-    /// <summary>0: none.</summary>
+    /// <summary>Returns 0 if the shard has no bookmark.</summary>
     public long BookmarkOf(int shard) => _bookmarks?.GetValueOrDefault(shard) ?? 0;
 
-    /// <summary>What makes the connection's writes repeatable, when a leader is lost before it has answered.</summary>
+    /// <summary>Makes the connection's writes safe to retry if a leader is lost before it replies.</summary>
     public ConnectionSession Repeatable { get; } = new();
 
-    /// <summary>After CLUSTER SESSION: which write of which session the next write command is. Absent otherwise.</summary>
+    /// <summary>The session and sequence that CLUSTER SESSION assigned to the next write, if any.</summary>
     public NamedWrite NextWrite { get; set; }
 
-    /// <summary>No command is taken any more; the connection closes once what was asked before is answered.</summary>
+    /// <summary>No more commands are accepted. The connection closes after the pending replies.</summary>
     public bool Closing { get; set; }
 }

@@ -1,6 +1,6 @@
 namespace Cluster.Node.Resp;
 
-/// <summary>What the rounds of one connection share. Shards know the connection by this object. Any thread.</summary>
+/// <summary>State shared by one connection's rounds. Shards identify the connection by this object. Thread-safe.</summary>
 internal sealed class ConnectionLane(ClientGuard? guard)
 {
     /// <summary>The node's counter changes in steps of 64 KiB, so small commands never touch it.</summary>

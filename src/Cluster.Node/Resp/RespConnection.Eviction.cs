@@ -1,6 +1,6 @@
 namespace Cluster.Node.Resp;
 
-// What the ClientGuard sees of a connection, and how it ends one.
+// Stall detection and eviction, used by ClientGuard.
 internal sealed partial class RespConnection
 {
     /// <summary>The reader waits for the rest of a command, or for a password.</summary>

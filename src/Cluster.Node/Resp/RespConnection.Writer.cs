@@ -32,7 +32,7 @@ internal sealed partial class RespConnection
             }
             catch (Exception e)
             {
-                // Half a reply may be in the pipe: nothing more can be said on this connection.
+                // A partial reply may be in the pipe, so nothing more can be sent on this connection.
                 _failure = e;
                 round.Drop();
                 Abandon();

@@ -4,13 +4,13 @@ using Cluster.Actors.Shards;
 namespace Cluster.Node.Resp;
 
 /// <summary>
-/// One client. The reader cuts what arrives into rounds of commands and gives each round's batches to the shards; the writer
-/// answers the rounds in order as they complete. Between them a ring of a few rounds: a client that does not read stops
-/// its own writer, then the ring, then its own reader.
+/// One client connection. The reader splits the input into rounds of commands and submits their batches to the shards. The writer sends the
+/// replies of completed rounds in order. A small ring of rounds between them provides backpressure: a client that does not read blocks only
+/// its own writer and reader.
 /// Invariants:
-/// I1 the reader fills ring[tail] only while fewer than the limit are outstanding; the writer empties ring[head].
-/// I2 the connection ends only after every submitted batch came back.
-/// I3 once a chain has ended, no round is submitted until the ring is empty. Only the writer submits then: deferred commands, in order.
+/// I1 The reader fills ring[tail] only while fewer rounds than the limit are outstanding. The writer empties ring[head].
+/// I2 The connection ends only after every submitted batch has completed.
+/// I3 Once a chain has ended, no round is submitted until the ring is empty. Only the writer submits then: deferred commands, in order.
 /// </summary>
 internal sealed partial class RespConnection(RespServices services, ClientSession session, IDuplexPipe transport)
 {
@@ -20,7 +20,7 @@ internal sealed partial class RespConnection(RespServices services, ClientSessio
     private const int RoundCommandsMax = 1024;
     private const int RoundBytesMax = 1024 * 1024;
 
-    /// <summary>Replies of one round, judged by the size of the last ones. A good guess saves shards from deferring commands.</summary>
+    /// <summary>The target reply size of a round, estimated from recent replies. A good estimate avoids deferrals at the shards.</summary>
     private const long RoundReplyBytesAim = 4 * 1024 * 1024;
 
     /// <summary>No round begins while those in the ring hold this much.</summary>
@@ -121,7 +121,7 @@ internal sealed partial class RespConnection(RespServices services, ClientSessio
             services.Metrics.Received(buffer.Length);
             _received.Append(buffer);
             input.AdvanceTo(buffer.End);
-            // Asked to end: what had arrived is still answered.
+            // On shutdown, commands already received still get replies.
             hasEnded = result.IsCompleted || stopping.IsCancellationRequested;
         }
     }
@@ -195,7 +195,7 @@ internal sealed partial class RespConnection(RespServices services, ClientSessio
         return true;
     }
 
-    /// <summary>False if the next command is incomplete, or is no RESP and ends the connection.</summary>
+    /// <summary>Returns false if the next command is incomplete or invalid. An invalid one closes the connection.</summary>
     private bool TryParse()
     {
         if (_hasParsedCommand) return true;

@@ -4,10 +4,10 @@ using Microsoft.Extensions.Logging;
 
 namespace Cluster.Node.Resp;
 
-/// <summary>Kestrel's entry into the Redis protocol.</summary>
+/// <summary>Kestrel's connection handler for RESP.</summary>
 internal sealed class RespConnectionHandler(RespServices services, ILoggerFactory logs) : ConnectionHandler
 {
-    /// <summary>After this the client of a node whose start hangs gets LOADING.</summary>
+    /// <summary>If startup takes longer than this, a waiting client gets LOADING.</summary>
     private static readonly TimeSpan AdmissionWaitMax = TimeSpan.FromSeconds(15);
 
     private readonly ILogger _log = logs.CreateLogger("clients");
@@ -30,7 +30,7 @@ internal sealed class RespConnectionHandler(RespServices services, ILoggerFactor
         }
         catch (Exception e) when (e is IOException or ConnectionAbortedException)
         {
-            // The client is gone; nobody is left to tell.
+            // The client has disconnected.
         }
         finally
         {

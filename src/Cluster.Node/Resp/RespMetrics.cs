@@ -2,7 +2,7 @@ using Cluster.Actors;
 
 namespace Cluster.Node.Resp;
 
-/// <summary>Counters of the client side, since the start of the process. Added to once per round, not per command.</summary>
+/// <summary>Client counters since the process started. Updated once per round, not per command.</summary>
 public sealed class RespMetrics
 {
     private long _connections;
@@ -23,7 +23,7 @@ public sealed class RespMetrics
 
     public long ProtocolErrors => Volatile.Read(ref _protocolErrors);
 
-    /// <summary>Batches that a shard's full queue, or a shard without actor, did not take.</summary>
+    /// <summary>Batches rejected because the shard's queue was full or it had no actor.</summary>
     public long RefusedBatches => Volatile.Read(ref _refusedBatches);
 
     public long RejectedConnections => Volatile.Read(ref _rejectedConnections);

@@ -50,19 +50,18 @@ public sealed class RespServices(Guid nodeId, string nodeName, string version, R
 
     public Routing Routing { get; } = routing;
 
-    /// <summary>When writes of a connection that has asked for nothing else are answered.</summary>
+    /// <summary>The commit policy of new connections.</summary>
     public WritePolicy DefaultPolicy { get; init; } = WritePolicy.Quorum;
 
-    /// <summary>What clients have to say first, if anything.</summary>
+    /// <summary>The client passwords, if any.</summary>
     public SharedSecrets Passwords { get; init; } = new();
 
-    /// <summary>Of the READONLY reads of new connections; zero: any.</summary>
+    /// <summary>The staleness limit of new connections. Zero means no limit.</summary>
     public TimeSpan MaxStaleness { get; init; }
 
-    /// <summary>Of new connections.</summary>
+    /// <summary>The key scope of new connections.</summary>
     public KeyScope KeyScope { get; set; }
 
-    /// <summary>After this long a shard gives up a command.</summary>
     public TimeSpan WriteTimeout { get; init; } = new ShardSettings().WriteTimeout;
 
     public ITopologyView Topology { get; } = topology;
@@ -81,13 +80,13 @@ public sealed class RespServices(Guid nodeId, string nodeName, string version, R
     /// <summary>Null while the shards are not known or not open; commands that need one are answered with <see cref="Loading"/>.</summary>
     public RespBackend? Backend { get => _backend; set => _backend = value; }
 
-    /// <summary>New connections are not read before this completes, so that a short start refuses nobody.</summary>
+    /// <summary>New connections are not read until this completes, so a quick start rejects no client.</summary>
     public Task Admission { get; set; } = Task.CompletedTask;
 
     /// <summary>Why the node does not serve yet: an error text that starts with LOADING.</summary>
     public string Loading { get => _loading; set => _loading = value; }
 
-    /// <summary>A new connection: what it has not asked for otherwise is as this node is configured, wherever its commands are carried out.</summary>
+    /// <summary>Creates a connection's state with this node's defaults. They apply even to commands forwarded to other nodes.</summary>
     internal ClientSession NewSession(EndPoint? remote, EndPoint? local) => new(Interlocked.Increment(ref _lastClientId), remote, local)
         {
             IsKnown = !Passwords.AreNeeded,

@@ -9,14 +9,13 @@ using Level = Microsoft.Extensions.Logging.LogLevel;
 namespace Cluster.Node.Hosting;
 
 /// <summary>
-/// The logger of the ActorSystem, named in reference.conf: passes log events of actors on to the node's log. Without a
-/// <see cref="NodeLogSetup"/> in the system it stays silent.
+/// The Akka logger named in reference.conf. It forwards events to the node's log, or drops them without a <see cref="NodeLogSetup"/>.
 /// </summary>
 public sealed class AkkaLogger : ReceiveActor
 {
     private const string Remoting = "remoting";
 
-    /// <summary>Remoting says these at each attempt to reach a node that is away. The peer links report that once.</summary>
+    /// <summary>Remoting logs these on every attempt to reach an unreachable node. The peer links report that once.</summary>
     private static readonly string[] Routine =
     [
         "Tried to associate with unreachable", "Association with remote system", "No response from remote", "Disassociated",

@@ -33,7 +33,7 @@ internal static class NodeLog
         public ConsoleLoggerOptions CurrentValue { get; } = new()
         {
             LogToStandardErrorThreshold = LogLevel.Trace,
-            // A log that nobody reads must not block the node. The logger says later how many lines it has dropped.
+            // An unread log must not block the node. The logger later reports how many lines it dropped.
             QueueFullMode = ConsoleLoggerQueueFullMode.DropWrite,
             MaxQueueLength = 10_000,
             FormatterName = LineFormatter.FormatterName,

@@ -3,7 +3,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Cluster.Node.Hosting;
 
-/// <summary>Hands the process's log to the logger actor of an ActorSystem.</summary>
+/// <summary>Passes the process's logger factory to the logger actor.</summary>
 public sealed class NodeLogSetup(ILoggerFactory logs) : Setup
 {
     public ILoggerFactory Logs { get; } = logs;

@@ -6,10 +6,10 @@ using Microsoft.Extensions.Logging;
 
 namespace Cluster.Node.Hosting;
 
-/// <summary>What Storage has to tell an operator, as lines of the node's log.</summary>
+/// <summary>Writes storage events to the node's log.</summary>
 internal sealed class StorageLog(ILogger log, TimeProvider time) : IStorageEvents
 {
-    /// <summary>An opening that takes longer says how far it is, and again after each further such time.</summary>
+    /// <summary>The interval between progress lines while a shard opens.</summary>
     private static readonly TimeSpan OpeningInterval = TimeSpan.FromSeconds(3);
 
     private readonly ConcurrentDictionary<string, (long Since, long Told)> _openings = new(StringComparer.Ordinal);

@@ -6,12 +6,12 @@ using Microsoft.Extensions.Options;
 
 namespace Cluster.Node.Hosting;
 
-/// <summary>Where clients connect, as opposed to operators.</summary>
+/// <summary>Distinguishes the RESP endpoint from the HTTP endpoint.</summary>
 internal sealed class ClientEndPoint(IPEndPoint address) : IPEndPoint(address.Address, address.Port);
 
 /// <summary>
-/// Kestrel's sockets, with one more ability: the port of clients can be closed long before the connections are. A node that leaves
-/// serves whom it has until its shards have other leaders, but nobody new. Kestrel closes both in one go.
+/// Kestrel's socket transport, extended so that the client port can close before its connections. A stopping node serves existing clients
+/// until its shards have new leaders. Kestrel alone closes both together.
 /// </summary>
 internal sealed class ClientTransports(ConnectionGate clients, ConnectionGate http, ILoggerFactory logs) : IConnectionListenerFactory
 {
@@ -19,7 +19,7 @@ internal sealed class ClientTransports(ConnectionGate clients, ConnectionGate ht
 
     public async ValueTask<IConnectionListener> BindAsync(EndPoint endpoint, CancellationToken cancellationToken = default)
     {
-        // A client's connection never blocks, so it can run on the thread that has received or that has its reply.
+        // A client connection never blocks, so it can run inline on the thread that received its input or produced its reply.
         var options = endpoint is ClientEndPoint
             ? new SocketTransportOptions { UnsafePreferInlineScheduling = true, WaitForDataBeforeAllocatingBuffer = false }
             : new SocketTransportOptions();
@@ -29,6 +29,6 @@ internal sealed class ClientTransports(ConnectionGate clients, ConnectionGate ht
         return (endpoint is ClientEndPoint ? clients : http).Limit(listener);
     }
 
-    /// <summary>Kestrel finds its listener at its end, as after an unbinding of its own.</summary>
+    /// <summary>Kestrel sees the listener end, as if it had unbound it itself.</summary>
     public ValueTask StopAcceptingAsync() => _clients?.UnbindAsync() ?? ValueTask.CompletedTask;
 }

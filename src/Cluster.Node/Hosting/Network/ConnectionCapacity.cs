@@ -2,7 +2,7 @@ using System.Runtime.InteropServices;
 
 namespace Cluster.Node.Hosting;
 
-/// <summary>How many connections the two ports take, so that storage and peers always find a file descriptor.</summary>
+/// <summary>The connection limits of both ports, chosen to leave file descriptors for storage and peers.</summary>
 internal readonly partial record struct ConnectionCapacity(int Clients, int Http)
 {
     private const int HttpMax = 1024;

@@ -19,7 +19,7 @@ internal sealed class ConnectionGate(int connectionsMax, byte[] refusal, RespMet
 
     public IConnectionListener Limit(IConnectionListener listener) => new Listener(this, listener);
 
-    /// <summary>The port's first middleware. It frees the connection's place once its socket is closed.</summary>
+    /// <summary>The port's first middleware. It stops counting the connection once its socket is closed.</summary>
     public ConnectionDelegate Wrap(ConnectionDelegate next) => async connection =>
     {
         try

@@ -7,8 +7,8 @@ using Microsoft.Extensions.Logging;
 namespace Cluster.Node.Hosting;
 
 /// <summary>
-/// This node's certificate for remoting, out of its files, which are read anew when they change: <see cref="Renewed"/> says when there is another valid one. What cannot be read, or is not
-/// valid, leaves the former in use, with one line in the log. Any thread.
+/// The node's TLS certificate, reloaded when its files change. <see cref="Renewed"/> fires for each new valid certificate. An unreadable or
+/// invalid one is logged, and the previous one stays in use. Thread-safe.
 /// </summary>
 internal sealed class NodeCertificate : IDisposable
 {
@@ -37,7 +37,7 @@ internal sealed class NodeCertificate : IDisposable
         _log = log;
         _chain = Load(files, mayHaveExpired);
 
-        // The two are never replaced at the same moment: what does not fit together yet is looked at again once the other has come.
+        // The two files are not replaced atomically. A mismatched pair is retried when the other file changes.
         _watch = files.Key.Length > 0 ? new WatchedFile(TakeUp, files.Certificate, files.Key) : new WatchedFile(TakeUp, files.Certificate);
         _expiry = new Timer(_ => TellExpiry(), null, TimeSpan.Zero, CheckEvery);
     }
@@ -65,7 +65,7 @@ internal sealed class NodeCertificate : IDisposable
         {
             var renewed = Load(_files, mayHaveExpired: false);
             if (ThumbprintsOf(renewed).SequenceEqual(ThumbprintsOf(_chain))) return;
-            _chain = renewed; // the former is still shown by connections that are being made
+            _chain = renewed; // handshakes in progress still use the previous one
             _log.LogInformation("the certificate {File} was renewed: valid until {NotAfter:u}", _files.Certificate, NotAfter);
             Renewed?.Invoke();
         }

@@ -8,7 +8,7 @@ using Cluster.Storage.Archive.Upload;
 
 namespace Cluster.Node.Http;
 
-/// <summary>How a node's archiving goes on, as JSON. Its fields are a contract: fields may be added, none changed.</summary>
+/// <summary>A node's archive status as JSON. Fields may be added but never changed.</summary>
 internal static class ArchiveJson
 {
     public static void Write(RespServices resp, IBufferWriter<byte> to)
@@ -42,7 +42,9 @@ internal static class ArchiveJson
         json.WriteEndObject();
     }
 
-    /// <summary>off, starting, excluded, failing, behind (it looks for its place, needs a snapshot, or a shard has a problem) or archiving.</summary>
+    /// <summary>
+    /// off, starting, excluded, failing, behind (a shard is finding its position, needs a snapshot or has a problem) or archiving.
+    /// </summary>
     public static string StateOf(NodeArchive? archive, ArchiveReport report) =>
         archive is null ? "off"
         : report.IsExcluded ? "excluded"

@@ -5,7 +5,7 @@ using Cluster.Storage.Archive.Layout;
 
 namespace Cluster.Node.Http;
 
-/// <summary>How a node's archiving goes on, in the form of INFO: a line per field, and one per shard.</summary>
+/// <summary>A node's archive status in INFO format: one line per field and per shard.</summary>
 internal static class ArchiveText
 {
     public static string Write(NodeArchive? archive)

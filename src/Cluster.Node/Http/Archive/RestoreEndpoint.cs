@@ -14,9 +14,10 @@ using Microsoft.AspNetCore.Http;
 namespace Cluster.Node.Http;
 
 /// <summary>
-/// <c>GET /api/archive/points</c>: to which moments the cluster's archive can be restored; <c>GET /api/archive/plan?time=T</c> (or <c>lsn=SHARD:LSN</c>, <c>only-shard=on</c>): what a restore would read.
-/// These read the archive's small objects for each answer; <c>GET /api/archive/verify</c> reads all of it, and answers when it has. One request at a time of either kind.
-/// Each takes <c>generation=N</c>. Without it a moment is planned in the generation that was current then, all else in the node's own.
+/// <c>GET /api/archive/points</c> lists the restore points.
+/// <c>GET /api/archive/plan?time=T</c> (or <c>lsn=SHARD:LSN</c>, <c>only-shard=on</c>) shows what a restore would read.
+/// Both read the archive's small objects on every request. <c>GET /api/archive/verify</c> reads the whole archive. One request of each kind
+/// runs at a time. Each takes <c>generation=N</c>. The default is the generation current at the target time, or else the node's own.
 /// </summary>
 internal sealed class RestoreEndpoint(ArchiveTarget target, ArchiveRoot root, TestRestore? test)
 {
@@ -33,7 +34,7 @@ internal sealed class RestoreEndpoint(ArchiveTarget target, ArchiveRoot root, Te
 
     public TestRestore? Test => test;
 
-    /// <summary>Returns the status of the answer.</summary>
+    /// <summary>Returns the HTTP status.</summary>
     public async Task<int> WriteAsync(HttpRequest request, ArrayBufferWriter<byte> body, CancellationToken cancellation)
     {
         var gate = request.Path.Value == VerifyPath ? _oneVerification : _one;
@@ -76,7 +77,7 @@ internal sealed class RestoreEndpoint(ArchiveTarget target, ArchiveRoot root, Te
 
                 var catalog = await ArchiveCatalog.ReadAsync(store, chosen, Retries, cancellation).ConfigureAwait(false);
 
-                // Which record a moment is lies in the records: without an identity the plan does without.
+                // Mapping a time to a record requires reading records. Without an identity the plan is approximate.
                 var planning = new RestorePlanning(store, catalog, target.TestRestoreIdentities, Retries);
                 var plan = await planning.PlanAsync(wanted, target.Recipients.Count == 0 || target.TestRestoreIdentities.Count > 0, cancellation).ConfigureAwait(false);
                 Write(body, writer =>
@@ -105,7 +106,7 @@ internal sealed class RestoreEndpoint(ArchiveTarget target, ArchiveRoot root, Te
         }
     }
 
-    /// <summary>The one that is named, or else all up to the node's own, ascending.</summary>
+    /// <summary>The requested generation, or else all up to the node's own, ascending.</summary>
     private async Task<List<ArchiveRoot>> GenerationsAsync(IObjectStore store, string? named, CancellationToken cancellation)
     {
         var found = root.Generation == 0 ? [] : await ArchiveRoots.FindAsync(store, root.Prefix, cancellation).ConfigureAwait(false);

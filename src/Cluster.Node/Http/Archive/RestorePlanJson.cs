@@ -4,7 +4,9 @@ using Cluster.Storage.Archive.Verify;
 
 namespace Cluster.Node.Http;
 
-/// <summary>Restore plans and what became of them, as HTTP and the command line tell them. Times are µs since 1970, shard −1 is the meta shard.</summary>
+/// <summary>
+/// Restore plans and results as JSON, for HTTP and the command line. Times are µs since 1970. Shard −1 is the meta shard.
+/// </summary>
 internal static class RestorePlanJson
 {
     public static void Write(Utf8JsonWriter writer, RestoreRequest request, RestorePlan plan, IReadOnlyList<ArchiveFinding> damage)

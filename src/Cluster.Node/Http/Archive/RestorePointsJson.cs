@@ -3,7 +3,7 @@ using Cluster.Storage.Archive.Restore;
 
 namespace Cluster.Node.Http;
 
-/// <summary>Restore points as HTTP and the command line tell them. Times are µs since 1970, shard −1 is the meta shard.</summary>
+/// <summary>Restore points as JSON, for HTTP and the command line. Times are µs since 1970. Shard −1 is the meta shard.</summary>
 internal static class RestorePointsJson
 {
     public static void Write(Utf8JsonWriter writer, RestorePoints points)
@@ -53,7 +53,7 @@ internal static class RestorePointsJson
         writer.WriteEndArray();
     }
 
-    /// <summary>Nothing if there is no moment that all shards can be restored to.</summary>
+    /// <summary>Writes nothing if the shards have no common restore point.</summary>
     public static void WriteRange(Utf8JsonWriter writer, RestoreRange? range)
     {
         if (range is not { IsEmpty: false } possible) return;

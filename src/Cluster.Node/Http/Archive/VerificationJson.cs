@@ -3,7 +3,7 @@ using Cluster.Storage.Archive.Verify;
 
 namespace Cluster.Node.Http;
 
-/// <summary>What a verification has found, as HTTP and the command line tell it.</summary>
+/// <summary>Verification results as JSON, for HTTP and the command line.</summary>
 internal static class VerificationJson
 {
     public static void Write(Utf8JsonWriter writer, ArchiveRoot root, ArchiveVerification found)

@@ -3,7 +3,7 @@ using Cluster.Storage.Archive.Upload;
 
 namespace Cluster.Node.Http;
 
-/// <summary>Metrics of the archiver. Of shards only those that this node leads have samples.</summary>
+/// <summary>Archiver metrics. Only shards that this node leads have samples.</summary>
 internal static class ArchiveMetrics
 {
     public static void Write(PrometheusWriter to, NodeArchive archive)

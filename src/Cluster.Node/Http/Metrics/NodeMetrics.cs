@@ -5,7 +5,7 @@ using Cluster.Storage.Files;
 
 namespace Cluster.Node.Http;
 
-/// <summary>The metrics of a node, gathered when they are asked for.</summary>
+/// <summary>A node's metrics, collected on each scrape.</summary>
 internal static class NodeMetrics
 {
     public static void Write(PrometheusWriter to, RespServices resp, NodeHealth health)

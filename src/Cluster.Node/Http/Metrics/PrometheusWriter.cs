@@ -6,8 +6,7 @@ using Cluster.Storage;
 namespace Cluster.Node.Http;
 
 /// <summary>
-/// Writes the Prometheus text format, version 0.0.4. A metric is begun once with its help and type; then come its samples, with
-/// at most two labels each.
+/// Writes the Prometheus text format 0.0.4. Each metric has one help and type header, then samples with at most two labels.
 /// </summary>
 internal sealed class PrometheusWriter(IBufferWriter<byte> to)
 {

@@ -6,8 +6,7 @@ using Cluster.Node.Resp;
 namespace Cluster.Node.Http;
 
 /// <summary>
-/// The registry of replicas, the shards' histories and the links as metrics. Of the replicas of a shard only its leader reports, so that a
-/// sum or maximum over all nodes counts each once.
+/// Metrics of replicas, shard events and peer links. Only a shard's leader reports its replicas, so aggregates count each once.
 /// </summary>
 internal static class ReplicationMetrics
 {
@@ -20,7 +19,6 @@ internal static class ReplicationMetrics
         Links(to, backend.Links, topology);
     }
 
-    /// <summary>A node's name; its id if the topology does not list it.</summary>
     private static void Shards(PrometheusWriter to, ShardDirectory directory, TopologyView topology)
     {
         PerShard(to.Counter("cluster_shard_elections_total", "Elections that this node has won."), directory, cell => cell.Counters.Elections);

@@ -3,7 +3,7 @@ using Cluster.Actors.Shards;
 
 namespace Cluster.Node.Http;
 
-/// <summary>How replicas came back from the log or by whole copies, in /metrics and in /replication.</summary>
+/// <summary>Partial and full resync figures for /metrics and /replication.</summary>
 internal static class ResyncMetrics
 {
     public static void Write(PrometheusWriter to, ShardDirectory directory)

@@ -3,7 +3,7 @@ using Cluster.Actors.Slots;
 
 namespace Cluster.Node.Http;
 
-/// <summary>Replication slots as metrics. Of a shard's slots only its leader reports, so that each counts once.</summary>
+/// <summary>Replication slot metrics. Only a shard's leader reports them, so each slot counts once.</summary>
 internal static class SlotMetrics
 {
     public static void Write(PrometheusWriter to, ShardDirectory directory, Guid self)

@@ -7,12 +7,12 @@ using Cluster.Storage;
 
 namespace Cluster.Node.Http;
 
-/// <summary>A change as one line of JSON (docs/operations.md). Its fields are a contract: fields may be added, none changed.</summary>
+/// <summary>A change as one line of JSON (docs/operations.md). Fields may be added but never changed.</summary>
 internal static class ChangeJson
 {
     private static readonly JsonWriterOptions Options = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
-    /// <summary>Of a key or value. Escaping makes it up to six times as long.</summary>
+    /// <summary>The chunk size for keys and values. Escaping can make a chunk six times as long.</summary>
     private const int SegmentBytes = 24 << 10;
 
     /// <param name="drain">Empties <paramref name="to"/> within a long line, so that the line is never in memory whole.</param>
@@ -38,7 +38,7 @@ internal static class ChangeJson
         to.Write("\n"u8);
     }
 
-    /// <summary>Everything up to there has been told.</summary>
+    /// <summary>Writes a marker that all changes up to the LSN have been sent.</summary>
     public static void WriteUpTo(ArrayBufferWriter<byte> to, int shard, Lsn lsn)
     {
         using (var json = new Utf8JsonWriter(to))
@@ -64,7 +64,7 @@ internal static class ChangeJson
         to.Write("\n"u8);
     }
 
-    /// <summary>As text if the bytes are some.</summary>
+    /// <summary>Writes valid UTF-8 as text, and anything else as Base64.</summary>
     private static async ValueTask TextAsync(Utf8JsonWriter json, string field, string base64, ReadOnlyMemory<byte> bytes, Func<Task> drain)
     {
         bool isText = Utf8.IsValid(bytes.Span);

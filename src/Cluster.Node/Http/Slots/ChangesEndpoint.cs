@@ -9,14 +9,15 @@ using Microsoft.AspNetCore.Http;
 namespace Cluster.Node.Http;
 
 /// <summary>
-/// GET /api/changes/SLOT?shard=N: committed changes from that replication slot on, one JSON object per line, until the reader leaves. He confirms by advancing the slot, and begins there when he comes back, at
-/// any node. Nothing is read before the bytes of the piece before it have gone to his connection.
+/// GET /api/changes/SLOT?shard=N streams committed changes from the slot's position, one JSON object per line. The consumer acknowledges by
+/// advancing the slot, and resumes from there on any node. The next chunk is read only after the previous one has been written to the
+/// connection.
 /// </summary>
 internal sealed class ChangesEndpoint(RespServices resp)
 {
     public const string Path = "/api/changes/";
 
-    /// <summary>A larger value is only named; its reader gets it by its key, or by ?maxValue.</summary>
+    /// <summary>Larger values are omitted. The consumer can read the key or raise ?maxValue.</summary>
     private const int ValueBytesMax = 1 << 20;
 
     private const int FlushBytes = 64 << 10;
@@ -73,7 +74,7 @@ internal sealed class ChangesEndpoint(RespServices resp)
                     if (lines.WrittenCount >= FlushBytes) await send().ConfigureAwait(false);
                 }
 
-                // So that a reader of a quiet shard knows that he has everything, and can confirm records that changed no key.
+                // Lets the consumer of an idle shard see that it is caught up, and acknowledge records that changed no key.
                 ChangeJson.WriteUpTo(lines, shard, records.Last);
                 await send().ConfigureAwait(false);
             }
@@ -92,7 +93,7 @@ internal sealed class ChangesEndpoint(RespServices resp)
         }
         catch (Exception e) when (e is OperationCanceledException or IOException)
         {
-            // The reader has left, or this node does.
+            // The consumer disconnected, or the node is stopping.
         }
     }
 
@@ -117,7 +118,7 @@ internal sealed class ChangesEndpoint(RespServices resp)
         lines.ResetWrittenCount();
     }
 
-    /// <summary>Of a node that has a replica.</summary>
+    /// <summary>The HTTP address of a node that has a replica of the shard.</summary>
     private string? Elsewhere(int shard)
     {
         var topology = resp.Topology.Current;

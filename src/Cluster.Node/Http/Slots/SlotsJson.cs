@@ -6,10 +6,10 @@ using Cluster.Actors.Topology;
 
 namespace Cluster.Node.Http;
 
-/// <summary>The document of /api/slots. Its fields are a contract: fields may be added, none changed (docs/operations.md).</summary>
+/// <summary>The /api/slots document (docs/operations.md). Fields may be added but never changed.</summary>
 internal static class SlotsJson
 {
-    /// <param name="leads">This node's knowledge is the leader's.</param>
+    /// <param name="leads">Whether this node leads the shard.</param>
     public static void Shard(Utf8JsonWriter json, ShardCell cell, bool leads, TopologyView topology)
     {
         json.WriteStartObject();
@@ -83,7 +83,7 @@ internal static class SlotsJson
         json.WriteEndObject();
     }
 
-    /// <summary>Below 0: there is none.</summary>
+    /// <summary>Writes null for a negative value, which means no limit.</summary>
     private static void Limit(Utf8JsonWriter json, string field, long value)
     {
         if (value < 0) json.WriteNull(field);

@@ -4,7 +4,7 @@ using Cluster.Actors.Topology;
 
 namespace Cluster.Node.Http;
 
-/// <summary>The document of /api/status. Its fields are a contract: fields may be added, none changed.</summary>
+/// <summary>The /api/status document. Fields may be added but never changed.</summary>
 internal sealed record ClusterStatus(ClusterStatus.NodeRow[] Nodes, ClusterStatus.ShardRow[] Shards, string[] Alarms)
 {
     public static readonly JsonSerializerOptions Json = new(JsonSerializerDefaults.Web)

@@ -5,7 +5,7 @@ using Cluster.Node.Resp;
 
 namespace Cluster.Node.Http;
 
-/// <summary>What an operator has to look at on this node now, one line each.</summary>
+/// <summary>This node's active alarms, one line each.</summary>
 internal static class NodeAlarms
 {
     private const int ShardsListedMax = 8;

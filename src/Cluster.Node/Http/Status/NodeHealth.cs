@@ -4,12 +4,12 @@ using Cluster.Storage.Log;
 
 namespace Cluster.Node.Http;
 
-/// <summary>Whether the node should get clients, and if not, why.</summary>
+/// <summary>Whether the node is ready, and if not, why.</summary>
 public sealed class NodeHealth
 {
     private volatile string? _notReadyBecause = "starting";
 
-    /// <summary>Null until the shards are known, and where nothing is archived.</summary>
+    /// <summary>Null until the shards are known, or if archiving is off.</summary>
     internal RestoreEndpoint? Restore { get; set; }
 
     /// <summary>Null until the shards are known.</summary>
@@ -18,7 +18,7 @@ public sealed class NodeHealth
     /// <summary>Null = ready. The host sets it while the node starts or stops; in between the shards decide.</summary>
     public string? NotReadyBecause { get => _notReadyBecause ?? Shards?.Problem(); set => _notReadyBecause = value; }
 
-    /// <summary>Of remoting; null without one of our settings.</summary>
+    /// <summary>The cluster.tls certificate, or null.</summary>
     internal NodeCertificate? Certificate { get; set; }
 
     internal SpaceGuard? Space { get; set; }

@@ -8,8 +8,8 @@ using Cluster.Node.Resp;
 namespace Cluster.Node.Http;
 
 /// <summary>
-/// The document of /replication: the registry of replicas as this node knows it. Its fields are a contract: fields may be added, none changed.
-/// For a shard that this node leads it is complete; of the others it says what each replica told last (docs/operations.md).
+/// The /replication document: this node's replica registry (docs/operations.md). Fields may be added but never changed. It is complete for
+/// shards that this node leads. For others it has each replica's last report.
 /// </summary>
 internal static class ReplicationJson
 {
@@ -97,7 +97,7 @@ internal static class ReplicationJson
         else json.WriteNull(field);
     }
 
-    /// <summary>Below 0: not known.</summary>
+    /// <summary>Writes null for a negative value, which means unknown.</summary>
     private static void Seconds(Utf8JsonWriter json, string field, long micros)
     {
         if (micros < 0) json.WriteNull(field);

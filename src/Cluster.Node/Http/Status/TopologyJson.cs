@@ -8,8 +8,7 @@ using Cluster.Node.Resp;
 namespace Cluster.Node.Http;
 
 /// <summary>
-/// The document of /api/topology. Its fields are a contract: fields may be added, none changed. Nodes are named by their
-/// names; a replica on a node that the topology does not list appears under its id.
+/// The /api/topology document. Fields may be added but never changed. Nodes appear by name, or by id if not in the topology.
 /// </summary>
 internal static class TopologyJson
 {
@@ -94,7 +93,7 @@ internal static class TopologyJson
         json.WriteEndObject();
     }
 
-    /// <summary>The document of another node; unknown fields are passed over.</summary>
+    /// <summary>Parses another node's document, ignoring unknown fields.</summary>
     public static TopologyView Read(JsonElement json)
     {
         var nodes = ImmutableArray.CreateBuilder<NodeView>();
@@ -132,7 +131,7 @@ internal static class TopologyJson
 
     private static string Text(JsonElement element, string field) => element.GetProperty(field).GetString() ?? "";
 
-    // In the order of the enumerations' values.
+    // Indexed by enum value.
     private static readonly string[] Statuses = ["joining", "up", "unreachable", "leaving", "down"];
     private static readonly string[] Roles = ["follower", "leader", "learner"];
     private static readonly string[] States = ["recovering", "catching-up", "replicating", "leading", "fenced", "stopping"];

@@ -2,7 +2,7 @@ using Cluster.Node.Http;
 
 namespace Cluster.Node.Resp;
 
-/// <summary>CLUSTER ARCHIVE STATUS | SNAPSHOT: of the shards that this node leads. `cluster archive status` asks all nodes.</summary>
+/// <summary>CLUSTER ARCHIVE STATUS | SNAPSHOT, for the shards that this node leads. `cluster archive status` covers all nodes.</summary>
 internal static class ArchiveCommands
 {
     public static void Archive(CommandRouter router, CommandArguments arguments)

@@ -5,8 +5,8 @@ using Cluster.Actors.Shards;
 namespace Cluster.Node.Resp;
 
 /// <summary>
-/// CLUSTER BOOKMARK: the place in each shard that this connection has written to, `shard:lsn:term,…`, behind all its writes. CLUSTER WAITBOOKMARK
-/// bookmark [ms]: until the replicas on the node that is asked show it; then READONLY reads there see those writes.
+/// CLUSTER BOOKMARK returns `shard:lsn:term,…`: a position after all of this connection's writes in each shard it wrote to.
+/// CLUSTER WAITBOOKMARK bookmark [ms] waits until the local replicas reach it. READONLY reads then see those writes.
 /// </summary>
 internal static class BookmarkCommands
 {
@@ -47,7 +47,7 @@ internal static class BookmarkCommands
             return;
         }
 
-        // All of it is understood before any of it is waited for.
+        // Validate the whole bookmark before waiting for any part.
         for (var rest = arguments[2]; rest.Length > 0;)
         {
             if (TryTake(ref rest, out int shard, out _, out _) && shard < backend.Router.Shards) continue;
@@ -70,7 +70,7 @@ internal static class BookmarkCommands
         }
 
         round.EndAllOk();
-        // Reads of a pipeline behind it are evaluated meanwhile: who needs it before a read waits for its answer.
+        // Pipelined reads do not wait for the bookmark. A client must await the reply before a read that depends on it.
     }
 
     private static bool TryTake(ref ReadOnlySpan<byte> rest, out int shard, out long lsn, out long term)

@@ -3,9 +3,7 @@ using Cluster.Actors.Shards;
 
 namespace Cluster.Node.Resp;
 
-/// <summary>
-/// A key that a connection watches. The token comes with the reply to its WATCH, on the connection's writer; the reader takes no command before that.
-/// </summary>
+/// <summary>A watched key. The connection's writer sets the token from the WATCH reply. The reader accepts no command until then.</summary>
 internal sealed class WatchedKey(byte[] key)
 {
     public byte[] Key => key;
@@ -13,7 +11,7 @@ internal sealed class WatchedKey(byte[] key)
     public WatchToken Token { get; set; } = WatchToken.Unknown;
 }
 
-/// <summary>What a connection has said since MULTI and WATCH. Touched by the connection's reader only, but for the tokens.</summary>
+/// <summary>A connection's queued commands and watched keys. Except for the tokens, only the connection's reader accesses it.</summary>
 internal sealed class ClientTransaction
 {
     /// <summary>Bytes of the commands between MULTI and EXEC, with the watched keys.</summary>
@@ -22,7 +20,7 @@ internal sealed class ClientTransaction
     private const int CommandsMax = 64 * 1024;
     private const int WatchesMax = 1024;
 
-    /// <summary>Of all commands together. An argument costs memory at EXEC even if it is empty.</summary>
+    /// <summary>The total over all queued commands. Even an empty argument costs memory at EXEC.</summary>
     private const int ArgumentsMax = RespLimits.ArgumentsMax;
 
     private const int KeptEntriesMax = 1024;
@@ -39,7 +37,7 @@ internal sealed class ClientTransaction
     /// <summary>After MULTI: commands are queued.</summary>
     public bool IsOpen { get; set; }
 
-    /// <summary>A command could not be queued: EXEC will refuse.</summary>
+    /// <summary>A command could not be queued, so EXEC will abort.</summary>
     public bool IsBroken { get; set; }
 
     /// <summary>For redirects: the shard of the first key after MULTI.</summary>
@@ -70,7 +68,7 @@ internal sealed class ClientTransaction
         HasFailedWatch = false;
     }
 
-    /// <summary>False if it would become too large.</summary>
+    /// <summary>Returns false if the transaction would become too large.</summary>
     public bool TryQueue(CommandSpec spec, CommandArguments arguments)
     {
         int length = BytesOf(arguments);

@@ -6,7 +6,7 @@ using Cluster.Actors.Topology;
 namespace Cluster.Node.Resp;
 
 /// <summary>
-/// CLUSTER POLICY: when the writes of this connection are answered. CLUSTER TRANSFER: who leads a shard; it goes to the shard's leader like a write, from any node.
+/// CLUSTER POLICY sets the connection's commit policy. CLUSTER TRANSFER moves a shard's leadership and is routed like a write.
 /// </summary>
 internal static class ClusterAdministration
 {
@@ -51,7 +51,7 @@ internal static class ClusterAdministration
         router.Ok();
     }
 
-    /// <summary>The shard that an argument names; says what was expected if there is none.</summary>
+    /// <summary>Parses a shard number. Replies with an error and returns false if it is invalid.</summary>
     internal static bool TryShard(CommandRouter router, string text, out int shard)
     {
         shard = -1;
@@ -66,7 +66,7 @@ internal static class ClusterAdministration
         return false;
     }
 
-    /// <summary>The arguments of a command on a shard and a node; false if it was answered with what is wrong.</summary>
+    /// <summary>Parses a shard and a node. Replies with an error and returns false if they are invalid.</summary>
     internal static bool TryShardAndNode(CommandRouter router, CommandArguments arguments, out int shard, out NodeView node)
     {
         (shard, node) = (0, null!);

@@ -31,7 +31,7 @@ internal static class ClusterCommands
         router.Round.EndLocal(from);
     }
 
-    /// <summary>Redis node ids are 40 hexadecimal digits, and some clients count them.</summary>
+    /// <summary>Redis node ids have 40 hexadecimal digits, and some clients check the length.</summary>
     public static string NodeIdText(Guid node) => node.ToString("N") + "00000000";
 
     public static int ShardsLed(RespServices services)

@@ -6,8 +6,8 @@ using Cluster.Actors.Topology;
 namespace Cluster.Node.Resp;
 
 /// <summary>
-/// Orders to the cluster: CLUSTER DRAIN node [CANCEL], REPLACE node, FORGET node, ADDVOTER and REMOVEVOTER shard node, REBALANCE, REPLICAS n, LEVEL RAISE. Each is answered when the
-/// topology says so, committed; what follows from it CLUSTER PLACEMENT and CLUSTER LEVEL show.
+/// CLUSTER DRAIN node [CANCEL], REPLACE node, FORGET node, ADDVOTER and REMOVEVOTER shard node, REBALANCE, REPLICAS n and LEVEL RAISE. Each
+/// replies once the topology change is committed. CLUSTER PLACEMENT and CLUSTER LEVEL show the progress.
 /// </summary>
 internal static class ClusterOrders
 {
@@ -26,7 +26,7 @@ internal static class ClusterOrders
         return true;
     }
 
-    /// <summary>By name, or by the id as CLUSTER NODES writes it or with dashes.</summary>
+    /// <summary>Finds a node by name or by id, in CLUSTER NODES format or with dashes.</summary>
     private static NodeView? Find(TopologyView topology, string text)
     {
         foreach (var node in topology.Nodes)
@@ -81,7 +81,7 @@ internal static class ClusterOrders
         router.Round.AddSingle(batch, ClusterOrder.AddTo(router.Round.Batch(batch), verb, node, argument));
     }
 
-    /// <summary>PLACEMENT [node]: one line per node, or of that one, then one for all: fields by name, so that scripts can read them.</summary>
+    /// <summary>PLACEMENT [node]: one line per node, then a summary line. The key=value fields are meant for scripts.</summary>
     private static void Placement(CommandRouter router, CommandArguments arguments)
     {
         NodeView? only = null;
@@ -100,7 +100,9 @@ internal static class ClusterOrders
         Answer(router, text);
     }
 
-    /// <summary>LEVEL: what each node can, then what the cluster is at. LEVEL RAISE: to the highest that all of them can.</summary>
+    /// <summary>
+    /// LEVEL lists each node's supported levels and the cluster's level. LEVEL RAISE raises it to the highest that all support.
+    /// </summary>
     private static void Level(CommandRouter router, CommandArguments arguments)
     {
         if (arguments.Count == 3 && arguments.Is(2, "RAISE"u8))

@@ -4,9 +4,8 @@ using Cluster.Actors.Shards;
 namespace Cluster.Node.Resp;
 
 /// <summary>
-/// CLUSTER SESSION NEW → a session id (32 hexadecimal digits). CLUSTER SESSION id sequence → OK, and the next write command of this connection is that write of that
-/// session: applied at most once, however often it is sent, through whichever node; each time it is answered as the first time. Sequences count from 1, per session
-/// and shard.
+/// CLUSTER SESSION NEW returns a session id of 32 hexadecimal digits. CLUSTER SESSION id sequence names the connection's next write. That
+/// write is applied at most once, through any node, and every retry gets the original reply. Sequences start at 1 per session and shard.
 /// </summary>
 internal static class ClusterSession
 {

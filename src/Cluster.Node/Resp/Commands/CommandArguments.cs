@@ -10,10 +10,10 @@ internal readonly ref struct CommandArguments(ReadOnlySpan<byte> data, ReadOnlyS
 
     public ReadOnlySpan<byte> this[int index] => _data.Slice(_ranges[index].Start, _ranges[index].Length);
 
-    /// <summary>Compares without regard to case; <paramref name="word"/> is ASCII.</summary>
+    /// <summary>Compares case-insensitively. <paramref name="word"/> must be ASCII.</summary>
     public bool Is(int index, ReadOnlySpan<byte> word) => System.Text.Ascii.EqualsIgnoreCase(this[index], word);
 
-    /// <summary>For messages to the client: printable, and not the whole of a large value.</summary>
+    /// <summary>A printable, truncated form of the argument for error messages.</summary>
     public string Text(int index) => Printable(this[index], 128);
 
     private static string Printable(ReadOnlySpan<byte> bytes, int most)

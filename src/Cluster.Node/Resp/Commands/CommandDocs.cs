@@ -1,6 +1,6 @@
 namespace Cluster.Node.Resp;
 
-/// <summary>COMMAND DOCS [name …]: one line about each command, in the form that redis-cli reads for its help. Every line of <see cref="CommandTable"/> has one here.</summary>
+/// <summary>COMMAND DOCS [name …]: the summaries that redis-cli shows as help. Every <see cref="CommandTable"/> entry needs one.</summary>
 internal static class CommandDocs
 {
     private const string Connection = "connection", Server = "server", Generic = "generic", Strings = "string", Transactions = "transactions", Cluster = "cluster";

@@ -1,6 +1,6 @@
 namespace Cluster.Node.Resp;
 
-// MOVED names a node only if that node will take the command. Otherwise a client would go in a circle.
+// MOVED names a node only if that node will accept the command. Otherwise clients would be redirected in a loop.
 internal sealed partial class CommandRouter
 {
     /// <summary>A client that lists keys node by node needs a current slot map, and most refresh theirs only after MOVED.</summary>
@@ -14,7 +14,7 @@ internal sealed partial class CommandRouter
     /// </summary>
     public bool Redirected(ReadOnlySpan<byte> key, bool read)
     {
-        // The keys of a transaction were judged when its commands were queued.
+        // A transaction's keys were checked when its commands were queued.
         if (!Redirects || _collecting) return false;
         int slot = HashSlot.Of(key);
         var cell = Backend!.Directory[HashSlot.ToShard(slot, Backend.Router.Shards)];

@@ -3,19 +3,18 @@ using Cluster.Actors.Shards;
 namespace Cluster.Node.Resp;
 
 /// <summary>
-/// The write that follows CLUSTER SESSION: alone in a batch, which bears the name that the client gave it.
-/// Shards keep the order of a connection's writes by their sequences, which say nothing about writes of another session. So this one is under way alone: it begins when all before it is
-/// answered, and nothing behind it begins before it is.
+/// The write after CLUSTER SESSION gets its own batch, which carries the client's session and sequence. Shards order writes by sequence
+/// only within a session. So this write starts after all earlier replies, and later commands wait for its reply.
 /// </summary>
 internal sealed partial class CommandRouter
 {
     private NamedWrite _named;
     private int _namedBatch = None;
 
-    /// <summary>The command that is executed now has a name.</summary>
+    /// <summary>Whether CLUSTER SESSION named the current command.</summary>
     public bool IsNamed => _named.IsPresent;
 
-    /// <summary>The command that begins now takes the name, if the client has given one.</summary>
+    /// <summary>Assigns the pending session and sequence, if any, to the current command.</summary>
     public void BeginNamed()
     {
         _named = session.NextWrite;

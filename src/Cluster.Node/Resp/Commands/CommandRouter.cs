@@ -4,16 +4,16 @@ using Cluster.Actors.Shards;
 namespace Cluster.Node.Resp;
 
 /// <summary>
-/// Takes one command after the other of a connection and puts it where it belongs: an answer at once, or entries in the
-/// round's batches, one batch per shard (and one more per shard for reads in READONLY mode).
+/// Routes a connection's commands. Each gets an immediate reply or entries in the round's batches. There is one batch per shard, plus one
+/// for READONLY reads.
 /// </summary>
 internal sealed partial class CommandRouter(RespServices services, ClientSession session)
 {
     private const int None = -1;
 
     /// <summary>
-    /// A batch is one write of the connection's session: its replies must fit what is kept of one, and with the rounds that may wait a connection has at
-    /// most 64 of them unanswered at a shard (R11).
+    /// A batch is one write of the connection's session. Its replies must fit in a session entry, and a connection may have at most 64
+    /// outstanding batches per shard over all its rounds (R11).
     /// </summary>
     private const int BatchCommandsMax = 128;
 
@@ -21,7 +21,7 @@ internal sealed partial class CommandRouter(RespServices services, ClientSession
     private int[] _batchOf = [];
     private ReplyRound _round = null!;
 
-    // While the commands of a transaction are collected: the shard that they belong to, None before the first key.
+    // Set while a transaction's commands are collected. Its shard is None before the first key.
     private bool _collecting;
     private int _collectedShard;
     private bool _collectedMore;
@@ -77,7 +77,8 @@ internal sealed partial class CommandRouter(RespServices services, ClientSession
     }
 
     /// <summary>
-    /// Puts the queued commands into a round of their own through their handlers. False if their keys are of several shards; <paramref name="shard"/> is -1 if there is no key.
+    /// Runs the queued commands' handlers into a nested round. Returns false if the keys span shards. <paramref name="shard"/> is -1 if
+    /// there is no key.
     /// </summary>
     public bool Collect(ClientTransaction transaction, ReplyRound commands, out int shard)
     {
@@ -137,7 +138,7 @@ internal sealed partial class CommandRouter(RespServices services, ClientSession
 
     public void Ok() => Local("+OK\r\n"u8);
 
-    /// <summary>A reply that is known already, as RESP.</summary>
+    /// <summary>Adds an immediate, RESP-encoded reply.</summary>
     public void Local(ReadOnlySpan<byte> resp)
     {
         int from = _round.LocalLength;
@@ -178,18 +179,19 @@ internal sealed partial class CommandRouter(RespServices services, ClientSession
     }
 
     /// <summary>
-    /// Whether this node's replica can say what it has. One that waits for a new copy cannot: who has waited for a bookmark is served by the shard's leader meanwhile.
+    /// Whether the local replica has a valid position. While it waits for a resync, the leader serves bookmark clients instead.
     /// </summary>
     public bool KnowsItsPlace(int shard) => Backend!.Directory[shard] is { IsStale: false } cell && Serves(cell);
 
     /// <summary>
-    /// Whether this node's replica has what the connection has waited for. One that was made anew since, or was while the leader answered in its place, may not have it yet.
+    /// Whether the local replica has reached the connection's bookmark. It may not have if it was re-created since, or if the leader served
+    /// the wait in its place.
     /// </summary>
     private bool ShowsBookmark(int shard) => session.BookmarkOf(shard) is var lsn && (lsn == 0 || (Backend!.Directory[shard] is var cell && Serves(cell) && cell.CommitLsn >= lsn));
 
     private static bool Serves(ShardCell cell) => cell is { HasLocalReplica: true, State: ShardState.CatchingUp or ShardState.Replicating or ShardState.Leading };
 
-    /// <summary>The batch for the key's shard; false if the command is answered with the way to another node.</summary>
+    /// <summary>Finds the batch for the key's shard. Returns false if the command was redirected.</summary>
     public bool TryBatchFor(ReadOnlySpan<byte> key, bool read, out int batch)
     {
         batch = None;
@@ -206,7 +208,7 @@ internal sealed partial class CommandRouter(RespServices services, ClientSession
         _round.AddSingle(batch, _round.Batch(batch).Add(kind, key, value, flags));
     }
 
-    /// <summary>As <see cref="Single"/>; the value begins with that number.</summary>
+    /// <summary>Like <see cref="Single"/>, with the number prefixed to the value.</summary>
     public void SingleWithNumber(CommandKind kind, ReadOnlySpan<byte> key, long number, ReadOnlySpan<byte> value = default, CommandFlags flags = CommandFlags.None)
     {
         if (!TryBatchFor(key, !Command.Writes(kind), out int batch)) return;

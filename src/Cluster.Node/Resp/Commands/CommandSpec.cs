@@ -2,7 +2,7 @@ using System.Text;
 
 namespace Cluster.Node.Resp;
 
-/// <summary>What may be said of a command without running it; shown by COMMAND.</summary>
+/// <summary>The static properties of a command, as shown by COMMAND.</summary>
 [Flags]
 internal enum CommandTraits
 {
@@ -12,7 +12,7 @@ internal enum CommandTraits
     Fast = 4,
     Admin = 8,
 
-    /// <summary>Answered while the node does not serve yet.</summary>
+    /// <summary>Allowed while the node is still loading.</summary>
     Loading = 16,
 
     /// <summary>Refused between MULTI and EXEC: it concerns the connection itself, or every shard.</summary>
@@ -21,7 +21,7 @@ internal enum CommandTraits
     /// <summary>Takes effect at once between MULTI and EXEC.</summary>
     EndsQueueing = 64,
 
-    /// <summary>For clients that have not said their password yet.</summary>
+    /// <summary>Allowed before authentication.</summary>
     NoAuth = 128,
 }
 

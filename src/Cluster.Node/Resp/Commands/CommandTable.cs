@@ -3,8 +3,7 @@ using System.Text;
 namespace Cluster.Node.Resp;
 
 /// <summary>
-/// All commands, in one place. A new one is a line here and a handler; COMMAND, arity errors and the LOADING rule follow
-/// from the line.
+/// The table of all commands. COMMAND, arity errors and the LOADING rule derive from it. A new command needs an entry and a handler.
 /// </summary>
 internal static class CommandTable
 {

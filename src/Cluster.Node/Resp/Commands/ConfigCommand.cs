@@ -3,7 +3,7 @@ using Cluster.Actors.Shards;
 
 namespace Cluster.Node.Resp;
 
-/// <summary>CONFIG: the Redis settings that clients look at, with the values that are true here.</summary>
+/// <summary>CONFIG: the Redis settings that clients read, with values that describe this server.</summary>
 internal static class ConfigCommand
 {
     public static void Config(CommandRouter router, CommandArguments arguments)

@@ -96,12 +96,12 @@ internal static class ConnectionCommands
         router.Ok();
     }
 
-    /// <summary>Answers what is wrong. A client that is known stays so.</summary>
+    /// <summary>Replies with an error if the credentials are wrong. An authenticated client stays authenticated.</summary>
     private static bool IsPassword(CommandRouter router, ReadOnlySpan<byte> user, ReadOnlySpan<byte> password)
     {
         var passwords = router.Services.Passwords;
 
-        // Both are looked at in any case: the time says nothing about which was wrong.
+        // Always check both, so that timing does not reveal which was wrong.
         if ((!passwords.AreNeeded || passwords.Contain(password)) & user.SequenceEqual("default"u8)) return true;
         router.Fail("WRONGPASS invalid username-password pair or user is disabled."u8);
         return false;

@@ -2,7 +2,7 @@ using Cluster.Actors.Shards;
 
 namespace Cluster.Node.Resp;
 
-/// <summary>Commands on when a key expires.</summary>
+/// <summary>Commands that read or change a key's expiry.</summary>
 internal static class ExpiryCommands
 {
     public static void Expire(CommandRouter router, CommandArguments arguments) => Expire(router, arguments, ExpiryUnit.Seconds, "expire");
@@ -47,7 +47,7 @@ internal static class ExpiryCommands
         else if ((flags & ordered) == ordered) router.Fail("ERR GT and LT options at the same time are not compatible"u8);
         else if (!StringCommands.TryInteger(router, arguments, 2, out long given))
         {
-            // Answered.
+            // The error reply is already written.
         }
         else if (!ExpiryTimes.TryConvert(given, unit, out long at)) router.Fail($"ERR invalid expire time in '{name}' command");
         else router.SingleWithNumber(CommandKind.Expire, arguments[1], at, default, flags);

@@ -1,6 +1,5 @@
 namespace Cluster.Node.Resp;
 
-/// <summary>How a client gives a time.</summary>
 internal enum ExpiryUnit
 {
     Seconds,
@@ -10,12 +9,12 @@ internal enum ExpiryUnit
 }
 
 /// <summary>
-/// Times of clients, ms as Redis judges them, as commands to shards carry them: µs since 1970 or, negative, from the leader's now on.
-/// What Redis accepts and µs cannot hold becomes the latest time there is (the year 294,000).
+/// Validates client times as Redis does and converts them for shards: µs since 1970 or, if negative, relative to the leader's clock. A time
+/// that Redis accepts but that overflows µs is clamped to the maximum (the year 294,000).
 /// </summary>
 internal static class ExpiryTimes
 {
-    /// <summary>Over since 1970: whatever gets it is deleted.</summary>
+    /// <summary>A time in 1970. A key with this expiry is deleted.</summary>
     private const long Past = 1;
 
     /// <summary>EX, PX, EXAT or PXAT.</summary>
@@ -30,7 +29,7 @@ internal static class ExpiryTimes
         return true;
     }
 
-    /// <summary>A time above zero. False if the command is answered with an error.</summary>
+    /// <summary>Reads a positive time. Replies with an error and returns false if it is invalid.</summary>
     public static bool TryRead(CommandRouter router, CommandArguments arguments, int index, ExpiryUnit unit, string command, out long at)
     {
         at = 0;
@@ -40,7 +39,7 @@ internal static class ExpiryTimes
         return false;
     }
 
-    /// <summary>Any time; one that is over deletes the key. False if it overflows as Redis counts.</summary>
+    /// <summary>Converts any time; a past one deletes the key. Returns false where Redis reports an overflow.</summary>
     public static bool TryConvert(long given, ExpiryUnit unit, out long at)
     {
         at = 0;

@@ -4,7 +4,7 @@ using Cluster.Actors.Shards;
 
 namespace Cluster.Node.Resp;
 
-/// <summary>INFO [section …]: the lines that clients and people look for.</summary>
+/// <summary>INFO [section …].</summary>
 internal static class InfoCommand
 {
     /// <summary>The Redis whose behaviour clients may expect; the node's own version has its own line.</summary>
@@ -135,7 +135,7 @@ internal static class InfoCommand
         }
     }
 
-    /// <summary>From the replicas on this node: INFO has to answer also without a majority.</summary>
+    /// <summary>Uses the local replicas, because INFO must work without a majority.</summary>
     private static void Keyspace(CommandRouter router, Action<string, object> line)
     {
         if (router.Backend is not { Directory: var directory }) return;

@@ -3,7 +3,7 @@ using Cluster.Actors.Shards;
 namespace Cluster.Node.Resp;
 
 /// <summary>
-/// Commands on keys. One on several keys is split by shard (DESIGN C2): one entry per key, put together again by the round.
+/// Key commands. A multi-key command is split by shard (DESIGN C2) into one entry per key, and the round combines the replies.
 /// </summary>
 internal static class KeyCommands
 {
@@ -24,7 +24,7 @@ internal static class KeyCommands
         if (PerKey(router, arguments, CommandKind.Get, read: true)) router.Round.EndArray();
     }
 
-    /// <summary>MSET key value [key value …]: one atomic record, hence of one shard.</summary>
+    /// <summary>MSET key value [key value …] is one atomic record, so all keys must be in one shard.</summary>
     public static void SetMany(CommandRouter router, CommandArguments arguments)
     {
         if (arguments.Count % 2 == 0)
@@ -56,7 +56,7 @@ internal static class KeyCommands
         router.Round.EndSum();
     }
 
-    /// <summary>FLUSHALL [ASYNC | SYNC]: one record per shard, whatever is in it, so both are the same.</summary>
+    /// <summary>FLUSHALL [ASYNC | SYNC] writes one record per shard whatever its size, so both modes are the same.</summary>
     public static void FlushAll(CommandRouter router, CommandArguments arguments)
     {
         if (arguments.Count > 2 || (arguments.Count == 2 && !arguments.Is(1, "ASYNC"u8) && !arguments.Is(1, "SYNC"u8)))

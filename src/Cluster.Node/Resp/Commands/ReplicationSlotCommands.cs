@@ -5,7 +5,7 @@ using Cluster.Actors.Slots;
 namespace Cluster.Node.Resp;
 
 /// <summary>
-/// CLUSTER REPLSLOT: what a shard keeps its log for. CREATE, ADVANCE and DROP go to the shard's leader like a write, from any node; LIST says what this node's replicas know.
+/// CLUSTER REPLSLOT manages replication slots. CREATE, ADVANCE and DROP are routed like writes. LIST reads the local replicas.
 /// </summary>
 internal static class ReplicationSlotCommands
 {
@@ -68,7 +68,7 @@ internal static class ReplicationSlotCommands
         router.Round.AddSingle(batch, router.Round.Batch(batch).Add(CommandKind.ReplicationSlot, arguments[4], value));
     }
 
-    /// <summary>Per slot a map of fields; those of /api/slots.</summary>
+    /// <summary>Replies with one map per slot, with the fields of /api/slots.</summary>
     private static void List(CommandRouter router, CommandArguments arguments)
     {
         int only = -1;

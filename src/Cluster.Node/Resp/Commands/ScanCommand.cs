@@ -4,8 +4,8 @@ using Cluster.Actors.Shards;
 namespace Cluster.Node.Resp;
 
 /// <summary>
-/// SCAN cursor [MATCH pattern] [COUNT count] [TYPE type]: the committed keys of one shard after the other. A key that is there from the first call to the last is told at
-/// least once, also if leaders change meanwhile.
+/// SCAN cursor [MATCH pattern] [COUNT count] [TYPE type] iterates over committed keys, shard by shard. A key that exists throughout is
+/// returned at least once, even across leader changes.
 /// </summary>
 internal static class ScanCommand
 {

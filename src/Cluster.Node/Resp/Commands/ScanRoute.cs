@@ -16,7 +16,7 @@ internal readonly struct ScanRoute(CommandRouter router)
 
     private ShardDirectory Directory => router.Backend!.Directory;
 
-    /// <summary>Where this step reads, and where the scan goes on once that shard is finished.</summary>
+    /// <summary>The cursor for this step, and the one to continue from when its shard is finished.</summary>
     public (ScanCursor At, ScanCursor AfterShard) From(ScanCursor given)
     {
         var at = given == default ? First() : given;

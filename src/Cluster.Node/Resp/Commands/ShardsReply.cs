@@ -3,7 +3,9 @@ using Cluster.Actors.Topology;
 
 namespace Cluster.Node.Resp;
 
-/// <summary>CLUSTER SHARDS: per shard its slots and all its replicas, also those that clients should not read from: `loading` gets a copy, `fail` is away.</summary>
+/// <summary>
+/// CLUSTER SHARDS lists each shard's hash slots and all replicas, including resyncing (`loading`) and unreachable (`fail`) ones.
+/// </summary>
 internal static class ShardsReply
 {
     public static void Write(ref RespOutput output, TopologyView topology)

@@ -4,8 +4,8 @@ using Cluster.Actors.Shards;
 namespace Cluster.Node.Resp;
 
 /// <summary>
-/// CLUSTER STALENESS [key]: how old READONLY reads on this node are, of the key's shard or of all. CLUSTER MAXSTALENESS [milliseconds | off]: this connection's READONLY
-/// reads are refused by a replica that may be further behind its leader.
+/// CLUSTER STALENESS [key] returns how stale READONLY reads on this node are, for the key's shard or for all.
+/// CLUSTER MAXSTALENESS [milliseconds | off] makes replicas that may lag further reject this connection's READONLY reads.
 /// </summary>
 internal static class StalenessCommands
 {

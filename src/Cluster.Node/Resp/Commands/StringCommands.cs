@@ -2,10 +2,9 @@ using Cluster.Actors.Shards;
 
 namespace Cluster.Node.Resp;
 
-/// <summary>Commands on one key's value. Arguments are judged here, as Redis judges them; what the key holds is judged by its shard's leader.</summary>
+/// <summary>String commands. Arguments are validated here as Redis does. The shard's leader validates the stored value.</summary>
 internal static class StringCommands
 {
-    /// <summary>As Redis, whatever the limit of a value here.</summary>
     private const string NotAnInteger = "ERR value is not an integer or out of range";
 
     /// <summary>SET key value [NX | XX] [GET] [EX seconds | PX ms | EXAT seconds | PXAT ms | KEEPTTL], the options in any order.</summary>
@@ -118,7 +117,7 @@ internal static class StringCommands
         else router.SingleWithNumber(CommandKind.SetRange, arguments[1], offset, arguments[3]);
     }
 
-    /// <summary>False if the argument is not an integer as Redis takes them; the command is answered then.</summary>
+    /// <summary>Parses an integer by Redis's rules. Replies with an error and returns false if it is invalid.</summary>
     public static bool TryInteger(CommandRouter router, CommandArguments arguments, int index, out long value)
     {
         if (StrictInteger.TryParse(arguments[index], out value)) return true;

@@ -17,7 +17,7 @@ internal static class Subcommands
         _ => [],
     };
 
-    /// <summary>Answers what the command's handler has not recognized.</summary>
+    /// <summary>Replies to HELP or to an unknown subcommand.</summary>
     public static void HelpOrRefuse(ref RespOutput output, string command, CommandArguments arguments)
     {
         string name = command.ToUpperInvariant();

@@ -3,8 +3,8 @@ using Cluster.Actors.Shards;
 namespace Cluster.Node.Resp;
 
 /// <summary>
-/// MULTI, EXEC, DISCARD, WATCH, UNWATCH. Commands are queued here as they came; at EXEC each goes through its handler into a round of its own, whose one batch travels
-/// to the shard as one command (<see cref="CommandKind.Transaction"/>) and comes back as one reply.
+/// MULTI, EXEC, DISCARD, WATCH and UNWATCH. Commands are queued unparsed. EXEC runs their handlers into a nested round, whose batch goes to
+/// the shard as one <see cref="CommandKind.Transaction"/> command with one reply.
 /// </summary>
 internal static class TransactionCommands
 {
@@ -30,7 +30,7 @@ internal static class TransactionCommands
         }
 
         transaction.Reset();
-        // The write that had a name does not take place.
+        // The session write is discarded too.
         router.Session.NextWrite = default;
         router.Ok();
     }
@@ -42,7 +42,7 @@ internal static class TransactionCommands
         router.Ok();
     }
 
-    /// <summary>WATCH key [key …]. What follows on the connection waits for the reply: EXEC has to send it along.</summary>
+    /// <summary>WATCH key [key …]. Later commands wait for the reply, because EXEC must send its tokens.</summary>
     public static void Watch(CommandRouter router, CommandArguments arguments)
     {
         var transaction = router.Transaction ??= new ClientTransaction();
@@ -144,7 +144,7 @@ internal static class TransactionCommands
         int index = router.BatchFor(shard, read: false);
         var batch = round.Batch(index);
         int before = batch.ArgumentBytes;
-        // With a name it counts as a write whatever it does: its answer is kept.
+        // A named transaction always counts as a write, so that its reply is stored.
         int command = batch.BeginTransaction(transaction.Watches.Count, nested?.HasWrite == true || router.IsNamed);
         foreach (var watched in transaction.Watches) batch.AddWatch(watched.Key, watched.Token);
         batch.EndTransaction(nested);

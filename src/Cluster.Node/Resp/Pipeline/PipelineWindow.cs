@@ -7,7 +7,7 @@ namespace Cluster.Node.Resp;
 /// </summary>
 internal sealed class PipelineWindow(TimeSpan timeout)
 {
-    /// <summary>What a command costs beside its arguments.</summary>
+    /// <summary>The fixed cost of a command, in addition to its arguments.</summary>
     public const long CommandBytes = 64;
 
     public const long BytesMin = 8 << 10;

@@ -4,7 +4,7 @@ using Cluster.Actors.Shards;
 
 namespace Cluster.Node.Resp;
 
-// SCAN: what a shard has told, with the cursor that names the next look.
+// SCAN replies: the shard's keys and the cursor for the next call.
 internal sealed partial class ReplyRound
 {
     private const int ScanHeaderBytes = 8;

@@ -52,7 +52,7 @@ internal sealed partial class ReplyRound
             if (!hasFailed) await StreamOneAsync(sink, part).ConfigureAwait(false);
             else
             {
-                // Nobody wants this value any more: it must not be resumed with the commands after it.
+                // This value is no longer needed and must not be resumed with the later commands.
                 _batches[part.Batch].SetNil(part.Index);
                 FreeIfLast(part);
             }

@@ -3,7 +3,7 @@ using Cluster.Actors.Shards;
 
 namespace Cluster.Node.Resp;
 
-// Transactions: the commands of one are a round within the round, answered by the one reply of the shard.
+// A transaction's commands form a nested round, completed by a single reply from the shard.
 internal sealed partial class ReplyRound
 {
     private const int NestedPooledMax = 256;
@@ -14,7 +14,7 @@ internal sealed partial class ReplyRound
     private readonly List<WatchedKey> _watches = [];
     private long _nestedLocalBytes;
 
-    /// <summary>The connection takes no further command before this round, and all before it, is answered.</summary>
+    /// <summary>The connection accepts no further command until this round and all earlier ones have their replies.</summary>
     public bool WaitsForAnswers { get; private set; }
 
     /// <summary>A round that is never submitted: its batch, if it has one, is only written into another one.</summary>
@@ -42,7 +42,7 @@ internal sealed partial class ReplyRound
 
     public void EndWatches() => EndParts(PlanKind.Watches);
 
-    /// <summary>The replies of a transaction of which no command needs a shard.</summary>
+    /// <summary>Adds the replies of a transaction that needs no shard.</summary>
     public void AddNested(ReplyRound commands)
     {
         _nested.Add(commands);

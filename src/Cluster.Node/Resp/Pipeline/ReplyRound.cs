@@ -5,11 +5,11 @@ using Cluster.Actors.Shards.Core;
 namespace Cluster.Node.Resp;
 
 /// <summary>
-/// The commands of one read of a connection: which batches they went into, and how the reply to each is put together, in order.
-/// Filled by the connection's reader, completed by shards, written by the connection's writer; then used again.
+/// The commands from one socket read: their batches, and how to assemble each reply in order. The connection's reader fills a round, shards
+/// complete it, and the writer sends it. It is then reused.
 /// Invariants:
-/// I1 after <see cref="Submit"/> only the counters are touched until <see cref="IsComplete"/>.
-/// I2 every batch of the round is released in <see cref="Write"/> or <see cref="Drop"/>, exactly one of which is called.
+/// I1 After <see cref="Submit"/> only the counters are accessed until <see cref="IsComplete"/>.
+/// I2 Exactly one of <see cref="Write"/> and <see cref="Drop"/> is called, and it releases every batch.
 /// </summary>
 internal sealed partial class ReplyRound(ConnectionLane lane) : IBatchOwner
 {
@@ -76,16 +76,16 @@ internal sealed partial class ReplyRound(ConnectionLane lane) : IBatchOwner
     /// <summary>Memory of a submitted round: its commands and the replies that have come.</summary>
     public long HeldBytes => Volatile.Read(ref _heldBytes);
 
-    /// <summary>Of a complete round, before it is written.</summary>
+    /// <summary>Valid once the round is complete and until it is written.</summary>
     public long ReplyBytes => HeldBytes - ArgumentBytes;
 
-    /// <summary>What the round counts for in the <see cref="PipelineWindow"/>.</summary>
+    /// <summary>The round's cost in the <see cref="PipelineWindow"/>.</summary>
     public long Cost => ArgumentBytes + _plans.Count * PipelineWindow.CommandBytes;
 
     /// <summary>The cost that the connection had in flight when it submitted this round, the round included.</summary>
     public long CostInFlight { get; set; }
 
-    /// <summary>Of a complete round: how long its shards took.</summary>
+    /// <summary>How long the shards took. Valid once the round is complete.</summary>
     public long Millis => _completedAt - _submittedAt;
 
     public bool IsComplete => Volatile.Read(ref _pending) == 0;
@@ -96,7 +96,7 @@ internal sealed partial class ReplyRound(ConnectionLane lane) : IBatchOwner
         Protocol = protocol;
         Sealed = false;
         ArgumentBytes = 0;
-        _pending = 1; // the reader's own, given up by Submit
+        _pending = 1; // the reader's reference, released by Submit
     }
 
     /// <summary>The state of the connection changes with this command: what follows belongs to the next round.</summary>
@@ -121,7 +121,7 @@ internal sealed partial class ReplyRound(ConnectionLane lane) : IBatchOwner
 
     public RespOutput BeginLocal() => new(_local, Protocol);
 
-    /// <summary>For a reply in another version than that of the round.</summary>
+    /// <summary>Begins a reply in a protocol version other than the round's.</summary>
     public RespOutput BeginLocal(int protocol) => new(_local, protocol);
 
     public int LocalLength => _local.WrittenCount;
@@ -243,7 +243,7 @@ internal sealed partial class ReplyRound(ConnectionLane lane) : IBatchOwner
         }
     }
 
-    /// <summary>Of a complete round: a shard has failed a command for another reason than a mistake in it.</summary>
+    /// <summary>Whether a shard failed a command for a reason other than a client error. Valid once the round is complete.</summary>
     public bool HasUnserved()
     {
         foreach (var batch in _batches)
@@ -252,7 +252,7 @@ internal sealed partial class ReplyRound(ConnectionLane lane) : IBatchOwner
         return false;
     }
 
-    /// <summary>Releases what the round holds; nobody is there to read the replies.</summary>
+    /// <summary>Releases the round without writing its replies.</summary>
     public void Drop()
     {
         foreach (var batch in _batches) batch.Release();
@@ -326,8 +326,8 @@ internal sealed partial class ReplyRound(ConnectionLane lane) : IBatchOwner
     }
 
     /// <summary>
-    /// A command over several shards fails as a whole. An unknown part makes all of it unknown; so does a write that was applied
-    /// by some shards and refused by others, for a definite error would say that nothing was appended.
+    /// A multi-shard command fails as a whole. Its outcome is unknown if any part is unknown. It is also unknown if only some shards
+    /// applied a write, because a definite error promises that nothing was appended.
     /// </summary>
     private bool WriteFailure(ref RespOutput output, ReadOnlySpan<Part> parts, PlanKind kind)
     {

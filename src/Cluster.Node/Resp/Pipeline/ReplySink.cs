@@ -3,7 +3,7 @@ using System.IO.Pipelines;
 
 namespace Cluster.Node.Resp;
 
-/// <summary>The way to a client. Large replies pass in slices, so the transport never holds a second copy of one.</summary>
+/// <summary>The output to a client. Large replies are written in slices, so the transport never holds a full second copy.</summary>
 internal sealed class ReplySink(PipeWriter output, RespMetrics metrics)
 {
     public const int SliceBytes = 256 << 10;

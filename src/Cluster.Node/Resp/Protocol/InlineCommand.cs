@@ -1,8 +1,8 @@
 namespace Cluster.Node.Resp;
 
 /// <summary>
-/// A command typed as a line: words between blanks, "…" with the escapes \n \r \t \b \a \xHH, '…' with \' only. The text is
-/// rewritten in place: what it means is never longer than how it was written.
+/// Parses an inline command: space-separated words, "…" with the escapes \n \r \t \b \a \xHH, and '…' with \' only. It unescapes in place,
+/// which never lengthens the text.
 /// </summary>
 internal static class InlineCommand
 {

@@ -4,8 +4,8 @@ using Cluster.Actors.Wire;
 namespace Cluster.Node.Resp;
 
 /// <summary>
-/// The bytes of a connection that are not consumed yet, in one piece. It grows as bytes arrive, never by what a header promises,
-/// and gives its memory back when it is empty: an idle connection holds none.
+/// A connection's unconsumed input, contiguous. It grows with the bytes received, never by a declared length. It releases its memory when
+/// empty, so an idle connection holds none.
 /// </summary>
 internal sealed class ReceiveBuffer
 {

@@ -1,6 +1,6 @@
 namespace Cluster.Node.Resp;
 
-/// <summary>What a client may send at most. Past a limit the connection gets one protocol error and is closed.</summary>
+/// <summary>Input limits. A client that exceeds one gets a protocol error and is disconnected.</summary>
 public static class RespLimits
 {
     /// <summary>One bulk string; also the limit of a value.</summary>
@@ -15,12 +15,14 @@ public static class RespLimits
     /// <summary>As in Redis.</summary>
     public const int InlineBytesMax = 64 * 1024;
 
-    /// <summary>One whole command of a client that still has to say a password: nobody may fill the memory without one. AUTH and HELLO are far below.</summary>
+    /// <summary>
+    /// The command size limit before authentication, so that anonymous clients cannot fill the memory. AUTH and HELLO need far less.
+    /// </summary>
     public const int UnknownCommandBytesMax = 16 * 1024;
 
-    /// <summary>What one key of a command counts for beside its bytes: its entries in the round and in a batch.</summary>
+    /// <summary>The memory per key in addition to its bytes: its entries in the round and in a batch.</summary>
     public const int KeyOverheadBytes = 64;
 
-    /// <summary>A header line is a sign and at most ten digits that make sense; anything longer is not one.</summary>
+    /// <summary>A valid header has a sign and at most ten digits.</summary>
     public const int HeaderBytesMax = 32;
 }

@@ -5,7 +5,7 @@ using System.Text;
 
 namespace Cluster.Node.Resp;
 
-/// <summary>Writes replies in RESP2 or RESP3. Nothing is written through before <see cref="Flush"/>.</summary>
+/// <summary>Writes RESP2 or RESP3 replies. Output is buffered until <see cref="Flush"/>.</summary>
 internal ref struct RespOutput
 {
     private readonly IBufferWriter<byte> _to;
@@ -90,7 +90,7 @@ internal ref struct RespOutput
 
     public void Bulk(string text) => Bulk(Encoding.UTF8.GetBytes(text));
 
-    /// <summary>Text for people: verbatim in RESP3.</summary>
+    /// <summary>Human-readable text: a verbatim string in RESP3.</summary>
     public void Text(string text)
     {
         if (Protocol != 3)

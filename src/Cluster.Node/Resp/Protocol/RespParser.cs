@@ -1,6 +1,6 @@
 namespace Cluster.Node.Resp;
 
-/// <summary>Where an argument lies, in bytes from the start of its command.</summary>
+/// <summary>An argument's position, in bytes from the start of its command.</summary>
 public readonly record struct ArgumentRange(int Start, int Length);
 
 public enum ParseStatus
@@ -8,20 +8,19 @@ public enum ParseStatus
     /// <summary>More bytes are needed; <see cref="RespParser.BytesNeeded"/> says how many at least.</summary>
     Incomplete,
 
-    /// <summary>A command is there; it may be empty (a blank line, "*0"), and then there is nothing to do.</summary>
+    /// <summary>A complete command. It may be empty (a blank line, "*0") and is then ignored.</summary>
     Command,
 
-    /// <summary>The bytes are no RESP; the connection has to be closed after <see cref="RespParser.Error"/> was sent.</summary>
+    /// <summary>Invalid RESP. The caller must send <see cref="RespParser.Error"/> and close the connection.</summary>
     Error,
 }
 
 /// <summary>
-/// Cuts the bytes of a connection into commands: arrays of bulk strings, or inline commands. Works on the bytes in place and
-/// allocates nothing per command. It remembers how far it got, so that a command arriving in many pieces is looked at once.
+/// Parses a connection's input into commands: arrays of bulk strings, or inline commands. It works in place and does not allocate per
+/// command. It keeps its position, so a fragmented command is scanned once. One per connection; not thread-safe.
 /// Invariants:
-/// I1 the caller passes the same command's first byte as data[0] until Command is returned and <see cref="Next"/> was called.
-/// I2 nothing is sized by a number that the client sent: the argument list grows as arguments arrive.
-/// Not thread-safe; one per connection.
+/// I1 data[0] is the current command's first byte until Command is returned and <see cref="Next"/> is called.
+/// I2 Nothing is sized by a number from the client: the argument list grows as arguments arrive.
 /// </summary>
 public sealed class RespParser
 {
@@ -40,7 +39,7 @@ public sealed class RespParser
     /// <summary>After Command: the length of the command in bytes.</summary>
     public int Consumed => _position;
 
-    /// <summary>After Incomplete: bytes from the start of the command without which there is no progress.</summary>
+    /// <summary>After Incomplete: the minimum length of the command's data that allows progress.</summary>
     public int BytesNeeded { get; private set; }
 
     /// <summary>After Error: the text after "-ERR ".</summary>
@@ -98,7 +97,7 @@ public sealed class RespParser
         return ParseStatus.Command;
     }
 
-    /// <summary>Reads "*n\r\n" or "$n\r\n" at the position and moves behind it.</summary>
+    /// <summary>Reads "*n\r\n" or "$n\r\n" and advances past it.</summary>
     private ParseStatus ParseHeader(Span<byte> data, int max, string complaint, out int value)
     {
         value = 0;

@@ -1,8 +1,8 @@
 namespace Cluster.Storage.Keys;
 
 /// <summary>
-/// The newest committed record of one control kind and the pending ones after it, so that a cut brings the older one back.
-/// Such records are rare: objects are fine here.
+/// The newest committed record of one control kind and the pending ones after it, so that a truncation can restore an older one. These
+/// records are rare, so allocation does not matter.
 /// </summary>
 internal sealed class ControlHistory(RecordKind kind)
 {
@@ -15,7 +15,7 @@ internal sealed class ControlHistory(RecordKind kind)
 
     public ControlRecord? Committed { get; private set; }
 
-    /// <summary>Counted from its append (R9).</summary>
+    /// <summary>Takes effect when it is appended, not when it commits (R9).</summary>
     public ControlRecord? Last => _pending.Count > 0 ? _pending[^1] : Committed;
 
     public void Add(in RecordView record)
@@ -44,7 +44,7 @@ internal sealed class ControlHistory(RecordKind kind)
         _forgot = true;
     }
 
-    /// <summary>The newest committed ones, for a question that another thread asks later.</summary>
+    /// <summary>Copies the newest committed records for later use on another thread.</summary>
     public ControlTail Tail() => new(Committed is null ? [] : [.. _older, Committed], !_forgot);
 
     public void CutAfter(Lsn keep)

@@ -3,7 +3,9 @@ namespace Cluster.Storage.Keys;
 /// <summary>The newest committed records of one control kind at some moment, oldest first. Immutable.</summary>
 internal sealed class ControlTail(ControlRecord[] records, bool complete)
 {
-    /// <summary>The newest one that is not above <paramref name="lsn"/>, or null. False: it is older than what is known here.</summary>
+    /// <summary>
+    /// Finds the newest record at or below <paramref name="lsn"/>, or null. Returns false if this tail does not reach back that far.
+    /// </summary>
     public bool TryAt(Lsn lsn, out ControlRecord? record)
     {
         record = null;

@@ -10,8 +10,8 @@ using Cluster.Storage.Time;
 namespace Cluster.Storage.Keys;
 
 /// <summary>
-/// What the records of one shard add up to: committed keys, pending keys, newest configuration and topology. Is shown every record
-/// of the log once, at replay or when it is appended. One owner; committed lookups on any thread.
+/// The state derived from a shard's records: committed keys, pending keys, newest configuration and topology. Receives every record once,
+/// on replay or append. One owner; any thread may look up committed keys.
 /// </summary>
 internal sealed class KeyState(ShardStoreOptions options) : IRecordReplay, IDisposable
 {
@@ -25,7 +25,7 @@ internal sealed class KeyState(ShardStoreOptions options) : IRecordReplay, IDisp
 
     public DataFileTable DataFiles { get; } = new();
 
-    /// <summary>What is merged; null if nothing is. Replaced by the merge. Any thread.</summary>
+    /// <summary>Null if nothing has been merged. Replaced by each merge. Any thread.</summary>
     public ShardManifest? Manifest
     {
         get => Volatile.Read(ref _manifest);
@@ -40,32 +40,34 @@ internal sealed class KeyState(ShardStoreOptions options) : IRecordReplay, IDisp
 
     public ControlHistory Clocks { get; } = new(RecordKind.Clock);
 
-    /// <summary>Of the newest clock record, committed or not. Sessions age by timestamps plus this, so a leap evicts none.</summary>
+    /// <summary>
+    /// The offset of the newest clock record, committed or not. Session ages include it, so a clock leap evicts no session.
+    /// </summary>
     public long ExpiryOffset => ClockRecord.Of(Clocks.Last).ExpiryOffset;
 
     /// <summary>Which writes of client sessions were applied (R11). Owner only.</summary>
     public ShardSessions Sessions { get; private set; } = new(new SessionTable());
 
-    /// <summary>The shard's replication slots. Set while the log opens; its floor is open to any thread.</summary>
+    /// <summary>Set while the log opens. Any thread may read its floor.</summary>
     public ReplicationSlotHistory Slots { get; private set; } = new(ReplicationSlotTable.Empty);
 
-    /// <summary>Records that are no reason to record an advance of a slot. Owner only.</summary>
+    /// <summary>Records that do not justify logging a slot advance. Owner only.</summary>
     public QuietRecords Quiet { get; } = new();
 
     /// <summary>Any thread.</summary>
     public Lsn CommitLsn => new(Volatile.Read(ref _commit));
 
-    /// <summary>Not below any record that the directory shows already. Any thread.</summary>
+    /// <summary>At or above every record that is visible in the directory. Any thread.</summary>
     public Lsn Committing => new(Volatile.Read(ref _committing));
     public KeyHasher Hasher => options.Hasher;
 
     /// <summary>Only while the log opens.</summary>
     public HintSource? HintSource { get; set; }
 
-    /// <summary>Only while the log opens: takes what is committed already past the overlay.</summary>
+    /// <summary>Lets committed records bypass the overlay. Set only while the log opens.</summary>
     public DirectoryFeeder? Feeder { get; set; }
 
-    /// <summary>Every segment from the first to the one that ends there was opened from its hint.</summary>
+    /// <summary>Every segment up to this LSN was restored from its hint.</summary>
     public Lsn HintedThrough { get; private set; }
 
     public KeyHash Hash(ReadOnlySpan<byte> key) => options.Hasher.Hash(key);
@@ -99,7 +101,7 @@ internal sealed class KeyState(ShardStoreOptions options) : IRecordReplay, IDisp
         RecordRules.Check(record);
         if (record.HasStamp)
             Sessions.Appended(record.Lsn, record.Timestamp + ExpiryOffset, record.Stamp);
-        // What is pending before it must reach the directory first.
+        // Earlier pending operations must reach the directory first.
         if (Feeder is { } feeder && record.Lsn <= _promised && Overlay.Operations == 0 && (record.Kind is RecordKind.Keys or RecordKind.FlushKeys))
         {
             Feed(feeder, record, location);
@@ -132,7 +134,7 @@ internal sealed class KeyState(ShardStoreOptions options) : IRecordReplay, IDisp
         }
     }
 
-    /// <summary>Of a slot record that was checked.</summary>
+    /// <summary>Applies a validated slot record.</summary>
     public void AddSlots(Lsn lsn, long timestamp, ReadOnlySpan<byte> payload)
     {
         Slots.Appended(lsn, timestamp, payload);
@@ -140,7 +142,7 @@ internal sealed class KeyState(ShardStoreOptions options) : IRecordReplay, IDisp
             Quiet.Add(lsn);
     }
 
-    /// <summary>A control record as a hint or manifest keeps it.</summary>
+    /// <summary>Applies a control record from a hint or manifest.</summary>
     public void AddControl(ControlRecord record)
     {
         if (record.Kind == RecordKind.ReplicationSlots)
@@ -205,13 +207,13 @@ internal sealed class KeyState(ShardStoreOptions options) : IRecordReplay, IDisp
         return summary;
     }
 
-    /// <summary>Where an operation lies that starts <paramref name="offset"/> bytes into its record.</summary>
+    /// <summary>The location of the operation that starts <paramref name="offset"/> bytes into its record.</summary>
     public static ValueLocation Locate(RecordLocation record, int offset, int length, bool hasExpiry) =>
         new(checked((uint)record.Segment), checked((uint)(record.Offset + offset)), length, hasExpiry);
 
     public void CommitThrough(Lsn commit)
     {
-        // First: whoever sees a change in the directory finds its record below this.
+        // Published first: a reader that sees a directory change must find its record at or below this LSN.
         Volatile.Write(ref _committing, commit.Value);
         if (Overlay.Operations > 0)
             Feeder?.Flush();
@@ -221,7 +223,7 @@ internal sealed class KeyState(ShardStoreOptions options) : IRecordReplay, IDisp
         Topologies.CommitThrough(commit);
         Clocks.CommitThrough(commit);
         Slots.CommitThrough(commit);
-        // Last: whoever sees the new commit LSN finds its records in the directory.
+        // Published last: a reader that sees the new commit LSN must find its records in the directory.
         Volatile.Write(ref _commit, commit.Value);
     }
 

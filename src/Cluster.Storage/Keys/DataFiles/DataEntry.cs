@@ -10,7 +10,7 @@ internal enum DataEntryKind : byte
     Tombstone = 3,
 }
 
-/// <summary>One entry of a section's index in place: a head of 24 bytes, the expiry if there is one, the key.</summary>
+/// <summary>Reads one entry of a section's index in place: a 24-byte header, an optional expiry time and the key.</summary>
 internal readonly ref struct DataEntry
 {
     public const int HeadBytes = 24;
@@ -58,7 +58,7 @@ internal readonly ref struct DataEntry
         key.CopyTo(target);
     }
 
-    /// <summary>The entry at the start of the span, if it is whole and its place lies among the values of that section.</summary>
+    /// <summary>Parses the entry at the start of the span. Fails if it is incomplete or points outside the section's values.</summary>
     public static bool TryRead(ReadOnlySpan<byte> source, in DataSection section, out DataEntry entry)
     {
         entry = default;

@@ -4,17 +4,17 @@ using Cluster.Storage.State;
 namespace Cluster.Storage.Keys.DataFiles;
 
 /// <summary>
-/// One data file as this process knows it. Never changes; readers on any thread hold it with <see cref="TryAcquire"/>: it stays readable, although it
-/// may be unlinked, until the last lets go.
+/// An open, immutable data file. Readers on any thread call <see cref="TryAcquire"/>, which keeps the file readable until they release it,
+/// even if it is unlinked.
 /// </summary>
 internal sealed class DataFile(uint number, DataFileInfo info, long valueBytes, long tombstones, IDataFile file)
 {
-    /// <summary>Set in the numbers of data files, not in those of segments: a place tells by its number where it lies.</summary>
+    /// <summary>Distinguishes data file numbers from segment numbers in a value's location.</summary>
     public const uint NumberFlag = 0x8000_0000;
 
     private ReferenceCount _references = new();
 
-    /// <summary>Never used again for another file of this process.</summary>
+    /// <summary>Never reused within this process.</summary>
     public uint Number => number;
 
     public DataFileInfo Info => info;

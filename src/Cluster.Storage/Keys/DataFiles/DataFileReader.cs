@@ -7,8 +7,8 @@ using Cluster.Storage.State;
 namespace Cluster.Storage.Keys.DataFiles;
 
 /// <summary>
-/// Walks the sections of one data file and believes nothing. Damage throws <see cref="WalCorruptException"/>: the log's records that could replace it may
-/// be gone. One thread; does not own the file.
+/// Reads and validates the sections of a data file. Damage throws <see cref="WalCorruptException"/>, because the original log records may
+/// be gone. Single-threaded; does not own the file.
 /// </summary>
 internal sealed class DataFileReader : IDisposable
 {
@@ -31,13 +31,12 @@ internal sealed class DataFileReader : IDisposable
 
     public DataFileFooter Footer { get; }
 
-    /// <summary>The current section.</summary>
     public DataSection Section => _current;
 
     /// <summary>Where the values of the current section begin in the file.</summary>
     public long ValuesOffset { get; private set; }
 
-    /// <summary>Bytes of the file that were passed.</summary>
+    /// <summary>The number of file bytes consumed.</summary>
     public long Offset => _next;
 
     public ReadOnlySpan<byte> Index => _buffer.AsSpan(DataSection.Bytes, _current.IndexBytes);
@@ -45,7 +44,7 @@ internal sealed class DataFileReader : IDisposable
     /// <summary>Only if the reader was opened to read values.</summary>
     public ReadOnlySpan<byte> Values => _buffer.AsSpan(_current.ValuesStart, _current.ValueBytes);
 
-    /// <summary>Checks both ends of the file against what the manifest says.</summary>
+    /// <summary>Checks the header and footer against the manifest.</summary>
     public static DataFileReader Open(IDataFile file, in DataFileInfo info, int shard, Guid clusterId, bool values)
     {
         Span<byte> bytes = stackalloc byte[DataFileHeader.Bytes];
@@ -65,7 +64,7 @@ internal sealed class DataFileReader : IDisposable
         return new DataFileReader(file, info, footer, values);
     }
 
-    /// <summary>Without a manifest that could contradict it.</summary>
+    /// <summary>Opens a file without comparing it with a manifest.</summary>
     public static DataFileReader OpenAlone(IDataFile file, out DataFileHeader header)
     {
         Span<byte> bytes = stackalloc byte[DataFileHeader.Bytes];
@@ -78,7 +77,7 @@ internal sealed class DataFileReader : IDisposable
         return Open(file, new DataFileInfo(header.Id, header.First, footer.Last, Lsn.None, length, footer.Entries, 0), header.Shard, header.ClusterId, values: true);
     }
 
-    /// <summary>The next section, verified. False at the end, which is verified too.</summary>
+    /// <summary>Reads and verifies the next section. At the end, verifies the footer and returns false.</summary>
     public bool TryNext()
     {
         var end = _info.Bytes - DataFileFooter.Bytes;
@@ -109,7 +108,7 @@ internal sealed class DataFileReader : IDisposable
         return true;
     }
 
-    /// <summary>Takes the entry at the start of <paramref name="index"/>, a rest of <see cref="Index"/>.</summary>
+    /// <summary>Consumes the first entry of <paramref name="index"/>, the unread part of <see cref="Index"/>.</summary>
     public DataEntry Take(ref ReadOnlySpan<byte> index)
     {
         if (!DataEntry.TryRead(index, _current, out var entry))
@@ -118,7 +117,7 @@ internal sealed class DataFileReader : IDisposable
         return entry;
     }
 
-    /// <summary>The operation that an entry tells of; it must say the same.</summary>
+    /// <summary>Returns the operation that an entry points to, after checking that the two agree.</summary>
     public KeyOperationView Operation(in DataEntry entry, out ReadOnlySpan<byte> bytes)
     {
         bytes = Values.Slice(entry.Offset, entry.OperationLength);

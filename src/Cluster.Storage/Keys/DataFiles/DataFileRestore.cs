@@ -5,8 +5,8 @@ using Cluster.Storage.State;
 namespace Cluster.Storage.Keys.DataFiles;
 
 /// <summary>
-/// Opening from data files: the manifest, then the indexes of its files in LSN order, into the directory. No value is read. Whatever is missing or
-/// damaged ends the opening: the records it stood for may be nowhere else.
+/// Loads the manifest, then the indexes of its data files in LSN order, into the directory. Reads no values. A missing or corrupt file
+/// fails recovery, because its records may exist nowhere else.
 /// </summary>
 internal static class DataFileRestore
 {
@@ -45,7 +45,7 @@ internal static class DataFileRestore
         return manifest;
     }
 
-    /// <summary>Deletes data files that the manifest does not name: a merge ended before it could, or before they were unlinked.</summary>
+    /// <summary>Deletes data files that the manifest does not list: the output or the sources of an interrupted merge.</summary>
     public static void DeleteLeftovers(IFileLayer files, string folder, ShardManifest? manifest)
     {
         foreach (var name in files.ListFiles(folder))
@@ -55,7 +55,7 @@ internal static class DataFileRestore
         }
     }
 
-    /// <summary>A file that the manifest names, ready to be read; its two ends hold.</summary>
+    /// <summary>Opens a file listed in the manifest and validates its header and footer.</summary>
     public static DataFile Open(DataFileTable table, IFileLayer files, string folder, ShardManifest manifest, in DataFileInfo info, out DataFileReader reader)
     {
         var path = Path.Combine(folder, info.Name);
@@ -74,7 +74,7 @@ internal static class DataFileRestore
         }
     }
 
-    /// <summary>A value's bytes count as dealt with, although they are passed by.</summary>
+    /// <summary>Values are skipped but count towards the progress.</summary>
     private static void Load(KeyState state, DataFile file, DataFileReader reader, IOpeningProgress progress)
     {
         Span<DirectoryOperation> changes = stackalloc DirectoryOperation[ChangesPerCall];

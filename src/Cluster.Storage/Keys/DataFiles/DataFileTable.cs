@@ -2,7 +2,7 @@ using Cluster.Storage.State;
 
 namespace Cluster.Storage.Keys.DataFiles;
 
-/// <summary>The data files of a shard. Changed by the opening and by the merge, read on any thread.</summary>
+/// <summary>The data files of a shard. Recovery and merges change the table; any thread reads it.</summary>
 internal sealed class DataFileTable
 {
     private readonly Lock _gate = new();
@@ -11,13 +11,13 @@ internal sealed class DataFileTable
     private uint _lastNumber;
     private bool _closed;
 
-    /// <summary>By LSN range.</summary>
+    /// <summary>Sorted by LSN range.</summary>
     public DataFile[] Current => Volatile.Read(ref _byRange);
 
     public uint NextNumber() => DataFile.NumberFlag | Interlocked.Increment(ref _lastNumber);
 
     /// <summary>
-    /// Makes readable what a merge has written, while its sources still are. The set by range stays as it is until <see cref="Replace"/>.
+    /// Makes a merge's output readable alongside its sources. <see cref="Current"/> does not change until <see cref="Replace"/>.
     /// </summary>
     public void Add(DataFile file)
     {
@@ -30,7 +30,7 @@ internal sealed class DataFileTable
         }
     }
 
-    /// <summary>The live files from now on, by range; what is not among them is closed when its last reader lets go.</summary>
+    /// <summary>Sets the live files, sorted by range. Every other file is closed when its last reader releases it.</summary>
     public void Replace(DataFile[] live)
     {
         DataFile[] old;
@@ -67,9 +67,7 @@ internal sealed class DataFileTable
             file.Release();
     }
 
-    /// <summary>
-    /// Holds every file that the manifest names for the caller. False, and nothing is held: a newer manifest has taken that one's place.
-    /// </summary>
+    /// <summary>Acquires every file of the manifest. Returns false, holding nothing, if the manifest has been superseded.</summary>
     public bool TryAcquire(ShardManifest manifest, List<DataFile> held)
     {
         var files = Volatile.Read(ref _byNumber);
@@ -91,7 +89,7 @@ internal sealed class DataFileTable
         return true;
     }
 
-    /// <summary>The file with that number, held for the caller, or null if it is gone.</summary>
+    /// <summary>Acquires a reference to the file, or returns null if it is gone.</summary>
     public DataFile? Acquire(uint number)
     {
         var files = Volatile.Read(ref _byNumber);

@@ -8,8 +8,8 @@ using Cluster.Storage.State;
 namespace Cluster.Storage.Keys.DataFiles;
 
 /// <summary>
-/// Writes one data file, section by section, under a temporary name until it is whole and synced. One thread at a time. What a crash leaves
-/// of it carries the temporary name, or is named by no manifest: the next opening deletes it.
+/// Writes a data file section by section, under a temporary name until it is complete and synced. One thread at a time. After a crash the
+/// file either has the temporary name or is in no manifest, so recovery deletes it.
 /// </summary>
 internal sealed class DataFileWriter : IDisposable
 {
@@ -55,10 +55,9 @@ internal sealed class DataFileWriter : IDisposable
 
     public ulong Id { get; }
 
-    /// <summary>Bytes in the file; a section that is being filled counts once it is written.</summary>
+    /// <summary>Bytes written to the file, excluding the section being filled.</summary>
     public long Written { get; private set; }
 
-    /// <summary>Of these, not synced yet.</summary>
     public long Unsynced => Written - _synced;
 
     /// <summary>The file's length if it ended now.</summary>
@@ -85,7 +84,7 @@ internal sealed class DataFileWriter : IDisposable
         WriteSectionIfFull();
     }
 
-    /// <summary>Makes durable what is in the file, so that the last sync is a short one.</summary>
+    /// <summary>Syncs the bytes written so far, to keep the final sync short.</summary>
     public void Sync()
     {
         _file.Sync();
@@ -93,7 +92,7 @@ internal sealed class DataFileWriter : IDisposable
     }
 
     /// <summary>
-    /// Ends the file, syncs it and gives it its name; the caller syncs the folder. It covers everything up to <paramref name="last"/>.
+    /// Completes, syncs and renames the file, which covers the log up to <paramref name="last"/>. The caller syncs the folder.
     /// </summary>
     public DataFileInfo Finish(Lsn last, Lsn cleanThrough)
     {
@@ -112,7 +111,7 @@ internal sealed class DataFileWriter : IDisposable
         return info;
     }
 
-    /// <summary>Removes what was begun; what cannot be removed the next opening removes.</summary>
+    /// <summary>Deletes the partial file. If that fails, recovery deletes it.</summary>
     public void Abandon()
     {
         Dispose();
@@ -122,7 +121,7 @@ internal sealed class DataFileWriter : IDisposable
         }
         catch (StorageFailedException)
         {
-            // A temporary name means nothing to an opening: it removes the file.
+            // Recovery deletes files with temporary names.
         }
     }
 

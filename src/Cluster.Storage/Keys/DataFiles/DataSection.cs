@@ -4,8 +4,8 @@ using Cluster.Storage.Checksums;
 namespace Cluster.Storage.Keys.DataFiles;
 
 /// <summary>
-/// The 48 bytes before each section of a data file: its index follows, then its values. Head and index have one checksum and the values another,
-/// so that an opening reads no value.
+/// The 48-byte header of a data file section, followed by its index and then its values. The values have a separate checksum, so that
+/// recovery need not read them.
 /// </summary>
 internal readonly record struct DataSection(int Number, int Entries, int IndexBytes, int ValueBytes, uint ValueChecksum, Lsn First, Lsn Last)
 {
@@ -14,7 +14,7 @@ internal readonly record struct DataSection(int Number, int Entries, int IndexBy
 
     public const int Bytes = 48;
 
-    /// <summary>A section is closed once its values, or its index, pass this.</summary>
+    /// <summary>A section is closed once its values or its index exceed this size.</summary>
     public const int TargetBytes = 256 << 10;
 
     /// <summary>The longest key or value may be in the last entry.</summary>
@@ -25,7 +25,7 @@ internal readonly record struct DataSection(int Number, int Entries, int IndexBy
     /// <summary>Where the values begin, counted from the section's start.</summary>
     public int ValuesStart => Bytes + IndexBytes;
 
-    /// <summary>Writes the head; the index stands behind it already.</summary>
+    /// <summary>Writes the header. The index must already follow it.</summary>
     public void Write(Span<byte> headAndIndex)
     {
         BinaryPrimitives.WriteUInt32LittleEndian(headAndIndex, Magic);
@@ -40,7 +40,7 @@ internal readonly record struct DataSection(int Number, int Entries, int IndexBy
         BinaryPrimitives.WriteUInt32LittleEndian(headAndIndex[4..], Crc32C.Compute(headAndIndex[8..]));
     }
 
-    /// <summary>The fields without the checksum; false if they cannot be those of a section.</summary>
+    /// <summary>Parses the fields without verifying the checksum. Returns false if they are invalid.</summary>
     public static bool TryRead(ReadOnlySpan<byte> source, out DataSection section)
     {
         section = default;

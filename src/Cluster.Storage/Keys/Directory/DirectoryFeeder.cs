@@ -3,17 +3,17 @@ using System.Collections.Concurrent;
 namespace Cluster.Storage.Keys;
 
 /// <summary>
-/// Takes changes of a directory one by one and makes them in groups, in their order; with a thread of its own while the caller reads and hashes on. Until
-/// <see cref="Flush"/> has returned, nobody else changes the directory and what was added may not show yet. One caller.
+/// Applies directory changes in order and in groups, optionally on its own thread while the caller keeps reading and hashing. Until
+/// <see cref="Flush"/> returns, added changes may be invisible and no other code may change the directory. One caller.
 /// </summary>
 internal sealed class DirectoryFeeder(KeyDirectory directory, bool ownThread) : IDisposable
 {
     private const int ChunkLength = 4096;
 
-    /// <summary>Of the first chunk, which grows: most logs of a node are short when it opens.</summary>
+    /// <summary>The first chunk starts small and grows, because most logs are short when a node opens them.</summary>
     private const int ChunkLengthMin = 64;
 
-    /// <summary>Chunks handed over and not made yet: 128 KiB each.</summary>
+    /// <summary>The limit on queued chunks of 128 KiB each.</summary>
     private const int ChunksMax = 4;
 
     private readonly ConcurrentQueue<Chunk> _handed = new();
@@ -51,7 +51,7 @@ internal sealed class DirectoryFeeder(KeyDirectory directory, bool ownThread) : 
         ThrowIfFailed();
     }
 
-    /// <summary>What was not flushed may be lost.</summary>
+    /// <summary>Unflushed changes may be lost.</summary>
     public void Dispose()
     {
         if (_thread is not null)

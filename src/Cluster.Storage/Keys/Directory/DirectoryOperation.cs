@@ -9,7 +9,10 @@ internal enum DirectoryOperationKind : byte
     Clear,
 }
 
-/// <summary>One change of the directory, hashed and ready, of a file that is named with the list it stands in. 32 bytes: an opening holds many.</summary>
+/// <summary>
+/// A directory change with its key already hashed. The file number is passed with the list, which keeps this at 32 bytes: recovery holds
+/// many.
+/// </summary>
 [StructLayout(LayoutKind.Sequential)]
 internal readonly struct DirectoryOperation
 {

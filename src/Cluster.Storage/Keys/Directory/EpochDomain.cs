@@ -1,15 +1,15 @@
 namespace Cluster.Storage.Keys;
 
 /// <summary>
-/// Tells writers when memory that they have unlinked can no longer be in a reader's hands.
-/// A reader marks itself with the epoch it entered in; a writer unlinks memory, then advances the epoch, and may free the
-/// memory once every marked reader entered in that epoch or later.
+/// Epoch-based reclamation: determines when no reader can still reference unlinked memory. A reader records the epoch in which it entered.
+/// A writer unlinks memory and advances the epoch. It may free the memory once all active readers entered in that epoch or later.
 /// </summary>
 /// <remarks>
-/// Invariants: (I1) a reader loads shared pointers only between <see cref="Enter"/> and <see cref="Guard.Dispose"/>.
-/// (I2) a writer unlinks before it calls <see cref="Advance"/>, which is a full fence: a reader whose mark is at least the
-/// returned epoch, or whose mark was not yet there when <see cref="OldestReader"/> looked, cannot load what was unlinked.
-/// Readers never wait for writers; a reader must not block inside a guard, since that holds back every free of the domain.
+/// Invariants:
+/// I1 A reader loads shared pointers only between <see cref="Enter"/> and <see cref="Guard.Dispose"/>.
+/// I2 A writer unlinks before it calls <see cref="Advance"/>, which is a full fence. A reader cannot load the unlinked memory if its mark
+///   is at least the returned epoch, or was not yet set when <see cref="OldestReader"/> ran.
+/// Readers never wait for writers. A reader must not block inside a guard, because that delays all reclamation in the domain.
 /// </remarks>
 public sealed class EpochDomain
 {

@@ -1,17 +1,17 @@
 namespace Cluster.Storage.Keys;
 
-/// <summary>Which keys expire, and when. Nothing here deletes: a key goes when its delete is committed.</summary>
+/// <summary>Tracks key expiry times. Deletes nothing: a key is removed only when its delete commits.</summary>
 public sealed unsafe partial class KeyDirectory
 {
-    /// <summary>Keys that expire at some time. Any thread.</summary>
+    /// <summary>The number of keys with an expiry time. Any thread.</summary>
     public long ExpiringCount => _expiries.Count;
 
     /// <summary>When the first key expires, in µs since 1970; null if none does. Writer only.</summary>
     public long? EarliestExpiry => _expiries.TryFirst(ExpiryTime.Lowest, out var first) ? first.At : null;
 
     /// <summary>
-    /// Adds keys whose time is over at <paramref name="now"/> to <paramref name="found"/>, earliest first, from the cursor on. Looks at up to
-    /// <paramref name="max"/> of them and moves the cursor behind those; at the end it is back at its start. Writer only; never touches the disk.
+    /// Adds keys that have expired at <paramref name="now"/> to <paramref name="found"/>, earliest first. Visits up to
+    /// <paramref name="max"/> keys and advances the cursor, which wraps around at the end. Writer only; no disk access.
     /// </summary>
     public void NextExpired(long now, int max, ref ExpiryCursor cursor, List<ExpiredKey> found)
     {
@@ -25,7 +25,7 @@ public sealed unsafe partial class KeyDirectory
                 return;
             }
 
-            // The bits of the hash that the index keeps choose the bucket as long as there are fewer than 2^32 of them.
+            // The index stores 32 bits of the hash, which identify the bucket while there are fewer than 2^32 buckets.
             var page = (KeyPage*)KeyTable.Slot(table, LinearAddress.Bucket(time.HashBits, KeyTable.Buckets(table)));
             var before = found.Count;
             KeyPage.CollectExpiring(page, time.HashBits, time.At, found);

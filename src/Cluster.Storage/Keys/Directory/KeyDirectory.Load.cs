@@ -3,8 +3,8 @@ using System.Runtime.Intrinsics.X86;
 namespace Cluster.Storage.Keys;
 
 /// <summary>
-/// Many changes at once. Where a key belongs is known before the memory there is read, so a group of changes asks for its slots, then its pages, then the
-/// places inside them, and waits for memory once instead of three times per key.
+/// Bulk loading. A group of changes prefetches its slots, then its pages, then the entries in them. It thus pays the memory latency per
+/// group instead of three times per key.
 /// </summary>
 public sealed unsafe partial class KeyDirectory
 {
@@ -15,7 +15,7 @@ public sealed unsafe partial class KeyDirectory
 
     private bool _isExpecting;
 
-    /// <summary>Writer only. That many keys are about to come: an empty directory takes the size at once that it would grow to.</summary>
+    /// <summary>Presizes an empty directory for this many keys. Writer only.</summary>
     internal void Expect(long keys)
     {
         if (_count > 0 || keys <= KeyTable.Buckets(Table()) * EntriesPerBucket)
@@ -26,10 +26,10 @@ public sealed unsafe partial class KeyDirectory
         _isExpecting = true;
     }
 
-    /// <summary>Writer only. What was expected has come: new pages are small again.</summary>
+    /// <summary>Ends the bulk load, so that new pages start small again. Writer only.</summary>
     internal void EndExpecting() => _isExpecting = false;
 
-    /// <summary>Makes the changes in their order. Writer only.</summary>
+    /// <summary>Applies the changes in order. Writer only.</summary>
     internal void Apply(uint file, ReadOnlySpan<DirectoryOperation> operations)
     {
         while (!operations.IsEmpty)
@@ -56,7 +56,7 @@ public sealed unsafe partial class KeyDirectory
         }
     }
 
-    /// <summary>Only hints to the processor: the changes themselves look again.</summary>
+    /// <summary>Only a hint to the processor: each change repeats the lookup.</summary>
     private void Prefetch(ReadOnlySpan<DirectoryOperation> group)
     {
         if (!Sse.IsSupported)

@@ -1,20 +1,19 @@
 namespace Cluster.Storage.Keys;
 
 /// <summary>
-/// Walking all keys in a stable order: that of the hash's low half read backwards, bit by bit. A bucket holds the hashes that end
-/// in its bits, so in that order it is one interval, and a split cuts the interval in two: a cursor, which is a position in
-/// the order, means the same before and after any growth.
+/// Scans keys in a stable order: by the bit-reversed low half of the hash. Each bucket is one interval of that order, and a split divides
+/// the interval in two. A cursor is a position in the order, so it stays valid as the table grows.
 /// </summary>
 public sealed unsafe partial class KeyDirectory
 {
     /// <summary>
-    /// Adds the places of the keys from <paramref name="cursor"/> on (0 at the beginning) to <paramref name="found"/>, whole buckets until there
-    /// are <paramref name="count"/>, and returns the cursor to go on with, 0 at the end. A key that is there from the first call to the last is
-    /// found exactly once; one that comes or goes meanwhile, at most once per time it was put. Any thread, a bounded time.
+    /// Adds key locations to <paramref name="found"/>, whole buckets at a time, until there are <paramref name="count"/>. Start with cursor
+    /// 0; returns the next cursor, or 0 at the end. A key that exists throughout the scan is returned exactly once. Any other key is
+    /// returned at most once per put. Any thread; takes bounded time.
     /// </summary>
     public ulong Scan(ulong cursor, int count, List<ValueLocation> found)
     {
-        // Empty buckets are passed too, but a call must end.
+        // Skip empty buckets, but bound the work per call.
         var wanted = found.Count + count;
         using var guard = _epochs.Enter();
         for (var visits = 16 + (4L * count); visits > 0; visits--)
@@ -50,7 +49,7 @@ public sealed unsafe partial class KeyDirectory
         return position;
     }
 
-    /// <summary>Returns the end of the bucket's interval; 0 is the end of all.</summary>
+    /// <summary>Returns the end of the bucket's interval, or 0 after the last bucket.</summary>
     private ulong ScanBucket(ulong cursor, List<ValueLocation> found)
     {
         var before = found.Count;
@@ -65,7 +64,7 @@ public sealed unsafe partial class KeyDirectory
             if (page != null)
                 KeyPage.Collect(page, cursor, end, found);
 
-            // I2: if the bucket was split meanwhile, its page may have lost a part that was not seen.
+            // I2: a concurrent split may have moved unseen entries out of the page.
             var bucketsNow = KeyTable.Buckets(table);
             if (bucketsNow == buckets || LinearAddress.Bits(bucket, bucketsNow) == bits)
                 return end;

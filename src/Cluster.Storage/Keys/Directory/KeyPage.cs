@@ -6,15 +6,17 @@ using System.Numerics;
 namespace Cluster.Storage.Keys;
 
 /// <summary>
-/// One bucket of the directory in unmanaged memory: a header, one tag byte per entry, the entries of 28 bytes, then the times of those
-/// that expire, in the order of their entries. A page has fixed capacities; a fuller one is a new page.
+/// One directory bucket in unmanaged memory: a header, one tag byte per entry, the 28-byte entries, then the expiry times in entry order.
+/// Capacities are fixed; a page grows by being replaced.
 /// </summary>
 /// <remarks>
-/// Invariants: (I1) only the directory's writer changes a page. (I2) the capacities never change, <c>Count &lt;= Capacity</c> at any
-/// moment, and a rank is compared with the capacity of the times before it is used, so that a reader that meets a half-made change still
-/// reads inside the page. (I3) an entry below Count changes only while <c>Version</c> is odd; a reader trusts what it read only if the
-/// version was even before and the same after. (I4) an entry is appended by writing it first and Count last, without touching the version.
-/// (I5) the top bit of a tag says that the entry expires; its time is the one whose number is that of such tags before it.
+/// Invariants:
+/// I1 Only the directory's writer changes a page.
+/// I2 Capacities never change, Count never exceeds Capacity, and a rank is bounds-checked before use. A reader that races with a change
+///   therefore stays inside the page.
+/// I3 An entry below Count changes only while <c>Version</c> is odd. A read is valid only if the version was even and did not change.
+/// I4 An append writes the entry first and Count last, and does not touch the version.
+/// I5 The top bit of a tag marks an entry that expires. Its expiry time is indexed by the number of marked tags before it.
 /// </remarks>
 [StructLayout(LayoutKind.Sequential, Pack = 4)]
 internal unsafe struct KeyPage
@@ -41,8 +43,8 @@ internal unsafe struct KeyPage
     public readonly nuint Bytes => BytesFor(_capacity, _expiryCapacity);
 
     /// <summary>
-    /// A page with room for <paramref name="count"/> entries, <paramref name="expiring"/> of which expire, and a few more: seven eighths
-    /// full or better from 32 on.
+    /// Allocates a page for <paramref name="count"/> entries and <paramref name="expiring"/> expiry times, plus some slack. From 32 entries
+    /// on it is at least seven eighths full.
     /// </summary>
     public static KeyPage* Allocate(int count, int expiring)
     {
@@ -58,7 +60,7 @@ internal unsafe struct KeyPage
 
     private static int Capacities(int count)
     {
-        // The usual page grows in larger steps: each is a copy of a kilobyte.
+        // Pages of typical size grow in larger steps, because each step copies a kilobyte.
         var step = count < 24 ? CapacityStep : 2 * CapacityStep;
         return (count + 1 + Math.Max(0, (count - 32) / 16) + step - 1) / step * step;
     }
@@ -87,8 +89,8 @@ internal unsafe struct KeyPage
     }
 
     /// <summary>
-    /// Adds the places of the entries in an interval of the scan's order, up to <paramref name="end"/> or, if that is 0, to its end. Any
-    /// thread, inside an epoch guard.
+    /// Collects the locations in an interval of the scan order. An <paramref name="end"/> of 0 means unbounded. Any thread, inside an epoch
+    /// guard.
     /// </summary>
     public static void Collect(KeyPage* page, ulong from, ulong end, List<ValueLocation> found)
     {
@@ -149,7 +151,7 @@ internal unsafe struct KeyPage
         var mask = Vector128.Create((byte)0x7f);
         for (var start = 0; start < count; start += Vector128<byte>.Count)
         {
-            // May read past the tags: the entries of the page lie behind them, and 4 entries are more than one vector.
+            // May read past the tags. That is safe: the entries follow them, and 4 entries are longer than one vector.
             var matches = Vector128.Equals(Vector128.Load(tags + start) & mask, wanted).ExtractMostSignificantBits();
             if (count - start < Vector128<byte>.Count)
                 matches &= (1u << (count - start)) - 1;
@@ -165,7 +167,7 @@ internal unsafe struct KeyPage
         return -1;
     }
 
-    /// <summary>Asks for the memory of the entries that may be this key's, and of the next entry to be appended.</summary>
+    /// <summary>Prefetches the entries that may match the key, and the next free entry.</summary>
     public static void PrefetchFor(KeyPage* page, in KeyHash hash)
     {
         var count = page->_count;
@@ -183,7 +185,7 @@ internal unsafe struct KeyPage
         Sse.Prefetch0(next + EntryBytes - 1);
     }
 
-    /// <summary>Entries that expire. Writer only.</summary>
+    /// <summary>The number of entries with an expiry time. Writer only.</summary>
     public static int Expiring(KeyPage* page) => Rank(page, page->_count);
 
     /// <summary>When the entry expires, 0 for never.</summary>
@@ -195,7 +197,7 @@ internal unsafe struct KeyPage
         return rank < page->_expiryCapacity ? Times(page)[rank] : 0;
     }
 
-    /// <summary>The page has room for the entry, and for its time if it has one.</summary>
+    /// <summary>The page must have room for the entry and its expiry time.</summary>
     public static void Append(KeyPage* page, in KeyHash hash, ValueLocation location, long expiresAt)
     {
         var index = page->_count;
@@ -216,7 +218,7 @@ internal unsafe struct KeyPage
         EndChange(page);
     }
 
-    /// <summary>Place and time change together. If the entry did not expire before and does now, the page has room for the time.</summary>
+    /// <summary>Updates location and expiry time atomically. If the entry gains an expiry time, the page must have room for it.</summary>
     public static void Set(KeyPage* page, int index, ValueLocation location, long expiresAt)
     {
         var tag = Tags(page) + index;
@@ -242,7 +244,7 @@ internal unsafe struct KeyPage
         EndChange(page);
     }
 
-    /// <summary>The last entry takes the place of the removed one, its time the place that belongs to it there.</summary>
+    /// <summary>Moves the last entry into the gap and reorders its expiry time to match.</summary>
     public static void RemoveAt(KeyPage* page, int index)
     {
         var last = page->_count - 1;

@@ -30,7 +30,7 @@ internal unsafe struct KeyTable
         return ref ((nint*)table->_spine[chunk])[bucket - LinearAddress.ChunkStart(chunk)];
     }
 
-    /// <summary>Makes sure that the next bucket has a place, before it is published.</summary>
+    /// <summary>Allocates the slot of the next bucket before that bucket is published.</summary>
     public static void PrepareNext(KeyTable* table)
     {
         var chunk = LinearAddress.Chunk(table->_buckets);

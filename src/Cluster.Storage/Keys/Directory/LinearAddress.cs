@@ -3,15 +3,14 @@ using System.Numerics;
 namespace Cluster.Storage.Keys;
 
 /// <summary>
-/// Linear hashing: which bucket holds a hash when there are <c>count</c> buckets, and where the bucket lies in a spine of
-/// chunks that double in size. Growing by one bucket moves entries out of exactly one other bucket, and nothing is ever copied
-/// but that bucket.
+/// Address arithmetic for linear hashing: maps a hash to a bucket, and a bucket to its position in a spine of chunks that double in size.
+/// Adding a bucket moves entries out of exactly one other bucket and copies nothing else.
 /// </summary>
 internal static class LinearAddress
 {
     public const int FirstChunkBits = 4;
 
-    /// <summary>Buckets of the first chunk, and the fewest a table has.</summary>
+    /// <summary>The number of buckets in the first chunk, which is also the minimum table size.</summary>
     public const int FirstChunk = 1 << FirstChunkBits;
 
     /// <summary>Chunks that a spine can hold: 2^43 buckets.</summary>
@@ -24,7 +23,7 @@ internal static class LinearAddress
         return wide < count ? wide : (long)(hash & ((1UL << level) - 1));
     }
 
-    /// <summary>How many low bits of a hash that bucket fixes when there are <paramref name="count"/> buckets.</summary>
+    /// <summary>How many low hash bits select this bucket when there are <paramref name="count"/> buckets.</summary>
     public static int Bits(long bucket, long count)
     {
         var level = BitOperations.Log2((ulong)count);
@@ -32,7 +31,7 @@ internal static class LinearAddress
         return isSplit ? level + 1 : level;
     }
 
-    /// <summary>The bucket whose entries the next bucket (number <paramref name="count"/>) takes its share from.</summary>
+    /// <summary>The bucket that is split to create bucket number <paramref name="count"/>.</summary>
     public static long SplitSource(long count) => count - (1L << BitOperations.Log2((ulong)count));
 
     /// <summary>Chunk 0 holds the first 16 buckets, chunk k the 2^(k+3) after those of the chunks before it.</summary>

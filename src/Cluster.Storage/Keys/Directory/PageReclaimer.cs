@@ -3,12 +3,12 @@ using System.Runtime.InteropServices;
 namespace Cluster.Storage.Keys;
 
 /// <summary>
-/// Frees what a directory has unlinked once no reader can hold it: single pages in batches, whole tables a few pages at a time,
-/// so that clearing a directory of any size costs no pause. Used by the directory's writer only.
+/// Frees a directory's unlinked memory once no reader can hold it. Single pages are freed in batches and cleared tables a few pages at a
+/// time, so clearing a large directory causes no pause. Directory writer only.
 /// </summary>
 internal sealed unsafe class PageReclaimer(EpochDomain epochs)
 {
-    // A batch shares one epoch and one look at the readers' marks.
+    // A batch shares one epoch and one scan of the readers' marks.
     private const int BatchPages = 64;
 
     private readonly Queue<Retired> _retired = new(4 * BatchPages);

@@ -33,7 +33,9 @@ public sealed class ScanPage : IDisposable
         return CollectionsMarshal.AsSpan(_keys);
     }
 
-    /// <summary>As <see cref="ShardStore.ReadKey"/>. A key is gone only if its record was pending and has been cut. Blocks.</summary>
+    /// <summary>
+    /// Like <see cref="ShardStore.ReadKey"/>. A key is gone only if its record was pending and has been truncated. Blocks.
+    /// </summary>
     public ValueReadOutcome ReadKey(ValueLocation location, Span<byte> key, out int keyLength, long now) =>
         ValueReader.ReadKey(_files, location, key, out keyLength, now, mayBlock: true, _pins[location.File]);
 

@@ -1,14 +1,12 @@
 namespace Cluster.Storage.Keys;
 
-/// <summary>A committed key whose time is over. Its bytes are where its value lies.</summary>
+/// <summary>A committed key that has expired. The key's bytes are stored with its value.</summary>
 /// <param name="Hash">The key's identity within the open store.</param>
-/// <param name="Location">Where its value lay when it was found; a merge may move it.</param>
+/// <param name="Location">The value's location at lookup time. A merge may move it.</param>
 /// <param name="ExpiresAt">µs since 1970.</param>
 public readonly record struct ExpiredKey(KeyHash Hash, ValueLocation Location, long ExpiresAt);
 
-/// <summary>
-/// A position in the order of expiry; the default is the beginning. Keys that come or go never make it invalid.
-/// </summary>
+/// <summary>A position in expiry order; the default is the start. Stays valid when keys are added or removed.</summary>
 public readonly record struct ExpiryCursor
 {
     private readonly bool _started;
@@ -20,7 +18,7 @@ public readonly record struct ExpiryCursor
         _started = true;
     }
 
-    /// <summary>Whether the next look begins with the key that expires first.</summary>
+    /// <summary>Whether the next call starts with the earliest expiry.</summary>
     public bool IsAtStart => !_started;
 
     internal ExpiryTime From => _started ? _from : ExpiryTime.Lowest;

@@ -3,19 +3,21 @@ using System.Runtime.InteropServices;
 namespace Cluster.Storage.Keys;
 
 /// <summary>
-/// When the committed keys of a shard expire, in the order of time: a B+ tree in unmanaged memory, about 13 bytes per key that expires
-/// (its time stands once more in the directory, so that it is found by key). Belongs to the directory and its writer alone.
+/// Orders a shard's committed keys by expiry time: a B+ tree in unmanaged memory, about 13 bytes per expiring key. The directory also
+/// stores each time, for lookups by key. Directory writer only.
 /// </summary>
 /// <remarks>
-/// Invariants: (I1) it holds the pair of every key of the directory that expires, as often as there are such keys. (I2) equal pairs lie in
-/// one leaf, so that a descent finds all of them. (I3) every leaf has an entry, and two neighbours under one node that are both mostly
-/// empty become one. A change costs one descent, and at worst a split or a merge on each level; nothing is ever rebuilt.
+/// Invariants:
+/// I1 The tree holds one (time, hash bits) pair per expiring key, including duplicates.
+/// I2 Equal pairs are in one leaf, so one descent finds them all.
+/// I3 No leaf is empty. Two adjacent siblings that are both mostly empty are merged.
+/// A change costs one descent and at most one split or merge per level. The tree is never rebuilt.
 /// </remarks>
 internal sealed unsafe class ExpiryIndex : IDisposable
 {
     private const int MergeBelow = 4;
 
-    // After Clear, each change frees this many nodes of what was there.
+    // After Clear, each change frees this many nodes of the old tree.
     private const int RetiredPerChange = 4;
 
     private readonly Stack<(nint Node, int Height)> _retired = new();
@@ -48,7 +50,7 @@ internal sealed unsafe class ExpiryIndex : IDisposable
         Volatile.Write(ref _count, _count + 1);
     }
 
-    /// <summary>Takes one such pair out; it is there.</summary>
+    /// <summary>Removes one occurrence of a pair that is known to exist.</summary>
     public void Remove(in ExpiryTime time)
     {
         FreeRetired(RetiredPerChange);
@@ -78,7 +80,7 @@ internal sealed unsafe class ExpiryIndex : IDisposable
         return _root != 0 && TryFirst(_root, _height, from, out found);
     }
 
-    /// <summary>Forgets everything at once; the memory is freed a few nodes per later change.</summary>
+    /// <summary>Removes all entries in constant time. Later changes free the memory a few nodes at a time.</summary>
     public void Clear()
     {
         if (_root != 0)
@@ -89,7 +91,7 @@ internal sealed unsafe class ExpiryIndex : IDisposable
         FreeRetired(RetiredPerChange);
     }
 
-    /// <summary>Frees up to that many nodes of what was cleared.</summary>
+    /// <summary>Frees up to this many nodes of cleared trees.</summary>
     public void FreeRetired(int nodes)
     {
         for (; nodes > 0 && _retired.TryPop(out var retired); nodes--)
@@ -126,7 +128,7 @@ internal sealed unsafe class ExpiryIndex : IDisposable
             return true;
         }
 
-        // Every leaf has an entry (I3), so at most one neighbour is asked on each level.
+        // No leaf is empty (I3), so at most one sibling is visited per level.
         var node = (ExpiryNode*)slot;
         for (var child = ExpiryNode.Find(node, from); child < node->Count; child++)
         {
@@ -137,7 +139,7 @@ internal sealed unsafe class ExpiryIndex : IDisposable
         return false;
     }
 
-    /// <summary>True: the node was split, and the new one belongs behind it.</summary>
+    /// <summary>Returns true if the node was split. The new node is its right sibling.</summary>
     private bool Insert(ref nint slot, int height, in ExpiryTime time, bool isLast, out Split split)
     {
         if (height == 0)
@@ -230,7 +232,7 @@ internal sealed unsafe class ExpiryIndex : IDisposable
         MendChild(node, child, height - 1);
     }
 
-    /// <summary>Keeps I3 after a child has lost an entry.</summary>
+    /// <summary>Restores I3 after a child has lost an entry.</summary>
     private void MendChild(ExpiryNode* node, int child, int height)
     {
         var count = CountOf(ExpiryNode.Child(node, child), height);

@@ -3,13 +3,13 @@ using System.Runtime.InteropServices;
 namespace Cluster.Storage.Keys;
 
 /// <summary>
-/// A piece of the expiry index in unmanaged memory: a header, the times ascending, then the hash bits that belong to them. The capacity
-/// follows the count, so that a leaf costs what it holds.
+/// A leaf of the expiry index in unmanaged memory: a header, the ascending times, then their hash bits. The capacity tracks the count, so
+/// little memory is wasted.
 /// </summary>
 [StructLayout(LayoutKind.Sequential)]
 internal unsafe struct ExpiryLeaf
 {
-    /// <summary>Entries from which a leaf is split. One that holds a single pair over and over is longer.</summary>
+    /// <summary>The size at which a leaf is split. A leaf of identical pairs may grow beyond it.</summary>
     public const int Full = 128;
 
     public const int CapacityStep = 8;
@@ -50,7 +50,7 @@ internal unsafe struct ExpiryLeaf
         return low;
     }
 
-    /// <summary>The leaf has room.</summary>
+    /// <summary>The leaf must have room.</summary>
     public static void Insert(ExpiryLeaf* leaf, int index, in ExpiryTime time)
     {
         var behind = (nuint)(leaf->Count - index);
@@ -69,7 +69,7 @@ internal unsafe struct ExpiryLeaf
         leaf->Count--;
     }
 
-    /// <summary>Adds entries of another leaf at the end; there is room.</summary>
+    /// <summary>Appends entries of another leaf. This leaf must have room.</summary>
     public static void Append(ExpiryLeaf* leaf, ExpiryLeaf* from, int start, int count)
     {
         NativeMemory.Copy(Times(from) + start, Times(leaf) + leaf->Count, (nuint)count * sizeof(long));
@@ -77,7 +77,7 @@ internal unsafe struct ExpiryLeaf
         leaf->Count += count;
     }
 
-    /// <summary>The place nearest to the middle where a split does not separate equal pairs; 0 if there is none.</summary>
+    /// <summary>The split index nearest to the middle that does not separate equal pairs; 0 if there is none.</summary>
     public static int SplitPlace(ExpiryLeaf* leaf)
     {
         var middle = leaf->Count / 2;

@@ -3,7 +3,7 @@ using System.Runtime.InteropServices;
 
 namespace Cluster.Storage.Keys;
 
-/// <summary>An inner node of the expiry index in unmanaged memory: what lies below each child's first bound belongs to the child before it.</summary>
+/// <summary>An inner node of the expiry index in unmanaged memory. Entries below a child's bound belong to earlier children.</summary>
 [StructLayout(LayoutKind.Sequential)]
 internal unsafe struct ExpiryNode
 {
@@ -23,7 +23,9 @@ internal unsafe struct ExpiryNode
 
     public static ref nint Child(ExpiryNode* node, int index) => ref Unsafe.As<ulong, nint>(ref node->_children[index]);
 
-    /// <summary>Not above any entry of the child, and above every entry of the child before it; of the first child it has no meaning.</summary>
+    /// <summary>
+    /// The separator: at or below all entries of this child, above all entries of the previous one. Undefined for the first child.
+    /// </summary>
     public static ExpiryTime Bound(ExpiryNode* node, int index) => new(node->_at[index], node->_bits[index]);
 
     /// <summary>The child in which that entry is or belongs.</summary>
@@ -42,7 +44,7 @@ internal unsafe struct ExpiryNode
         return low - 1;
     }
 
-    /// <summary>There is room.</summary>
+    /// <summary>The node must have room.</summary>
     public static void Insert(ExpiryNode* node, int index, in ExpiryTime bound, nint child)
     {
         for (var i = node->Count; i > index; i--)

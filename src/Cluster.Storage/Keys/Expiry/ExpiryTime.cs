@@ -1,8 +1,8 @@
 namespace Cluster.Storage.Keys;
 
 /// <summary>
-/// One entry of the expiry index: when, and the low 32 bits of the key's hash. That is not always one key: the index holds a pair as often
-/// as there are keys with it, and the directory knows which they are.
+/// An entry of the expiry index: the expiry time and the low 32 bits of the key's hash. Several keys may share a pair. The index then holds
+/// it once per key, and the directory identifies the keys.
 /// </summary>
 internal readonly record struct ExpiryTime(long At, uint HashBits)
 {
@@ -10,7 +10,7 @@ internal readonly record struct ExpiryTime(long At, uint HashBits)
 
     public bool IsBelow(in ExpiryTime other) => At < other.At || (At == other.At && HashBits < other.HashBits);
 
-    /// <summary>False if there is nothing above.</summary>
+    /// <summary>Returns false if this is the highest possible pair.</summary>
     public bool TryNext(out ExpiryTime next)
     {
         next = HashBits < uint.MaxValue ? new ExpiryTime(At, HashBits + 1) : new ExpiryTime(unchecked(At + 1), 0);

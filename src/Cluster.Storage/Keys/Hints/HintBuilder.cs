@@ -3,10 +3,9 @@ using Cluster.Storage.Log;
 namespace Cluster.Storage.Keys.Hints;
 
 /// <summary>
-/// Writes the missing hints of sealed segments whose records are all committed, oldest first, a small piece per round of its lane with a pause
-/// between: commits do not wait for it. On the log's own lane, so that it ends before the log closes. What it cannot write (no space, a read error) it leaves for the next opening.
-///
-/// The owner offers and stops; everything else runs on the lane.
+/// Writes the missing hints of sealed, fully committed segments, oldest first. Works in small steps with pauses, so that it does not delay
+/// commits. Runs on the log's lane, so that it stops before the log closes. A hint that fails (no space, a read error) is left until the
+/// next open. The owner calls Offer and Stop; everything else runs on the lane.
 /// </summary>
 internal sealed class HintBuilder : IStorageParticipant
 {
@@ -27,10 +26,8 @@ internal sealed class HintBuilder : IStorageParticipant
     private Lsn _working;
     private Job? _job;
 
-    /// <param name="options">Of the store.</param>
-    /// <param name="log">Of the store.</param>
-    /// <param name="directory">Tells how many keys there are.</param>
-    /// <param name="done">The segments up to there were opened from their hints.</param>
+    /// <param name="directory">Provides the key count.</param>
+    /// <param name="done">The segments up to this LSN were restored from their hints.</param>
     public HintBuilder(ShardStoreOptions options, ShardLog log, KeyDirectory directory, Lsn done)
     {
         _options = options;
@@ -40,10 +37,10 @@ internal sealed class HintBuilder : IStorageParticipant
         _lane = log.Lane;
     }
 
-    /// <summary>Everything up to there has a hint, or was given up. Any thread.</summary>
+    /// <summary>Every segment up to this LSN has a hint or was skipped. Any thread.</summary>
     public Lsn Done => new(Volatile.Read(ref _done));
 
-    /// <summary>Owner: everything up to there is committed. Costs two reads unless a segment waits for its hint.</summary>
+    /// <summary>Reports the commit LSN. Costs two memory reads unless a segment needs a hint. Owner only.</summary>
     public void Offer(Lsn commit)
     {
         if (_log.SealedThrough.Value <= Volatile.Read(ref _done))
@@ -52,7 +49,7 @@ internal sealed class HintBuilder : IStorageParticipant
         Wake();
     }
 
-    /// <summary>Owner, before the log closes: ends the work under way.</summary>
+    /// <summary>Cancels the work in progress. The owner calls it before closing the log.</summary>
     public void Stop()
     {
         Volatile.Write(ref _stopped, true);
@@ -73,7 +70,7 @@ internal sealed class HintBuilder : IStorageParticipant
         }
         catch (Exception error) when (error is StorageException)
         {
-            // A hint is a convenience: the segment it is missing for is read at the next opening, which tells what is wrong with it.
+            // Hints are optional. The next open reads the segment instead and reports any damage.
             Volatile.Write(ref _done, Math.Max(_done, _working.Value));
             Rest();
         }
@@ -94,12 +91,12 @@ internal sealed class HintBuilder : IStorageParticipant
         _job?.Abandon();
         _job = null;
         Interlocked.Exchange(ref _idle, 1);
-        // What was offered while this round looked must not wait for the next offer.
+        // An offer made during this round must not wait for the next offer.
         if (Volatile.Read(ref _commit) != _seenCommit)
             Wake();
     }
 
-    /// <summary>False: nothing is left to do for now.</summary>
+    /// <summary>Returns false if there is nothing more to do for now.</summary>
     private bool Work()
     {
         _seenCommit = Volatile.Read(ref _commit);
@@ -143,7 +140,7 @@ internal sealed class HintBuilder : IStorageParticipant
         return null;
     }
 
-    /// <summary>One hint under way. Holds its segment, so that the file stays readable if it is released meanwhile.</summary>
+    /// <summary>A hint in progress. Holds a reference to its segment, which stays readable even if it is released.</summary>
     private sealed class Job
     {
         private readonly BatchScanner _scanner;
@@ -169,7 +166,7 @@ internal sealed class HintBuilder : IStorageParticipant
 
         public Segment Segment { get; }
 
-        /// <summary>False: that was the last one.</summary>
+        /// <summary>Processes the next part of the segment. Returns false after the last.</summary>
         public bool Piece()
         {
             var end = _scanner.Offset + PieceBytes;

@@ -16,12 +16,12 @@ internal enum HintKind : byte
     Stamps = 8,
 }
 
-/// <summary>One entry of a hint block in place: a head of 16 bytes, then a part of variable length (docs/formats/hint.md).</summary>
+/// <summary>Reads one entry of a hint block in place: a 16-byte header and a variable-length part (docs/formats/hint.md).</summary>
 internal readonly ref struct HintEntry
 {
     public const int HeadBytes = 16;
 
-    /// <summary>Of the time before the key of a put that expires.</summary>
+    /// <summary>The size of the expiry time that precedes the key of an expiring put.</summary>
     public const int ExpiryBytes = 8;
 
     private readonly ReadOnlySpan<byte> _bytes;
@@ -32,10 +32,10 @@ internal readonly ref struct HintEntry
 
     public HintKind Kind => (HintKind)_bytes[0];
 
-    /// <summary>Of a control record.</summary>
+    /// <summary>Valid for a control record.</summary>
     public RecordKind RecordKind => (RecordKind)_bytes[1];
 
-    /// <summary>Of an operation in its segment.</summary>
+    /// <summary>The operation's offset in its segment.</summary>
     public uint Offset => BinaryPrimitives.ReadUInt32LittleEndian(_bytes[8..]);
 
     public uint OperationLength => BinaryPrimitives.ReadUInt32LittleEndian(_bytes[12..]);
@@ -44,17 +44,17 @@ internal readonly ref struct HintEntry
 
     public ReadOnlySpan<byte> Extra => _bytes[HeadBytes..];
 
-    /// <summary>Of a put or delete.</summary>
+    /// <summary>Valid for a put or delete.</summary>
     public ReadOnlySpan<byte> Key => _bytes[(Kind == HintKind.PutWithExpiry ? HeadBytes + ExpiryBytes : HeadBytes)..];
 
-    /// <summary>Of a put, µs since 1970, 0 for never.</summary>
+    /// <summary>The expiry time of a put in µs since 1970; 0 for never.</summary>
     public long ExpiresAt => Kind == HintKind.PutWithExpiry ? Number(0) : 0;
 
     public long Number(int index) => BinaryPrimitives.ReadInt64LittleEndian(Extra[(8 * index)..]);
 
     /// <summary>
-    /// The entry at the start of the span; its lengths fit, and a place lies inside a segment of that many bytes. In version 1 a put that
-    /// expires does not say when, so it does not count as read.
+    /// Parses the entry at the start of the span and checks its lengths and its location within the segment. Rejects an expiring put of
+    /// version 1, which lacks the expiry time.
     /// </summary>
     public static bool TryRead(ReadOnlySpan<byte> source, in HintHeader header, out HintEntry entry)
     {

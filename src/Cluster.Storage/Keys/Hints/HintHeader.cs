@@ -12,8 +12,10 @@ internal readonly record struct HintHeader
 
     public const int Bytes = 128;
 
-    /// <summary>Written by this version. Of version 1 a hint is read that names no key that expires: it does not say when. Those below 3 are of
-    /// segments without client sessions.</summary>
+    /// <summary>
+    /// The version that is written. A version 1 hint lacks expiry times and is usable only if none of its keys expires. Versions below 3
+    /// describe segments without client sessions.
+    /// </summary>
     public const ushort NewestVersion = 3;
 
     public ushort Version { get; init; }
@@ -31,7 +33,7 @@ internal readonly record struct HintHeader
     public required int Blocks { get; init; }
     public required long Entries { get; init; }
 
-    /// <summary>Committed keys of the shard when the hint was written, 0 if unknown: how large a directory to make, no more.</summary>
+    /// <summary>The shard's committed key count when the hint was written; 0 if unknown. Used only to presize the directory.</summary>
     public long Keys { get; init; }
 
     public void Write(Span<byte> target)
@@ -87,7 +89,7 @@ internal readonly record struct HintHeader
         return true;
     }
 
-    /// <summary>Whether this is about that very segment, as long as it is now.</summary>
+    /// <summary>Whether the hint matches this segment's identity and current length.</summary>
     public bool Describes(in SealedSegment segment) =>
         Shard == segment.Header.Shard
         && SegmentId == segment.Header.SegmentId

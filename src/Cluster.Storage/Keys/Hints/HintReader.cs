@@ -7,14 +7,14 @@ using Cluster.Storage.Log;
 namespace Cluster.Storage.Keys.Hints;
 
 /// <summary>
-/// Reads a hint file that was found whole before its first entry is believed. A hint is never synced: whatever a crash, a failing medium
-/// or another program made of it, it counts as missing. One thread.
+/// Reads a hint file. The whole file is validated before any entry is used. Hints are never synced, so a damaged hint counts as missing,
+/// whatever the cause. Single-threaded.
 /// </summary>
 internal sealed class HintReader : IDisposable
 {
     public const int BlockHeadBytes = 16;
 
-    /// <summary>A block ends with the entry that passes its usual size; the longest key or configuration may be in it.</summary>
+    /// <summary>A block ends with the entry that exceeds its target size, which may hold the longest key or configuration.</summary>
     public const int BlockBytesMax = HintWriter.BlockBytes + HintEntry.HeadBytes + 16 + RecordFormat.RecordBytesMax;
 
     private readonly IDataFile _file;
@@ -30,7 +30,7 @@ internal sealed class HintReader : IDisposable
 
     public HintHeader Header { get; private init; }
 
-    /// <summary>Null if there is no whole hint of that segment.</summary>
+    /// <summary>Returns null unless the segment has a valid hint.</summary>
     public static HintReader? TryOpen(IFileLayer files, string folder, in SealedSegment segment)
     {
         var reader = TryOpen(files, folder, segment.Name);
@@ -43,7 +43,7 @@ internal sealed class HintReader : IDisposable
         }
         catch (StorageFailedException)
         {
-            // A hint only saves time: one that cannot be read is as one that is missing, and the segment is read instead.
+            // A hint only saves time. An unreadable one counts as missing, and the segment is read instead.
         }
         finally
         {
@@ -54,7 +54,7 @@ internal sealed class HintReader : IDisposable
         return whole ? reader : null;
     }
 
-    /// <summary>Null if there is no file with a hint's header. Nothing is known about the blocks then, nor whether they are about that segment.</summary>
+    /// <summary>Returns null unless the file has a valid header. Does not check the blocks, or that the hint matches the segment.</summary>
     public static HintReader? TryOpen(IFileLayer files, string folder, in SegmentName segment)
     {
         var path = Path.Combine(folder, segment.HintName);
@@ -73,7 +73,7 @@ internal sealed class HintReader : IDisposable
         }
         catch (StorageFailedException)
         {
-            // As above.
+            // An unreadable hint counts as missing.
             return null;
         }
         finally
@@ -83,7 +83,7 @@ internal sealed class HintReader : IDisposable
         }
     }
 
-    /// <summary>All blocks were read, and they are all there is.</summary>
+    /// <summary>All blocks have been read and no bytes remain.</summary>
     public bool AtEnd => _index == Header.Blocks && _offset == Header.BlockBytes;
 
     /// <summary>The entries of the next block; false at the end. The span is valid until the next call.</summary>

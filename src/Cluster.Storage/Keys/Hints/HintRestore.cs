@@ -3,16 +3,11 @@ using Cluster.Storage.Log;
 
 namespace Cluster.Storage.Keys.Hints;
 
-/// <summary>Puts what a hint says into the directory: the state that reading its segment would have led to.</summary>
+/// <summary>Applies a hint to the key state, with the same result as replaying its segment.</summary>
 internal static class HintRestore
 {
-    /// <summary>Null if there is no whole hint; then nothing was changed.</summary>
-    /// <param name="state">Gets the keys.</param>
-    /// <param name="source">The hints of the folder.</param>
-    /// <param name="files">Where the folder is.</param>
-    /// <param name="folder">Of the shard.</param>
-    /// <param name="segment">The segment that the opening is about to read.</param>
-    /// <param name="keys">False: the state has them from elsewhere; only what the log has to know is wanted.</param>
+    /// <summary>Returns null, changing nothing, if the segment has no valid hint.</summary>
+    /// <param name="keys">False if the keys were already loaded from data files and only the log's metadata is needed.</param>
     public static SegmentSummary? Run(KeyState state, HintSource source, IFileLayer files, string folder, in SealedSegment segment, bool keys = true)
     {
         var hint = source.Take(segment.Name, out var isLarge);
@@ -21,7 +16,7 @@ internal static class HintRestore
         if (hint is null || !hint.Header.Describes(segment))
             return null;
 
-        // A hint is written of committed records only, so everything before the segment is committed too.
+        // Hints cover only committed records, so everything before the segment is committed too.
         if (keys)
             state.CommitThrough(segment.Name.First - 1);
         var file = checked((uint)segment.Number);
@@ -30,7 +25,7 @@ internal static class HintRestore
         return Finish(state, hint, segment, keys);
     }
 
-    /// <summary>It is not held in memory: checked in a first pass, used in a second.</summary>
+    /// <summary>Reads a hint that is too large for memory twice: once to validate it and once to apply it.</summary>
     private static SegmentSummary? RunLarge(KeyState state, IFileLayer files, string folder, in SealedSegment segment, bool keys)
     {
         using var reader = HintReader.TryOpen(files, folder, segment);
@@ -85,7 +80,7 @@ internal static class HintRestore
         };
     }
 
-    /// <summary>Deletes hints of segments that are no more. What cannot be deleted now is tried again by the next opening.</summary>
+    /// <summary>Deletes the hints of segments that no longer exist. After a failure the next open retries.</summary>
     public static void DeleteOrphans(IFileLayer files, string folder)
     {
         var hints = new HashSet<string>(StringComparer.Ordinal);

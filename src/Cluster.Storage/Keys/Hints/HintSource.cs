@@ -4,12 +4,12 @@ using Cluster.Storage.Log;
 namespace Cluster.Storage.Keys.Hints;
 
 /// <summary>
-/// The hints of a folder in the order of their segments, for one opening. With a thread of its own it reads, checks and hashes the next ones while the
-/// opening puts one into the directory; what the opening sees does not depend on that. At most three hints are in memory.
+/// Supplies a folder's hints to recovery in segment order. An optional thread reads, validates and hashes ahead while recovery applies the
+/// current hint; the result is the same without it. At most three hints are in memory.
 /// </summary>
 internal sealed class HintSource(IFileLayer files, string folder, KeyHasher hasher, bool ownThread) : IDisposable
 {
-    /// <summary>A hint with more entries is not held in memory (64 MiB): it is read twice instead, to be checked and to be used.</summary>
+    /// <summary>A hint with more entries (64 MiB) is not loaded into memory. It is read twice instead.</summary>
     private const long EntriesMax = 2 << 20;
 
     private readonly Lock _gate = new();
@@ -24,8 +24,8 @@ internal sealed class HintSource(IFileLayer files, string folder, KeyHasher hash
     private readonly record struct Result(SegmentName Name, LoadedHint? Hint, Exception? Failure, bool IsEnd);
 
     /// <summary>
-    /// The hint of that segment, null if there is none in one piece or it is too large (<paramref name="isLarge"/>). Asked in the order of segments; whether it
-    /// is about that very segment is to be checked.
+    /// Returns the segment's hint, or null if it is missing, damaged or too large (<paramref name="isLarge"/>). Call it in segment order.
+    /// The caller must check that the hint matches the segment.
     /// </summary>
     public LoadedHint? Take(in SegmentName name, out bool isLarge)
     {
@@ -36,11 +36,12 @@ internal sealed class HintSource(IFileLayer files, string folder, KeyHasher hash
         return isLarge ? null : result.Hint;
     }
 
-    /// <summary>Of segments that end there or before, keys are not wanted. Set before the first is taken.</summary>
+    /// <summary>Keys are not loaded for segments that end at or before this LSN. Set it before the first <see cref="Take"/>.</summary>
     public Lsn KeysAfter { get; set; }
 
     /// <summary>
-    /// Keys that the newest hint speaks of, 0 if it does not; never more than all hints have entries, and <paramref name="elsewhere"/> (data files).
+    /// The key count stored in the newest hint, or 0. Capped at the entries of all hints plus <paramref name="elsewhere"/>, those of the
+    /// data files.
     /// </summary>
     public long ExpectedKeys(long elsewhere)
     {
@@ -111,14 +112,14 @@ internal sealed class HintSource(IFileLayer files, string folder, KeyHasher hash
         }
         catch (Exception error)
         {
-            // Thrown again on the thread that opens: this one has nobody to tell.
+            // Rethrown on the opening thread, which can report it.
             failure = error;
         }
 
         Hand(new Result(default, null, failure, true));
     }
 
-    /// <summary>False: nobody waits any more.</summary>
+    /// <summary>Returns false if the consumer has stopped.</summary>
     private bool Hand(in Result result)
     {
         _room.Wait();

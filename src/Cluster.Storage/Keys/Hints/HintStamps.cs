@@ -4,12 +4,12 @@ using Cluster.Storage.Sessions;
 namespace Cluster.Storage.Keys.Hints;
 
 /// <summary>
-/// What client sessions wrote in a segment (docs/formats/hint.md): the stamps of its records in their order, many to an entry. The entry's value is the LSN that the first
-/// distance counts from; then per stamp: varint LSN, varint time, each the distance to the one before (the first time is whole), u16 length, stamp.
+/// Packs the session stamps of a segment into hint entries, in order (docs/formats/hint.md). An entry's value is the base LSN. Each stamp
+/// is stored as: varint LSN delta, varint time delta (the first time is absolute), u16 length, stamp.
 /// </summary>
 internal sealed class HintStamps
 {
-    /// <summary>An entry ends with the stamp that passes this.</summary>
+    /// <summary>An entry ends with the stamp that exceeds this size.</summary>
     public const int EntryBytes = 32 << 10;
 
     private const int HeadBytesMax = 9 + 9 + 2;
@@ -62,7 +62,7 @@ internal sealed class HintStamps
         return true;
     }
 
-    /// <summary>Entries that were found valid.</summary>
+    /// <summary>Applies entries that have already been validated.</summary>
     public static void Apply(ReadOnlySpan<byte> bytes, Lsn first, long expiryOffset, SessionTable table)
     {
         var lsn = first;

@@ -7,8 +7,8 @@ using Cluster.Storage.Log;
 namespace Cluster.Storage.Keys.Hints;
 
 /// <summary>
-/// Writes the hint of one segment, batch by batch, under a temporary name; <see cref="Finish"/> gives it its own. Nothing is synced: a hint is
-/// optional and its checksums tell whether it is whole. One thread.
+/// Writes a segment's hint batch by batch under a temporary name; <see cref="Finish"/> renames it. Nothing is synced, because hints are
+/// optional and their checksums reveal damage. Single-threaded.
 /// </summary>
 internal sealed class HintWriter : IDisposable
 {
@@ -45,7 +45,7 @@ internal sealed class HintWriter : IDisposable
         return ~Crc32C.Update(Crc32C.Update(~0u, prefix), content);
     }
 
-    /// <summary>The next batch of the segment, which was verified.</summary>
+    /// <summary>Adds the segment's next verified batch.</summary>
     public void Add(in BatchHeader header, ReadOnlySpan<byte> batch, long offset, ulong digestBefore)
     {
         if (_lastPlace == 0 || offset - _lastPlace >= SeekStepBytes)
@@ -84,7 +84,7 @@ internal sealed class HintWriter : IDisposable
         _block = [];
     }
 
-    /// <summary>Removes what was begun; what cannot be removed the next opening removes.</summary>
+    /// <summary>Deletes the partial file. If that fails, recovery deletes it.</summary>
     public void Abandon()
     {
         Dispose();
@@ -157,7 +157,7 @@ internal sealed class HintWriter : IDisposable
         }
     }
 
-    /// <summary>Room for the variable part of a new entry.</summary>
+    /// <summary>Adds an entry and returns the buffer for its variable-length part.</summary>
     private Span<byte> Entry(HintKind kind, int extra, ulong value, RecordKind recordKind = default)
     {
         if (_length >= BlockBytes)

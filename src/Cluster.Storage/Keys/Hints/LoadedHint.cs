@@ -2,7 +2,7 @@ using Cluster.Storage.Log;
 
 namespace Cluster.Storage.Keys.Hints;
 
-/// <summary>A whole hint in memory, its keys hashed: ready to be put into the directory.</summary>
+/// <summary>A validated hint in memory with its keys hashed, ready to apply to the directory.</summary>
 internal sealed class LoadedHint(HintHeader header)
 {
     private const int ChunkLength = 4096;
@@ -29,7 +29,7 @@ internal sealed class LoadedHint(HintHeader header)
     {
         if (_chunks.Count == 0 || _lastLength == _chunks[^1].Length)
         {
-            // The hint of a small segment takes what it needs: a node opens a thousand shards at once.
+            // Allocate no more than a small hint needs: a node may open a thousand shards at once.
             var expected = Header.Entries - ((long)_chunks.Count * ChunkLength);
             _chunks.Add(new DirectoryOperation[expected is > 0 and < ChunkLength ? expected : ChunkLength]);
             _lastLength = 0;
@@ -38,7 +38,7 @@ internal sealed class LoadedHint(HintHeader header)
         _chunks[^1][_lastLength++] = operation;
     }
 
-    /// <summary>Reads the blocks; null if the hint is not whole. Without <paramref name="keys"/> only what the log has to know is kept.</summary>
+    /// <summary>Reads all blocks; null if the hint is damaged. Without <paramref name="keys"/> only the log's metadata is kept.</summary>
     public static LoadedHint? Read(HintReader reader, KeyHasher hasher, bool keys)
     {
         var hint = new LoadedHint(reader.Header);
@@ -57,7 +57,7 @@ internal sealed class LoadedHint(HintHeader header)
         return reader.AtEnd && count == reader.Header.Entries ? hint : null;
     }
 
-    /// <summary>The operations were used; what else the hint says stays.</summary>
+    /// <summary>Frees the applied operations and keeps the metadata.</summary>
     public void ForgetOperations()
     {
         _chunks.Clear();

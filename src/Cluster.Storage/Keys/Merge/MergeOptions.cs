@@ -6,22 +6,25 @@ public sealed record MergeOptions
     /// <summary>False: nothing is merged, so nothing is released either.</summary>
     public bool Enabled { get; init; } = true;
 
-    /// <summary>Share of dead bytes in the log below the release floor, or in a data file, above which it is merged.</summary>
+    /// <summary>The fraction of dead bytes that triggers a merge, in a data file or in the log below the release floor.</summary>
     public double Ratio { get; init; } = 0.5;
 
-    /// <summary>A log, or data files, of fewer bytes than this are left alone.</summary>
+    /// <summary>The log, or the set of data files, is not merged while it is smaller than this.</summary>
     public long MinBytes { get; init; } = 64L << 20;
 
     /// <summary>
-    /// Bytes read per second while garbage stays near the ratio. It rises with every hundredth above, and is without effect from about a tenth
-    /// above on: a disk that fills up is worse than a slow minute.
+    /// The read rate while garbage is near the ratio. The rate rises with each percentage point above it and is unlimited from about ten
+    /// points above: a full disk is worse than a slow minute.
     /// </summary>
     public long BytesPerSecond { get; init; } = 32L << 20;
 
-    /// <summary>A data file is ended at about this size; also what one merge reads of the log at most (a quarter of a smaller log), if a segment is not larger.</summary>
+    /// <summary>
+    /// The target size of a data file. One merge also reads at most this much log, or a quarter of a smaller log, but always at least one
+    /// segment.
+    /// </summary>
     public long FileBytes { get; init; } = 256L << 20;
 
-    /// <summary>The same, or an <see cref="ArgumentOutOfRangeException"/> that names what makes no sense.</summary>
+    /// <summary>Returns this instance, or throws an <see cref="ArgumentOutOfRangeException"/> that names the invalid option.</summary>
     public MergeOptions Validated()
     {
         if (!(Ratio is > 0 and < 1))

@@ -5,7 +5,7 @@ using Cluster.Storage.State;
 namespace Cluster.Storage.Keys.Merge;
 
 /// <summary>
-/// The data files that one merge writes: one behind the other, ended at the usual size between two records, none for what holds nothing.
+/// Writes the data files of one merge. Starts a new file at the target size, between two records. Never creates an empty file.
 /// </summary>
 internal sealed class MergeOutput(ShardStoreOptions options, Lsn first, Lsn cleanThrough)
 {
@@ -15,7 +15,7 @@ internal sealed class MergeOutput(ShardStoreOptions options, Lsn first, Lsn clea
     private Lsn _last;
     private long _bytes;
 
-    /// <summary>Since the beginning.</summary>
+    /// <summary>Total bytes written.</summary>
     public long Written => _bytes + (_writer?.Written ?? 0);
 
     public long Unsynced => _writer?.Unsynced ?? 0;
@@ -26,7 +26,7 @@ internal sealed class MergeOutput(ShardStoreOptions options, Lsn first, Lsn clea
 
     public void Sync() => _writer?.Sync();
 
-    /// <summary>Every file is whole and synced under its name, and the names are durable.</summary>
+    /// <summary>Completes, syncs and renames all files, and syncs the folder.</summary>
     public IReadOnlyList<DataFileInfo> Finish(Lsn last)
     {
         End(last);
@@ -36,7 +36,7 @@ internal sealed class MergeOutput(ShardStoreOptions options, Lsn first, Lsn clea
         return _finished;
     }
 
-    /// <summary>Removes everything; what cannot be removed the next opening removes.</summary>
+    /// <summary>Deletes the output. If that fails, recovery deletes it.</summary>
     public void Abandon()
     {
         _writer?.Abandon();
@@ -49,7 +49,7 @@ internal sealed class MergeOutput(ShardStoreOptions options, Lsn first, Lsn clea
             }
             catch (StorageFailedException)
             {
-                // No manifest names it: the next opening removes it.
+                // The file is in no manifest, so recovery deletes it.
             }
         }
 

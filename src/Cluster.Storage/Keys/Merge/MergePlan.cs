@@ -4,12 +4,12 @@ using Cluster.Storage.Log;
 namespace Cluster.Storage.Keys.Merge;
 
 /// <summary>
-/// What one merge replaces: a contiguous run of data files, then, if it goes up to where the merged part ends, the oldest segments behind it. All of
-/// it is held, so that it stays readable.
+/// The input of a merge: a contiguous run of data files and, if the run reaches the end of the merged prefix, the oldest unmerged segments.
+/// The plan holds references that keep them readable.
 /// </summary>
 internal sealed class MergePlan
 {
-    /// <summary>The live data files by range when the plan was made, those of the run among them.</summary>
+    /// <summary>All live data files at planning time, sorted by range.</summary>
     public required DataFile[] Live { get; init; }
 
     /// <summary>Where the run begins among <see cref="Live"/>.</summary>
@@ -20,7 +20,7 @@ internal sealed class MergePlan
     /// <summary>A prefix of the unmerged log.</summary>
     public required Segment[] Segments { get; init; }
 
-    /// <summary>About what will be written.</summary>
+    /// <summary>The estimated output size.</summary>
     public required long LiveBytes { get; init; }
 
     public ReadOnlySpan<DataFile> Files => Live.AsSpan(Start, Count);
@@ -58,7 +58,7 @@ internal sealed class MergePlan
         }
     }
 
-    /// <summary>False: something of it is gone, nothing is held.</summary>
+    /// <summary>Returns false, holding nothing, if any input is gone.</summary>
     public bool TryAcquire()
     {
         var held = 0;

@@ -1,6 +1,6 @@
 namespace Cluster.Storage;
 
-/// <summary>What a shard's files hold, and what its merge does. Estimates, a little late.</summary>
+/// <summary>A shard's disk usage and merge progress. The values are estimates and may be slightly stale.</summary>
 public readonly record struct MergeStatus
 {
     /// <summary>Bytes of the log's segments.</summary>
@@ -11,24 +11,24 @@ public readonly record struct MergeStatus
 
     public long DiskBytes => LogBytes + DataBytes;
 
-    /// <summary>Of all these, bytes of values that a key still has, with what belongs to them.</summary>
+    /// <summary>The live part of log and data files: current values, including their overhead.</summary>
     public required long LiveBytes { get; init; }
 
     public long DeadBytes => DiskBytes - LiveBytes;
 
     public required int DataFiles { get; init; }
 
-    /// <summary>Up to here the data files stand in for the log.</summary>
+    /// <summary>The data files replace the log up to this LSN.</summary>
     public required Lsn MergedThrough { get; init; }
 
-    /// <summary>A merge is under way, that far.</summary>
+    /// <summary>Whether a merge is in progress.</summary>
     public required bool Running { get; init; }
 
     public required long RunBytesDone { get; init; }
 
     public required long RunBytesTotal { get; init; }
 
-    /// <summary>Since the store was opened: merges that ended, bytes they read and wrote, bytes of the files they replaced.</summary>
+    /// <summary>Completed merges since the store was opened. The byte counters below cover the same period.</summary>
     public required long Merges { get; init; }
 
     public required long BytesRead { get; init; }
@@ -37,6 +37,6 @@ public readonly record struct MergeStatus
 
     public required long BytesReplaced { get; init; }
 
-    /// <summary>Why nothing is merged until the shard is opened again, or null.</summary>
+    /// <summary>The error that stopped merging until the shard is reopened, or null.</summary>
     public required Exception? Failure { get; init; }
 }

@@ -1,25 +1,26 @@
 namespace Cluster.Storage.Keys.Merge;
 
 /// <summary>
-/// How much a merge may read now. Time gives bytes, up to a bound, so that no round of the lane takes long; garbage above the ratio gives more of
-/// them. One thread.
+/// A token bucket for merge reads. Its capacity keeps each round short, and garbage above the ratio raises its rate. Single-threaded.
 /// </summary>
 internal sealed class MergeThrottle(TimeProvider time, MergeOptions options)
 {
-    /// <summary>Most that one round reads: a few milliseconds.</summary>
+    /// <summary>The most that one round reads, which takes a few milliseconds.</summary>
     public const int PieceBytesMax = 1 << 20;
 
     public static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(2);
 
     private const int PieceBytesMin = 64 << 10;
 
-    /// <summary>The rate grows by the base rate with every hundredth of garbage above the ratio, from here on it is without bound.</summary>
+    /// <summary>
+    /// Each percentage point of garbage above the ratio adds the base rate. From this many points on, the rate is unlimited.
+    /// </summary>
     private const double StepsMax = 10;
 
     private long _last = time.GetTimestamp();
     private double _allowed;
 
-    /// <summary>Bytes to read now, 0: wait.</summary>
+    /// <summary>The bytes that may be read now; 0 means wait.</summary>
     public long Take(double pressure)
     {
         var now = time.GetTimestamp();

@@ -3,8 +3,8 @@ using System.Buffers;
 namespace Cluster.Storage.Keys.Merge;
 
 /// <summary>
-/// The places of merged values on their way from the merge to the directory's writer: one batch, filled by the one, then applied by the other in
-/// bounded pieces, then filled again. Its memory is there only while a merge hands over.
+/// Carries new value locations from the merge to the directory's writer. The merge fills the batch, the writer applies it in bounded steps,
+/// and the merge fills it again. Its memory exists only during relocation.
 /// </summary>
 internal sealed class RelocationBatch
 {
@@ -22,14 +22,14 @@ internal sealed class RelocationBatch
         public ValueLocation To;
     }
 
-    /// <summary>The batch is the writer's. Any thread.</summary>
+    /// <summary>The writer currently owns the batch. Any thread.</summary>
     public bool IsFull => Volatile.Read(ref _full) != 0;
 
     public bool HasRoom => _count < Capacity;
 
     public bool IsEmpty => _count == 0;
 
-    /// <summary>Merge only, while the batch is its own.</summary>
+    /// <summary>Merge only, while it owns the batch.</summary>
     public void Begin(MergeSources sources)
     {
         _sources = sources;
@@ -46,7 +46,7 @@ internal sealed class RelocationBatch
         Volatile.Write(ref _full, 1);
     }
 
-    /// <summary>Merge only, while the batch is its own.</summary>
+    /// <summary>Merge only, while it owns the batch.</summary>
     public void End()
     {
         if (_items.Length > 0)
@@ -55,7 +55,7 @@ internal sealed class RelocationBatch
         _count = 0;
     }
 
-    /// <summary>Writer only: applies up to that many. True if the batch went back to the merge.</summary>
+    /// <summary>Applies up to <paramref name="max"/> locations. Returns true if the batch went back to the merge. Writer only.</summary>
     public bool Apply(KeyDirectory directory, int max)
     {
         if (!IsFull)

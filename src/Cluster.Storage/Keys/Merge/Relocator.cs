@@ -4,8 +4,8 @@ using Cluster.Storage.State;
 namespace Cluster.Storage.Keys.Merge;
 
 /// <summary>
-/// Reads the indexes of the files that a merge has written and fills the batches that go to the directory's writer. Nothing was kept in memory
-/// per value: a key that still points into a source is one whose newest value was copied, for every later one lies elsewhere.
+/// Reads the indexes of a merge's output and fills relocation batches for the directory's writer. Needs no memory per value: if a key still
+/// points into a source, its newest value was copied, because any later value is outside the sources.
 /// </summary>
 internal sealed class Relocator : IDisposable
 {
@@ -28,7 +28,7 @@ internal sealed class Relocator : IDisposable
 
     public DataFile[] Files { get; }
 
-    /// <summary>Fills the batch, which is the merge's, and offers it. False: everything was offered, and applied.</summary>
+    /// <summary>Fills and offers the batch, which the merge must own. Returns false once all locations have been applied.</summary>
     public bool Fill()
     {
         while (_batch.HasRoom && (_inSection || NextSection()))

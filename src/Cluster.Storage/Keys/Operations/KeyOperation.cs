@@ -1,8 +1,8 @@
 namespace Cluster.Storage.Keys;
 
 /// <summary>
-/// One operation of an atomic list that is about to be appended. Key and value are ranges of the bytes that are given along with
-/// the list, so that a list is built without copying them. <see cref="ExpiresAt"/> is in µs since 1970, 0 for never.
+/// One operation of an atomic list to append. Key and value are ranges of a buffer that is passed with the list, so building the list
+/// copies nothing. <see cref="ExpiresAt"/> is in µs since 1970; 0 for never.
 /// </summary>
 public readonly record struct KeyOperation(
     KeyOperationKind Kind,

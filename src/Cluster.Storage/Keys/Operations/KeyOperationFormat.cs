@@ -21,10 +21,8 @@ public static class KeyOperationFormat
 
     public const byte ExpiryFlag = 1;
 
-    /// <summary>Longest key, in bytes.</summary>
     public const int KeyBytesMax = 1 << 20;
 
-    /// <summary>Longest value, in bytes.</summary>
     public const int ValueBytesMax = 64 << 20;
 
     /// <summary>Bytes before the key.</summary>

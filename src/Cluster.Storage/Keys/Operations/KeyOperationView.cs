@@ -25,7 +25,7 @@ public readonly ref struct KeyOperationView
     private static int KeyLength(ReadOnlySpan<byte> bytes) =>
         BinaryPrimitives.ReadInt32LittleEndian(bytes[KeyOperationFormat.KeyLengthOffset..]);
 
-    /// <summary>The operation at the start of <paramref name="source"/>; false unless it is whole and within the format.</summary>
+    /// <summary>Parses the operation at the start of <paramref name="source"/>. Returns false if it is incomplete or malformed.</summary>
     public static bool TryParse(ReadOnlySpan<byte> source, out KeyOperationView operation)
     {
         operation = default;

@@ -3,10 +3,12 @@ using Cluster.Storage.Time;
 
 namespace Cluster.Storage.Keys;
 
-/// <summary>What a record's payload must look like. Used before a foreign record is appended and again when a log is replayed.</summary>
+/// <summary>Validates record payloads, before a received record is appended and again on replay.</summary>
 internal static class RecordRules
 {
-    /// <summary>Throws <see cref="InvalidRecordException"/>, and returns the number of key operations (a whole-shard mark is one).</summary>
+    /// <summary>
+    /// Returns the number of key operations; a whole-shard mark counts as one. Throws <see cref="InvalidRecordException"/>.
+    /// </summary>
     public static int Check(in RecordView record)
     {
         switch (record.Kind)

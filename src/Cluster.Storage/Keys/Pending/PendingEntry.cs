@@ -7,20 +7,20 @@ internal enum PendingKind : byte
     FlushKeys,
 }
 
-/// <summary>One operation that waits for its commit. Entries are named by sequence numbers from 1 on; 0 means none.</summary>
+/// <summary>An uncommitted operation. Entries are identified by sequence numbers that start at 1; 0 means none.</summary>
 internal struct PendingEntry
 {
     public KeyHash Hash;
     public Lsn Lsn;
     public ValueLocation Location;
 
-    /// <summary>Of a put, µs since 1970, 0 for never.</summary>
+    /// <summary>The expiry time of a put in µs since 1970; 0 for never.</summary>
     public long ExpiresAt;
 
-    /// <summary>Bytes of the whole record, at the record's first entry; else 0.</summary>
+    /// <summary>The size of the record if this is its first entry, otherwise 0.</summary>
     public int RecordBytes;
 
-    /// <summary>The older entry of the same key (for a mark: the older mark). Committed since, if below the oldest entry.</summary>
+    /// <summary>The previous entry of the same key, or the previous mark. If it is below the oldest entry, it has been committed.</summary>
     public long Older;
 
     /// <summary>The next key in the bucket. Only the newest entry of a key is in a bucket.</summary>

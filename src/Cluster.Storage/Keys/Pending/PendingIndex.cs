@@ -1,12 +1,12 @@
 namespace Cluster.Storage.Keys;
 
 /// <summary>
-/// Finds the newest pending entry of a key: buckets of chains through the entries themselves, one per key. Grows one bucket at a
-/// time, as the directory does.
+/// Finds the newest pending entry of a key. A hash table chained through the entries themselves, one per key. Like the directory, it grows
+/// one bucket at a time.
 /// </summary>
 internal sealed class PendingIndex(PendingQueue entries)
 {
-    // An index that has run empty keeps the memory of this many buckets.
+    // An emptied index keeps this many chunks of buckets.
     private const int ChunksKept = 8;
 
     private readonly long[]?[] _spine = NewSpine();
@@ -28,7 +28,7 @@ internal sealed class PendingIndex(PendingQueue entries)
         return 0;
     }
 
-    /// <summary>Puts an entry in the place of the key's entry so far, which is returned; 0 if the key is new.</summary>
+    /// <summary>Makes this the key's newest entry. Returns the previous one, or 0 if the key is new.</summary>
     public long Add(long added)
     {
         ref var entry = ref entries[added];
@@ -48,7 +48,7 @@ internal sealed class PendingIndex(PendingQueue entries)
         return 0;
     }
 
-    /// <summary>Takes the newest entry of a key out and puts <paramref name="older"/> in its place; 0 for nothing.</summary>
+    /// <summary>Replaces a key's newest entry with <paramref name="older"/>, or removes the key if that is 0.</summary>
     public void Replace(long newest, long older)
     {
         ref var entry = ref entries[newest];
@@ -109,7 +109,7 @@ internal sealed class PendingIndex(PendingQueue entries)
 
     private void Shrink()
     {
-        // All heads are 0 now, so buckets can be given up without looking at them.
+        // All heads are 0 now, so buckets can be dropped without visiting them.
         for (var chunk = ChunksKept; chunk < _spine.Length && _spine[chunk] != null; chunk++)
             _spine[chunk] = null;
         _buckets = Math.Min(_buckets, LinearAddress.ChunkStart(ChunksKept));

@@ -1,8 +1,8 @@
 namespace Cluster.Storage.Keys;
 
 /// <summary>
-/// A queue of entries in chunks: added at the end, taken from the front by commits and from the end by cuts, found by sequence
-/// number. Nothing is copied when it grows; emptied chunks are used again.
+/// A chunked deque of entries, indexed by sequence number. Commits remove from the front, truncations from the back. Growing copies
+/// nothing, and emptied chunks are reused.
 /// </summary>
 internal sealed class PendingQueue
 {
@@ -25,7 +25,7 @@ internal sealed class PendingQueue
 
     public int Count => (int)(End - First);
 
-    /// <summary>The reference holds until the entry is removed.</summary>
+    /// <summary>The reference is valid until the entry is removed.</summary>
     public ref PendingEntry this[long sequence] => ref _chunks[Index(sequence)]![sequence & (ChunkLength - 1)];
 
     public ref PendingEntry Add(out long sequence)

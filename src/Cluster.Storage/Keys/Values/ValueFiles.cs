@@ -3,14 +3,18 @@ using Cluster.Storage.Log;
 
 namespace Cluster.Storage.Keys;
 
-/// <summary>Where values lie: in the log's segments, and in data files once they were merged. The file's number tells which. Any thread.</summary>
+/// <summary>Routes a value read to a log segment or a data file, by file number. Any thread.</summary>
 internal sealed class ValueFiles(ShardLog log, DataFileTable data)
 {
-    /// <summary>Copies a part of an operation, from memory or from its file. May block. False: its place is gone, look the key up again.</summary>
+    /// <summary>
+    /// Copies part of an operation from memory or disk. May block. Returns false if the location is gone; look the key up again.
+    /// </summary>
     public bool TryRead(ValueLocation location, int offset, Span<byte> destination) =>
         IsData(location) ? TryReadData(location, offset, destination, mayBlock: true) : log.TryReadAt(InLog(location), offset, destination);
 
-    /// <summary>As <see cref="TryRead"/>, but false if neither this process nor the operating system has it in memory. Never blocks.</summary>
+    /// <summary>
+    /// As <see cref="TryRead"/>, but false if neither this process nor the operating system has it in memory. Never blocks.
+    /// </summary>
     public bool TryReadFromMemory(ValueLocation location, int offset, Span<byte> destination) =>
         IsData(location) ? TryReadData(location, offset, destination, mayBlock: false) : log.TryReadFromMemory(InLog(location), offset, destination);
 
@@ -31,7 +35,7 @@ internal sealed class ValueFiles(ShardLog log, DataFileTable data)
         }
     }
 
-    /// <summary>Null: the place is gone, look the key up again.</summary>
+    /// <summary>Returns null if the location is gone; look the key up again.</summary>
     public ValuePin? TryPin(ValueLocation location) => ValuePin.TryTake(log, data, location);
 
     public static bool IsData(ValueLocation location) => (location.File & DataFile.NumberFlag) != 0;

@@ -1,9 +1,6 @@
 namespace Cluster.Storage.Keys;
 
-/// <summary>
-/// Where one key operation's bytes (its header, key and value) lie: a file of the shard and a byte range in it.
-/// 12 bytes, because one is kept for every key.
-/// </summary>
+/// <summary>The file and byte range of a key operation (header, key and value). Packed into 12 bytes, because every key has one.</summary>
 public readonly struct ValueLocation : IEquatable<ValueLocation>
 {
     // A record is at most 128 MiB, so an operation's length fits 27 bits; the other five are flags.
@@ -38,7 +35,7 @@ public readonly struct ValueLocation : IEquatable<ValueLocation>
 
     public bool HasExpiry => (_lengthAndFlags & ExpiryFlag) != 0;
 
-    /// <summary>Bytes of the value, if the key is the one that was looked up (only reading can tell two keys of one hash apart).</summary>
+    /// <summary>The value's length, assuming that the stored key is the requested one. Only a read can detect a hash collision.</summary>
     public int ValueLength(int keyLength) => Length - KeyOperationFormat.HeaderBytes(HasExpiry) - keyLength;
 
     public bool Equals(ValueLocation other) =>

@@ -4,8 +4,8 @@ using Cluster.Storage.Log;
 namespace Cluster.Storage.Keys;
 
 /// <summary>
-/// The file that one value lies in, held: the value can be read until the pin is let go, although its record is superseded, merged or released
-/// meanwhile. Only a cut takes it away, and that never of a committed value. Any thread, one at a time.
+/// Keeps a value readable until disposed, even if its record is superseded, merged or released. Only a truncation can remove it, and never
+/// if it is committed. Any thread, one at a time.
 /// </summary>
 public sealed class ValuePin : IDisposable
 {
@@ -22,7 +22,7 @@ public sealed class ValuePin : IDisposable
         _data = data;
     }
 
-    /// <summary>Null: the place is gone, look the key up again.</summary>
+    /// <summary>Returns null if the location is gone; look the key up again.</summary>
     internal static ValuePin? TryTake(ShardLog log, DataFileTable data, ValueLocation location)
     {
         var file = ValueFiles.IsData(location) ? data.Acquire(location.File) : null;
@@ -30,10 +30,10 @@ public sealed class ValuePin : IDisposable
         return file is null && segment is null ? null : new ValuePin(log, location, segment, file);
     }
 
-    /// <summary>Copies a part of the operation. Blocks. False: its record was cut.</summary>
+    /// <summary>Copies part of the operation. Returns false if its record was truncated. Blocks.</summary>
     internal bool TryRead(int offset, Span<byte> destination) => TryRead(_location, offset, destination);
 
-    /// <summary>The same for any operation in the pinned file.</summary>
+    /// <summary>Copies part of any operation in the pinned file.</summary>
     internal bool TryRead(ValueLocation location, int offset, Span<byte> destination)
     {
         ArgumentOutOfRangeException.ThrowIfGreaterThan((uint)(offset + destination.Length), (uint)location.Length, nameof(offset));

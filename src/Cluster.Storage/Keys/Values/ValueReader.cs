@@ -4,10 +4,7 @@ using System.Runtime.CompilerServices;
 
 namespace Cluster.Storage.Keys;
 
-/// <summary>
-/// Copies a value out of the log and makes sure that it belongs to the key that was asked for: the directory knows keys by their
-/// hash alone. Any thread.
-/// </summary>
+/// <summary>Copies a stored value and verifies its key, because the directory identifies keys only by hash. Any thread.</summary>
 internal static class ValueReader
 {
     // Operations up to this size are fetched with one read.
@@ -20,7 +17,7 @@ internal static class ValueReader
         var headerBytes = KeyOperationFormat.HeaderBytes(location.HasExpiry);
         if (location.Length < headerBytes + key.Length)
             return ValueReadOutcome.AnotherKey;
-        // The value's copy ends where the caller's span does.
+        // Copy only as much as fits in the caller's span.
         var wanted = Math.Min(value.Length, location.ValueLength(key.Length));
         var whole = headerBytes + key.Length + wanted;
         if (whole <= WholeBytesMax)
@@ -56,7 +53,10 @@ internal static class ValueReader
             : ValueReadOutcome.Copied;
     }
 
-    /// <summary>Copies the part of the value from <paramref name="offset"/> on, as much as there is and the span holds: two reads, one of them of header and key.</summary>
+    /// <summary>
+    /// Copies as much of the value as fits, starting at <paramref name="offset"/>. Takes two reads: one for the header and key, one for the
+    /// range.
+    /// </summary>
     public static ValueReadOutcome ReadRange(
         ValueFiles files, ValueLocation location, ReadOnlySpan<byte> key, int offset, Span<byte> part, out int copied, long now, bool mayBlock, ValuePin? pin = null)
     {
@@ -73,11 +73,11 @@ internal static class ValueReader
         return ValueReadOutcome.Copied;
     }
 
-    /// <summary>Holds the value's file; header and key were compared. Blocks.</summary>
+    /// <summary>Pins the value's file and verifies its header and key. Blocks.</summary>
     public static ValueReadOutcome Open(ValueFiles files, ValueLocation location, ReadOnlySpan<byte> key, long now, out ValueStream? stream)
     {
         stream = null;
-        // Held first: what is compared is what will be read.
+        // Pin first, so that the bytes verified are the bytes read later.
         if (files.TryPin(location) is not { } pin)
             return ValueReadOutcome.Gone;
         try
@@ -127,7 +127,7 @@ internal static class ValueReader
         return Fetch(files, location, headBytes, value, mayBlock, pin) ? ValueReadOutcome.Copied : Missing(mayBlock);
     }
 
-    /// <summary>Copied if header and key, at the start of <paramref name="head"/>, are those of the key and its time is not over.</summary>
+    /// <summary>Returns Copied if the header and key at the start of <paramref name="head"/> match and the value has not expired.</summary>
     private static ValueReadOutcome Judge(ReadOnlySpan<byte> head, ValueLocation location, ReadOnlySpan<byte> key, long now)
     {
         var keyLength = BinaryPrimitives.ReadUInt32LittleEndian(head[KeyOperationFormat.KeyLengthOffset..]);

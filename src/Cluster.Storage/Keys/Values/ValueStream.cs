@@ -1,8 +1,8 @@
 namespace Cluster.Storage.Keys;
 
 /// <summary>
-/// A value that is copied piece by piece, in any order: its key was compared once, its file is held. Nothing of it is kept in memory.
-/// <see cref="ShardStore.OpenValue"/>. Any thread, one at a time; blocks on the disk.
+/// Random access to a stored value, without buffering it; see <see cref="ShardStore.OpenValue"/>. The key is verified once and the file
+/// stays pinned. Any thread, one at a time. Blocks on the disk.
 /// </summary>
 public sealed class ValueStream : IDisposable
 {
@@ -16,12 +16,11 @@ public sealed class ValueStream : IDisposable
         Length = length;
     }
 
-    /// <summary>Bytes of the value.</summary>
     public int Length { get; }
 
     /// <summary>
-    /// Copies the value's bytes from <paramref name="offset"/> on, as many as there are and the span holds: returns their number, 0 at the end. Throws
-    /// <see cref="ValueGoneException"/> if the value was not committed when the stream was opened and its record was cut since.
+    /// Copies as many bytes as fit, starting at <paramref name="offset"/>, and returns their number; 0 at the end. Throws
+    /// <see cref="ValueGoneException"/> if the value was uncommitted and has since been truncated.
     /// </summary>
     public int Read(int offset, Span<byte> destination)
     {
@@ -32,6 +31,5 @@ public sealed class ValueStream : IDisposable
         return count;
     }
 
-    /// <summary>Lets the file go.</summary>
     public void Dispose() => _pin.Dispose();
 }

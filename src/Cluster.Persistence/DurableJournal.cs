@@ -8,9 +8,9 @@ using Cluster.Persistence.Log;
 namespace Cluster.Persistence;
 
 /// <summary>
-/// A journal in one append-only log. A write is answered after its record was synced; writes of different actors share syncs. What cannot be
-/// serialized or is too large is rejected; a failed sync fails the write, whose outcome is then unknown, and everything after it.
-/// Cancellation is ignored: a record on its way to the disk cannot be called back, and Akka has reported the time-out already.
+/// A journal in one append-only log. A write completes after its record is synced; writes of different actors share syncs. Unserializable
+/// and oversized events are rejected. A failed sync fails that write, whose outcome is unknown, and all later ones. Cancellation is
+/// ignored: an appended record cannot be withdrawn, and Akka has already reported the timeout.
 /// </summary>
 public class DurableJournal : AsyncWriteJournal
 {
@@ -66,7 +66,7 @@ public class DurableJournal : AsyncWriteJournal
     protected override Task DeleteMessagesToAsync(string persistenceId, long toSequenceNr, CancellationToken cancellationToken) =>
         _log.DeleteTo(persistenceId, toSequenceNr);
 
-    /// <summary>Null, or why the write is rejected.</summary>
+    /// <summary>Returns the reason for rejecting the write, or null.</summary>
     private Exception? TryEncode(AtomicWrite write, out EntryBatch? batch)
     {
         batch = null;
@@ -83,7 +83,7 @@ public class DurableJournal : AsyncWriteJournal
         }
         catch (Exception error)
         {
-            // The payload cannot be serialized: a matter of this write alone.
+            // A serialization error affects only this write.
             return error;
         }
     }

@@ -3,7 +3,7 @@ using Akka.Configuration;
 
 namespace Cluster.Persistence;
 
-/// <summary>Sets the plugins up in an application's ActorSystem.</summary>
+/// <summary>Configures the plugins in an application's ActorSystem.</summary>
 public static class DurablePersistence
 {
     /// <summary>Makes both plugins the system's defaults. Use the result as the fallback of your own configuration.</summary>

@@ -6,7 +6,7 @@ using Cluster.Persistence.Log;
 
 namespace Cluster.Persistence;
 
-/// <summary>Snapshots in one append-only log. Saving and deleting are answered after their record was synced.</summary>
+/// <summary>A snapshot store in one append-only log. Saves and deletes complete after their record is synced.</summary>
 public class DurableSnapshotStore : SnapshotStore
 {
     private const int Kind = -3;

@@ -4,7 +4,7 @@ using AkkaSerialization = Akka.Serialization.Serialization;
 
 namespace Cluster.Persistence;
 
-/// <summary>Payloads to bytes and back, by the serializers of the ActorSystem. Actor references are written with the system's address.</summary>
+/// <summary>Serializes payloads with the ActorSystem's serializers. Actor references are written with the system's address.</summary>
 internal sealed class PayloadCodec(ExtendedActorSystem system, string defaultSerializer)
 {
     private PlainJsonPayloads? _plainJson;

@@ -4,16 +4,16 @@ using Cluster.Storage;
 namespace Cluster.Persistence;
 
 /// <summary>
-/// A log that may still be opening. What is asked of it meanwhile waits and is done in the order of asking. If it cannot be opened,
-/// everything fails with the reason, which names the file. Any thread; nothing here blocks the caller.
-/// Invariant: what waits is bounded, in operations and in bytes of writes; more is refused at once, so it is certainly not stored.
+/// A log that may still be opening. Early operations are queued and run in order. If the log cannot be opened, all operations fail with an
+/// error that names the file. Any thread; never blocks. Invariant: the queue is bounded in operations and bytes. Excess writes are rejected
+/// immediately and are definitely not stored.
 /// </summary>
 internal sealed class PluginLog
 {
-    /// <summary>Operations that wait while the log opens. A close is taken beyond it.</summary>
+    /// <summary>The limit on operations queued while the log opens. A close is always accepted.</summary>
     public const int EarlyMax = 10_000;
 
-    /// <summary>Bytes of the writes among them.</summary>
+    /// <summary>The limit on the bytes of queued writes.</summary>
     public const long EarlyBytesMax = 64L << 20;
 
     private readonly Lock _gate = new();
@@ -33,7 +33,7 @@ internal sealed class PluginLog
 
     public int Kind { get; }
 
-    /// <summary>Appends each batch whole; see <see cref="PersistenceLog.Write"/>.</summary>
+    /// <summary>Appends each batch atomically; see <see cref="PersistenceLog.Write"/>.</summary>
     public Task Write(IReadOnlyList<EntryBatch> batches)
     {
         long bytes = 0;
@@ -45,7 +45,7 @@ internal sealed class PluginLog
 
     public Task Remove(string persistenceId, Func<long, long, bool> matches) => Do(log => log.Remove(persistenceId, matches));
 
-    /// <summary>Everything asked for before is synced; then the query runs on a thread that may block.</summary>
+    /// <summary>Waits until all earlier operations are synced, then runs the query on a blocking worker.</summary>
     public async Task<T> Query<T>(Func<PersistenceLog, T> query)
     {
         PersistenceLog? found = null;
@@ -70,7 +70,7 @@ internal sealed class PluginLog
         return await answer.Task.ConfigureAwait(false);
     }
 
-    /// <summary>Closes it once everything asked for before was handed to it.</summary>
+    /// <summary>Closes the log after all earlier operations have been submitted.</summary>
     public Task Close()
     {
         _ = TryRun(() => _ = Finish(), 0, always: true);
@@ -90,7 +90,7 @@ internal sealed class PluginLog
         _closed.TrySetResult();
     }
 
-    /// <param name="writeBytes">Of a write; -1 for an operation that is none.</param>
+    /// <param name="writeBytes">The size of a write; -1 for other operations.</param>
     private Task Do(Func<PersistenceLog, Task> operation, long writeBytes = -1)
     {
         TaskCompletionSource done = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -115,7 +115,7 @@ internal sealed class PluginLog
         }
     }
 
-    /// <summary>Now, or once the log is open. False: too much waits.</summary>
+    /// <summary>Runs the action now, or once the log is open. Returns false if the queue is full.</summary>
     private bool TryRun(Action action, long bytes, bool always)
     {
         lock (_gate)

@@ -8,12 +8,12 @@ using Cluster.Storage.State;
 namespace Cluster.Persistence;
 
 /// <summary>
-/// The logs of an ActorSystem's persistence plugins, with the threads that serve them. A log outlives the plugin's actor, so that a restart
-/// of the actor finds it open; it is closed when the system has ended.
+/// The logs and threads of an ActorSystem's persistence plugins. A log outlives its plugin actor, so a restarted actor finds it open. It is
+/// closed when the system terminates.
 /// </summary>
 internal sealed class PluginLogs : IExtension, IDisposable
 {
-    // Longer than any healthy disk needs; a dead one must not keep the system from ending.
+    // Longer than any healthy disk needs. A dead disk must not block termination.
     private static readonly TimeSpan ClosingMax = TimeSpan.FromSeconds(10);
 
     private readonly Lock _gate = new();
@@ -31,7 +31,7 @@ internal sealed class PluginLogs : IExtension, IDisposable
 
     public static PluginLogs Of(ActorSystem system) => Provider.Instance.Apply(system);
 
-    /// <summary>The log of that folder; it begins to open, on a thread of its own, when it is first asked for.</summary>
+    /// <summary>Returns the folder's log. The first call starts opening it on a separate thread.</summary>
     public PluginLog For(PluginSettings settings, int kind)
     {
         lock (_gate)
@@ -58,7 +58,7 @@ internal sealed class PluginLogs : IExtension, IDisposable
         _readers.Dispose();
     }
 
-    /// <summary>Blocks on the disk. After a throw nothing of the folder is held.</summary>
+    /// <summary>Blocks on the disk. Releases the folder if it throws.</summary>
     internal static OpenLog Open(PluginSettings settings, int kind, WriterPool writers, BlockingWorkers readers, ILoggingAdapter log)
     {
         DataFolderLock folderLock = DataFolderLock.Acquire(settings.Folder);

@@ -4,7 +4,7 @@ using Cluster.Storage.Log;
 
 namespace Cluster.Persistence;
 
-/// <summary>What a plugin's section says (cluster.persistence in hocon/reference.conf). Sizes are in bytes.</summary>
+/// <summary>A plugin's settings (cluster.persistence in hocon/reference.conf).</summary>
 internal sealed record PluginSettings
 {
     public required string Folder { get; init; }
@@ -15,10 +15,10 @@ internal sealed record PluginSettings
 
     public required long WriteBytesMax { get; init; }
 
-    /// <summary>Name of the serializer for payloads that are bound to none.</summary>
+    /// <summary>The serializer for payload types that have no binding.</summary>
     public required string Serializer { get; init; }
 
-    /// <exception cref="ConfigurationException">Naming the key.</exception>
+    /// <exception cref="ConfigurationException">A setting is invalid. The message names its key.</exception>
     public static PluginSettings Read(Config config)
     {
         string folder = config.GetString("folder", "");

@@ -4,7 +4,7 @@ using Cluster.Storage.Log;
 
 namespace Cluster.Persistence;
 
-/// <summary>What Storage has to tell about a plugin's log, as lines of the ActorSystem's log. Paths name the plugin.</summary>
+/// <summary>Writes a plugin log's storage events to the ActorSystem's log. The paths identify the plugin.</summary>
 internal sealed class PluginStorageEvents(ILoggingAdapter log) : IStorageEvents
 {
     public void TornTailCut(int shard, string path, long offset, Lsn firstLost, string reason) =>

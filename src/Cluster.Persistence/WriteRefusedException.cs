@@ -1,6 +1,6 @@
 namespace Cluster.Persistence;
 
-/// <summary>A write was refused before anything of it reached the log: it is certainly not stored.</summary>
+/// <summary>A write was rejected before it reached the log. It is definitely not stored.</summary>
 public sealed class WriteRefusedException : Exception
 {
     public WriteRefusedException(string message)

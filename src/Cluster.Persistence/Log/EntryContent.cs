@@ -1,12 +1,12 @@
 namespace Cluster.Persistence.Log;
 
-/// <summary>One event or snapshot as it is stored. What the bytes mean is the serializer's business.</summary>
+/// <summary>A stored event or snapshot. The payload is opaque to the log.</summary>
 /// <param name="Ticks">UTC.</param>
-/// <param name="Writer">Of the incarnation that wrote the event; empty for snapshots.</param>
-/// <param name="Manifest">Given by an event adapter; mostly empty.</param>
-/// <param name="PayloadManifest">Names the kind of the payload to its serializer.</param>
+/// <param name="Writer">The id of the actor incarnation that wrote the event; empty for snapshots.</param>
+/// <param name="Manifest">Set by an event adapter; usually empty.</param>
+/// <param name="PayloadManifest">Identifies the payload's type to its serializer.</param>
 internal sealed record EntryContent(
     long SequenceNr, long Ticks, int Serializer, string Writer, string Manifest, string PayloadManifest, ReadOnlyMemory<byte> Payload);
 
-/// <summary>Entries of one persistence id, of which either all are stored or none.</summary>
+/// <summary>Entries of one persistence id that are stored atomically.</summary>
 internal sealed record EntryBatch(string PersistenceId, IReadOnlyList<EntryContent> Entries);

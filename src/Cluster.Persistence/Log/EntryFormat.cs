@@ -5,23 +5,23 @@ using Cluster.Storage.Checksums;
 
 namespace Cluster.Persistence.Log;
 
-/// <summary>What a record of a persistence log says. The values are on disk: append only.</summary>
+/// <summary>The values are on disk: append only.</summary>
 internal enum PersistenceRecordType : byte
 {
     /// <summary>An atomic write.</summary>
     Write = 1,
 
-    /// <summary>An entry of an earlier record, rewritten so that the earlier one can go.</summary>
+    /// <summary>An entry rewritten by compaction, so that its earlier record can be released.</summary>
     Copy = 2,
 
-    /// <summary>The highest number ever given, and up to which all entries are deleted.</summary>
+    /// <summary>The highest sequence number ever used, and the number up to which all entries are deleted.</summary>
     Floor = 3,
 
-    /// <summary>Single entries are deleted.</summary>
+    /// <summary>Deletes individual entries.</summary>
     Removal = 4,
 }
 
-/// <summary>The numbers of docs/formats/persistence.md. Little-endian throughout.</summary>
+/// <summary>The layout of docs/formats/persistence.md. All fields are little-endian.</summary>
 internal static class EntryFormat
 {
     /// <summary>Length and checksum before an entry's body.</summary>
@@ -45,7 +45,7 @@ internal static class EntryFormat
         return length;
     }
 
-    /// <summary>Writes the head; returns what follows it.</summary>
+    /// <summary>Writes the header and returns the rest of the span.</summary>
     public static Span<byte> WriteHead(Span<byte> target, PersistenceRecordType type, int count, string persistenceId)
     {
         BinaryPrimitives.WriteInt32LittleEndian(target, (int)type);
@@ -74,13 +74,13 @@ internal static class EntryFormat
         return EntryHeaderBytes + at;
     }
 
-    /// <summary>True if the bytes are one whole entry and its checksum holds.</summary>
+    /// <summary>Whether the bytes are exactly one entry with a valid checksum.</summary>
     public static bool IsWhole(ReadOnlySpan<byte> entry) =>
         entry.Length >= EntryHeaderBytes + BodyFixedBytes
         && BinaryPrimitives.ReadInt32LittleEndian(entry) == entry.Length - EntryHeaderBytes
         && BinaryPrimitives.ReadUInt32LittleEndian(entry[4..]) == Crc32C.Compute(entry[EntryHeaderBytes..]);
 
-    /// <summary>Reads an entry of which <see cref="IsWhole"/> holds. The payload is a slice of the given bytes.</summary>
+    /// <summary>Reads an entry that passed <see cref="IsWhole"/>. The payload is a slice of the given bytes.</summary>
     public static EntryContent ReadEntry(ReadOnlyMemory<byte> entry)
     {
         ReadOnlySpan<byte> body = entry.Span[EntryHeaderBytes..];

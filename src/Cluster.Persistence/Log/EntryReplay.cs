@@ -5,7 +5,7 @@ using Cluster.Storage.Log;
 
 namespace Cluster.Persistence.Log;
 
-/// <summary>Builds the index from the records of a log that opens.</summary>
+/// <summary>Rebuilds the index during recovery.</summary>
 internal sealed class EntryReplay(LogIndex index) : IRecordReplay
 {
     public void OnRecord(in RecordView record, RecordLocation location)

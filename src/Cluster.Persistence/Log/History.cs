@@ -3,8 +3,8 @@ using Cluster.Storage;
 namespace Cluster.Persistence.Log;
 
 /// <summary>
-/// What the log holds of one persistence id. Guarded by the log's lock.
-/// Invariants: entries ascend by (sequence number, origin); Highest never goes back, whatever is removed.
+/// The entries of one persistence id. Guarded by the log's lock. Invariants: entries are sorted by (sequence number, origin), and Highest
+/// never decreases, even after deletions.
 /// </summary>
 internal sealed class History(string persistenceId)
 {
@@ -14,15 +14,15 @@ internal sealed class History(string persistenceId)
 
     public long Highest { get; set; }
 
-    /// <summary>The newest record that says what Highest is; none if there is none.</summary>
+    /// <summary>The newest floor record, which stores Highest; None if there is none.</summary>
     public Lsn FloorLsn { get; set; }
 
     public IReadOnlyList<LogEntry> Entries => _entries;
 
-    /// <summary>Without a floor record, Highest would be forgotten with the records of what was deleted.</summary>
+    /// <summary>Whether releasing the deleted entries would lose Highest unless a floor record stores it.</summary>
     public bool NeedsFloor => Highest > 0 && (_entries.Count == 0 || _entries[^1].SequenceNr < Highest);
 
-    /// <summary>Two writers may give the same number: then the one written first comes first.</summary>
+    /// <summary>If two writers use the same sequence number, their entries stay in write order.</summary>
     public void Add(LogEntry entry)
     {
         int at = _entries.Count;
@@ -53,7 +53,7 @@ internal sealed class History(string persistenceId)
         return low;
     }
 
-    /// <summary>Removes all entries up to the number; gives the bytes that they took.</summary>
+    /// <summary>Removes all entries up to the sequence number and returns their total size.</summary>
     public long RemoveTo(long sequenceNr)
     {
         int count = sequenceNr == long.MaxValue ? _entries.Count : FirstFrom(sequenceNr + 1);

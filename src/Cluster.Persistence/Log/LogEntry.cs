@@ -3,8 +3,8 @@ using Cluster.Storage;
 namespace Cluster.Persistence.Log;
 
 /// <summary>
-/// Where an entry's bytes lie. It keeps its origin, the record and place that it was first written with, for ever; the bytes move when
-/// the log is compacted. Guarded by the log's lock.
+/// The location of an entry. Compaction moves its bytes, but its origin (the record and index of its first write) never changes. Guarded by
+/// the log's lock.
 /// </summary>
 internal sealed class LogEntry(long sequenceNr, long ticks, EntryOrigin origin)
 {
@@ -18,7 +18,7 @@ internal sealed class LogEntry(long sequenceNr, long ticks, EntryOrigin origin)
 
     public RecordLocation Record { get; private set; }
 
-    /// <summary>Of the entry within its record, and its length, checksum included.</summary>
+    /// <summary>The entry's offset within its record. Its length includes the checksum.</summary>
     public int Offset { get; private set; }
 
     public int Length { get; private set; }

@@ -2,12 +2,12 @@ using Cluster.Storage;
 
 namespace Cluster.Persistence.Log;
 
-/// <summary>All histories of a log, and how much of it is still needed. Guarded by the log's lock.</summary>
+/// <summary>All histories of a log, with its live and total size. Guarded by the log's lock.</summary>
 internal sealed class LogIndex
 {
     private readonly Dictionary<string, History> _histories = new(StringComparer.Ordinal);
 
-    // Oldest first. A segment's bytes go when it is released.
+    // Oldest first. A segment stops counting when it is released.
     private readonly List<SegmentUse> _segments = [];
 
     private sealed class SegmentUse
@@ -43,7 +43,7 @@ internal sealed class LogIndex
         TotalBytes += location.Length;
     }
 
-    /// <summary>Segments were released: the log now begins with that record.</summary>
+    /// <summary>Drops the released segments before this LSN.</summary>
     public void ForgetBefore(Lsn first)
     {
         while (_segments.Count > 1 && _segments[1].First <= first)
@@ -53,7 +53,7 @@ internal sealed class LogIndex
         }
     }
 
-    /// <summary>An entry is new, or a copy of one that is here.</summary>
+    /// <summary>Adds a new entry, or moves an existing one to its copy.</summary>
     public void Place(History history, long sequenceNr, long ticks, EntryOrigin origin, Lsn lsn, RecordLocation record, int offset, int length)
     {
         LogEntry? entry = origin.Lsn == lsn.Value ? null : history.Find(sequenceNr, origin);

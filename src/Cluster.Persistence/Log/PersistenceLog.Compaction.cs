@@ -4,8 +4,8 @@ using Cluster.Storage;
 namespace Cluster.Persistence.Log;
 
 /// <summary>
-/// When most of the log is dead, what is alive is appended again and the segments before are released. At every moment a replay of what is
-/// there gives the same index: a copy names the entry that it is a copy of, and segments go from the oldest on, entries before their deletion.
+/// When most of the log is dead, appends the live entries again and releases the older segments. A replay gives the same index at every
+/// step: a copy identifies its original, and segments are released oldest first, so an entry disappears before its deletion record.
 /// </summary>
 internal sealed partial class PersistenceLog
 {
@@ -14,7 +14,7 @@ internal sealed partial class PersistenceLog
     private bool _compacting;
     private bool _compactionFailed;
 
-    /// <summary>Under the lock. Each byte alive is copied for at least one that is dead.</summary>
+    /// <summary>Call under the lock. Compaction reclaims at least one dead byte per live byte copied.</summary>
     private void CompactIfWorthwhile()
     {
         if (_compacting || _compactionFailed || _index.TotalBytes <= (2 * _index.LiveBytes) + (2 * _options.SegmentBytes)) return;
@@ -41,7 +41,7 @@ internal sealed partial class PersistenceLog
                 step += Copy(history, entry);
                 if (step < StepBytes) continue;
                 step = 0;
-                // The disk sets the pace; writers go on meanwhile.
+                // Throttle to the speed of the disk. Writes continue meanwhile.
                 Synced().GetAwaiter().GetResult();
             }
 

@@ -4,7 +4,7 @@ using Cluster.Storage.Log;
 
 namespace Cluster.Persistence.Log;
 
-/// <summary>Reading of entries, from memory or from the files; every checksum is verified.</summary>
+/// <summary>Reads entries from memory or disk and verifies every checksum.</summary>
 internal sealed partial class PersistenceLog
 {
     /// <summary>
@@ -35,7 +35,7 @@ internal sealed partial class PersistenceLog
                 return FromVerifiedBatch(lsn, offset, bytes);
             }
 
-            // Its segment was released: then it lies elsewhere now, or is deleted.
+            // Its segment was released, so the entry has been moved or deleted.
             lock (_gate)
             {
                 if (!entry.IsRemoved && entry.Lsn == lsn)
@@ -44,7 +44,9 @@ internal sealed partial class PersistenceLog
         }
     }
 
-    /// <summary>The bytes are wrong. The batch's own checksum says whether the file is damaged; if so, that throws and names it.</summary>
+    /// <summary>
+    /// Rereads an entry that failed its checksum, verifying the whole batch. If the file is corrupt, the exception names it.
+    /// </summary>
     private byte[] FromVerifiedBatch(Lsn lsn, int offset, byte[] bytes)
     {
         if (_log.ReadFromDisk(lsn - 1, 1, out LogSlice? slice) == LogReadOutcome.Records)

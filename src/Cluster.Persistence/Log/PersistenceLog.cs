@@ -5,18 +5,18 @@ using Cluster.Storage.Log;
 namespace Cluster.Persistence.Log;
 
 /// <summary>
-/// Entries of many persistence ids in one log, with an index in memory. Any thread.
+/// Stores the entries of many persistence ids in one log, with an in-memory index. Any thread.
 /// Invariants:
-/// I1  a task of a write or delete completes after the record was synced (per fsync mode), or fails: then its outcome is unknown;
-/// I2  a batch is one record, so it is there whole or not at all;
-/// I3  the index is what a replay of the log would give; whoever reads waits first until what it sees is synced;
-/// I4  a log that failed refuses everything until it is opened again: nothing is read that may be lost.
+/// I1 A write or delete completes after its record is synced according to the fsync mode. If it fails, its outcome is unknown.
+/// I2 A batch is one record, so it is atomic.
+/// I3 The index equals a replay of the log. A read first waits until the data that it sees is synced.
+/// I4 A failed log rejects everything until it is reopened, so no read returns data that may be lost.
 /// </summary>
 internal sealed partial class PersistenceLog : ILogListener
 {
     private static readonly Term OnlyTerm = new(1);
 
-    // Stamped into files in the place of a cluster's id.
+    // Stored in the files instead of a cluster id.
     private static readonly Guid Owner = new("9d1f0a52-6c0b-4e0e-8f57-70657273736c");
 
     private readonly Lock _gate = new();
@@ -57,12 +57,14 @@ internal sealed partial class PersistenceLog : ILogListener
         }
     }
 
-    /// <summary>Opens or creates the log. Blocks on the disk. Throws what <see cref="ShardLog.Open"/> throws; every message names the file.</summary>
+    /// <summary>
+    /// Opens or creates the log. Blocks on the disk. Throws what <see cref="ShardLog.Open"/> throws; every message names the file.
+    /// </summary>
     public static PersistenceLog Open(PersistenceLogOptions options) => new(options);
 
     /// <summary>
-    /// Appends each batch whole. Throws <see cref="WriteRefusedException"/> if nothing at all was appended; the caller has checked the
-    /// batches' lengths.
+    /// Appends each batch atomically. Throws <see cref="WriteRefusedException"/> if nothing was appended. The caller checks the batch
+    /// sizes.
     /// </summary>
     public Task Write(IReadOnlyList<EntryBatch> batches)
     {
@@ -77,7 +79,7 @@ internal sealed partial class PersistenceLog : ILogListener
         }
     }
 
-    /// <summary>Deletes the entries up to the number. The highest number given so far is remembered.</summary>
+    /// <summary>Deletes the entries up to the sequence number. The highest number used is preserved.</summary>
     public Task DeleteTo(string persistenceId, long sequenceNr)
     {
         lock (_gate)
@@ -91,7 +93,7 @@ internal sealed partial class PersistenceLog : ILogListener
         }
     }
 
-    /// <summary>Deletes the entries that the predicate takes.</summary>
+    /// <summary>Deletes the entries that match the predicate.</summary>
     public Task Remove(string persistenceId, Func<long, long, bool> matches)
     {
         lock (_gate)
@@ -121,7 +123,7 @@ internal sealed partial class PersistenceLog : ILogListener
         }
     }
 
-    /// <summary>The highest number ever given, 0 if none was.</summary>
+    /// <summary>The highest sequence number ever used, or 0.</summary>
     public long Highest(string persistenceId)
     {
         lock (_gate)
@@ -131,7 +133,7 @@ internal sealed partial class PersistenceLog : ILogListener
         }
     }
 
-    /// <summary>Entries between the numbers, both included, at most that many, ascending.</summary>
+    /// <summary>Up to <paramref name="max"/> entries in the inclusive range, in ascending order.</summary>
     public IReadOnlyList<LogEntry> Find(string persistenceId, long from, long to, long max)
     {
         List<LogEntry> found = [];
@@ -147,8 +149,8 @@ internal sealed partial class PersistenceLog : ILogListener
     }
 
     /// <summary>
-    /// Flushes and closes the files; completes on a writer thread. A log that failed, or that a full disk holds up, is closed as it is, and
-    /// what still waits for it fails.
+    /// Flushes and closes the files; completes on a writer thread. A failed or stalled log closes without flushing, and its pending
+    /// operations fail.
     /// </summary>
     public Task Close()
     {
@@ -218,7 +220,7 @@ internal sealed partial class PersistenceLog : ILogListener
         }
     }
 
-    /// <summary>Deletes up to the number (0: nothing) and states the highest one.</summary>
+    /// <summary>Records the highest sequence number and deletes up to <paramref name="deletedTo"/>, or nothing if that is 0.</summary>
     private void AppendFloor(History history, long deletedTo)
     {
         int head = EntryFormat.HeadLength(history.PersistenceId);

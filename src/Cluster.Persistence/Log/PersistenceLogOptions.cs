@@ -3,18 +3,17 @@ using Cluster.Storage.State;
 
 namespace Cluster.Persistence.Log;
 
-/// <summary>What one log of a persistence plugin needs to know. Sizes are in bytes.</summary>
 internal sealed record PersistenceLogOptions
 {
     /// <summary>Stamped into the files as the shard's number, so that one kind of log is never opened as another.</summary>
     public required int Kind { get; init; }
 
-    /// <summary>Of this log alone; its parent exists.</summary>
+    /// <summary>A folder used only by this log. Its parent must exist.</summary>
     public required string Folder { get; init; }
 
     public required StorageEnvironment Environment { get; init; }
 
-    /// <summary>Remembers a failed sync across restarts; null: nobody does (tests).</summary>
+    /// <summary>Records a failed sync across restarts. May be null in tests.</summary>
     public NodeStateFile? State { get; init; }
 
     public FsyncMode Fsync { get; init; } = FsyncMode.Always;
@@ -25,9 +24,9 @@ internal sealed record PersistenceLogOptions
 
     public long UnflushedBytesMax { get; init; } = 64L << 20;
 
-    /// <summary>Runs what may block on the disk; false if it cannot take more.</summary>
+    /// <summary>Queues work that may block on the disk. Returns false if the queue is full.</summary>
     public required Func<Action, bool> TryRunBlocking { get; init; }
 
-    /// <summary>A compaction gave up: nothing is lost, but the log keeps growing. May be called on any thread.</summary>
+    /// <summary>Called, on any thread, when a compaction fails. Nothing is lost, but the log keeps growing.</summary>
     public Action<Exception> CompactionFailed { get; init; } = static _ => { };
 }

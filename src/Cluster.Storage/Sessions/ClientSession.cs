@@ -1,8 +1,8 @@
 namespace Cluster.Storage.Sessions;
 
 /// <summary>
-/// One session at one shard: its highest sequence and the newest <see cref="SessionLimits.Window"/> with their replies. Those kept are Highest − Count + 1
-/// to Highest, without gaps: a sequence that left no record has an entry without an LSN.
+/// One session's state in a shard: its highest sequence number and the replies of the last <see cref="SessionLimits.Window"/> writes. The
+/// window is contiguous, from Highest − Count + 1 to Highest. A write that left no record has an entry without an LSN.
 /// </summary>
 internal sealed class ClientSession(Guid id)
 {
@@ -15,7 +15,7 @@ internal sealed class ClientSession(Guid id)
 
     public Guid Id { get; } = id;
 
-    /// <summary>The record that opened it in this shard: later records name it so. None in a table of version 1.</summary>
+    /// <summary>The record that opened the session in this shard, by which later records refer to it. None in a version 1 table.</summary>
     public Lsn Opening { get; set; }
 
     /// <summary>Replicated log time of its newest write.</summary>
@@ -25,7 +25,7 @@ internal sealed class ClientSession(Guid id)
 
     public int Count { get; private set; }
 
-    /// <summary>What it counts towards the table's bound: the same on every replica, whatever memory it has taken here.</summary>
+    /// <summary>The size charged against the table's limit. Identical on every replica, regardless of actual memory use.</summary>
     public long Bytes { get; private set; } = SessionLimits.SessionBytes;
 
     /// <summary>Neighbours in the order of last use.</summary>
@@ -49,7 +49,7 @@ internal sealed class ClientSession(Guid id)
         Bytes += SessionLimits.EntryBytes + (isKept ? reply.Length : 0);
     }
 
-    /// <summary>The next sequence up to that one: those between have left no record.</summary>
+    /// <summary>Advances to this sequence number. The skipped numbers left no record.</summary>
     public void AddThrough(long sequence, Lsn lsn, ReadOnlySpan<byte> reply, bool isKept)
     {
         if (sequence - Highest > SessionLimits.Window)
@@ -64,7 +64,7 @@ internal sealed class ClientSession(Guid id)
         Add(lsn, reply, isKept);
     }
 
-    /// <summary>Another record of the highest sequence.</summary>
+    /// <summary>Adds another record to the highest sequence number.</summary>
     public void Extend(Lsn lsn, ReadOnlySpan<byte> reply, bool isKept)
     {
         ref var entry = ref _entries[(_head + Count - 1) % _entries.Length];
@@ -86,7 +86,7 @@ internal sealed class ClientSession(Guid id)
         Bytes += reply.Length;
     }
 
-    /// <summary>False if the sequence is not among those kept.</summary>
+    /// <summary>Returns false if the sequence number is outside the window.</summary>
     public bool TryFind(long sequence, out Lsn lsn, out ReadOnlySpan<byte> reply, out bool isKept)
     {
         long index = sequence - (Highest - Count + 1);
@@ -121,7 +121,7 @@ internal sealed class ClientSession(Guid id)
         _head = 0;
     }
 
-    /// <summary>Replies lie one behind the other; when the end is reached those still needed move to the front.</summary>
+    /// <summary>Appends a reply to the buffer. When the buffer is full, live replies are compacted to the front.</summary>
     private int Store(ReadOnlySpan<byte> reply)
     {
         if (_used + reply.Length > _replies.Length)
@@ -137,7 +137,7 @@ internal sealed class ClientSession(Guid id)
         int live = 0;
         for (int i = 0; i < Count; i++)
             live += Math.Max(0, _entries[(_head + i) % _entries.Length].Length);
-        // At least half free afterwards, so that the copying is paid for by what comes.
+        // Leave at least half free, to amortize the copying.
         byte[] to = live + more > _replies.Length / 2 ? new byte[Math.Max(32, 2 * (live + more))] : _replies;
         _used = 0;
         for (int i = 0; i < Count; i++)
@@ -145,7 +145,7 @@ internal sealed class ClientSession(Guid id)
             ref var entry = ref _entries[(_head + i) % _entries.Length];
             if (entry.Length <= 0)
                 continue;
-            // Offsets ascend from the oldest on, so moving to the front never runs over what is still to be moved.
+            // Offsets ascend from the oldest entry, so compaction never overwrites a reply that has yet to move.
             _replies.AsSpan(entry.Offset, entry.Length).CopyTo(to.AsSpan(_used));
             entry.Offset = _used;
             _used += entry.Length;

@@ -3,18 +3,18 @@ using System.Buffers.Binary;
 namespace Cluster.Storage.Sessions;
 
 /// <summary>
-/// What a record says of the session that wrote it (docs/formats/record.md): between the record's header and its payload. A session's first record in a shard opens it
-/// there and names its id; the later ones name that record by its distance, so that they pay a few bytes.
+/// The session information between a record's header and payload (docs/formats/record.md). A session's first record in a shard carries its
+/// id. Later records refer to that record by LSN distance, which takes only a few bytes.
 /// <code>
 /// u8 form: 1 opens, 2 known; bit 7: the reply was too long to be kept
 /// form 1: 16 session id              form 2: varint LSN − LSN of the record that opened it
 /// varint sequence, then the reply to the end
 /// </code>
-/// A sequence may have several records, next to each other among those with stamps: what each was answered is put behind what those before it were.
+/// One sequence number may have several records, consecutive among the stamped records. Their replies are concatenated.
 /// </summary>
 public readonly ref struct RecordStamp
 {
-    /// <summary>The longest: form, id, sequence, reply.</summary>
+    /// <summary>The longest stamp: form, id, sequence number and reply.</summary>
     public const int BytesMax = 1 + 16 + VarintBytesMax + SessionLimits.ReplyBytesMax;
 
     private const int VarintBytesMax = 9;
@@ -22,17 +22,17 @@ public readonly ref struct RecordStamp
     private const byte KnownForm = 2;
     private const byte NotKeptFlag = 0x80;
 
-    /// <summary>None: the record itself opens the session.</summary>
+    /// <summary>The record that opened the session; None if this record opens it.</summary>
     public Lsn Opening { get; private init; }
 
     public bool Opens => Opening.IsNone;
 
-    /// <summary>Only of a record that opens.</summary>
+    /// <summary>Set only in the record that opens the session.</summary>
     public Guid Id { get; private init; }
 
     public long Sequence { get; private init; }
 
-    /// <summary>False: the reply was too long.</summary>
+    /// <summary>False if the reply was too long to store.</summary>
     public bool IsKept { get; private init; }
 
     public ReadOnlySpan<byte> Reply { get; private init; }
@@ -63,7 +63,7 @@ public readonly ref struct RecordStamp
         return at + write.Reply.Length;
     }
 
-    /// <summary>Reads bytes that were found valid before.</summary>
+    /// <summary>Reads bytes that have already been validated.</summary>
     public static RecordStamp FromTrusted(ReadOnlySpan<byte> bytes, Lsn lsn)
     {
         var valid = TryRead(bytes, lsn, out var stamp);

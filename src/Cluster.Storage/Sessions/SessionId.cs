@@ -3,8 +3,8 @@ using System.Buffers.Binary;
 namespace Cluster.Storage.Sessions;
 
 /// <summary>
-/// A session's id carries its birth (R11): bytes 0–7 big-endian are the hybrid clock's µs at its creation, bytes 8–15 are random. So a shard that
-/// does not know a session can tell whether it may have known it once.
+/// A session id contains its creation time (R11): bytes 0–7 are big-endian µs of the hybrid clock, and bytes 8–15 are random. A shard can
+/// thus determine whether an unknown session may have been evicted.
 /// </summary>
 public static class SessionId
 {
@@ -17,7 +17,7 @@ public static class SessionId
         return new Guid(bytes, bigEndian: true);
     }
 
-    /// <summary>µs of the hybrid clock.</summary>
+    /// <summary>The creation time, in µs of the hybrid clock.</summary>
     public static long BirthOf(Guid id)
     {
         Span<byte> bytes = stackalloc byte[16];

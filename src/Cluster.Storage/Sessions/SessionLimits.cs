@@ -1,27 +1,27 @@
 namespace Cluster.Storage.Sessions;
 
 /// <summary>
-/// Bounds of a shard's session table. They decide about replicated state, so all replicas of a shard need the same: they are part of the
-/// format, not settings.
+/// The limits of a session table. They affect replicated state and must be equal on all replicas, so they are part of the format and not
+/// settings.
 /// </summary>
 public static class SessionLimits
 {
-    /// <summary>Sequences per session whose replies are kept; also what a forwarder may have unanswered per session and shard.</summary>
+    /// <summary>The number of replies kept per session. Also the limit on a forwarder's outstanding writes per session and shard.</summary>
     public const int Window = 64;
 
-    /// <summary>A longer reply of one record is not kept: a retry of its write learns that it was applied, not with what result.</summary>
+    /// <summary>A longer reply is not stored. A retry then learns that the write was applied, but not its result.</summary>
     public const int ReplyBytesMax = 256;
 
-    /// <summary>The same for all replies of one sequence together.</summary>
+    /// <summary>The limit on all replies of one sequence number together.</summary>
     public const int SequenceBytesMax = 2048;
 
-    /// <summary>A session that has written nothing for this long of replicated log time is evicted, µs.</summary>
+    /// <summary>A session is evicted after this much log time without a write.</summary>
     public const long IdleMicros = 600_000_000;
 
-    /// <summary>Bytes that the table may count; beyond, the session that wrote longest ago goes first.</summary>
+    /// <summary>Above this size the table evicts the least recently used session.</summary>
     public const long BytesMax = 32L << 20;
 
-    /// <summary>What a session counts besides its replies, and each kept sequence.</summary>
+    /// <summary>The overhead charged per session, excluding replies. The next constant is charged per kept sequence number.</summary>
     public const int SessionBytes = 160;
     public const int EntryBytes = 16;
 }

@@ -1,22 +1,20 @@
 namespace Cluster.Storage.Sessions;
 
 /// <summary>
-/// The committed part of a shard's client sessions (R11): which writes were applied, and what they were answered. Replicated state: it
-/// follows from the records with a stamp, in LSN order, and from nothing else: no clock, no setting, no order of arrival.
-///
+/// The committed state of a shard's client sessions (R11): which writes were applied, and their replies. Replicated state, derived only
+/// from the stamped records in LSN order, never from a clock, a setting or arrival order. Not thread-safe.
 /// Invariants:
-/// T1. Two tables that applied the same records through the same LSN encode to the same bytes.
-/// T2. A write that was applied is never taken for a new one: its session is either known, with a highest sequence not below it, or was born
-///     not after <see cref="EvictedThrough"/>.
-/// T3. At most <see cref="SessionLimits.BytesMax"/> are counted; sessions leave in the order of their last use.
-/// T4. Applying a record at or below <see cref="Through"/> again changes nothing: replay over a table from a snapshot or manifest is harmless.
-/// Not thread-safe: one owner, the shard's applier.
+/// T1 Two tables that applied the same records up to the same LSN encode to the same bytes.
+/// T2 An applied write is never mistaken for a new one. Its session is either known, with a highest sequence number at or above the
+///   write's, or was created at or before <see cref="EvictedThrough"/>.
+/// T3 The charged size is at most <see cref="SessionLimits.BytesMax"/>. The least recently used session is evicted first.
+/// T4 Reapplying a record at or below <see cref="Through"/> changes nothing, so replay over a table from a snapshot or manifest is safe.
 /// </summary>
 public sealed class SessionTable
 {
     private readonly Dictionary<Guid, ClientSession> _sessions = [];
 
-    /// <summary>By the record that opened them here.</summary>
+    /// <summary>Sessions by the LSN of their opening record.</summary>
     private readonly Dictionary<long, ClientSession> _openings = [];
     private readonly long _bytesMax;
     private ClientSession? _oldest;
@@ -27,19 +25,21 @@ public sealed class SessionTable
     {
     }
 
-    /// <summary>With another bound: for tests, all replicas alike.</summary>
+    /// <summary>Overrides the size limit in tests. All replicas must use the same limit.</summary>
     internal SessionTable(long bytesMax) => _bytesMax = bytesMax;
 
-    /// <summary>Everything through this is in the table.</summary>
+    /// <summary>The last record applied.</summary>
     public Lsn Through { get; private set; }
 
     /// <summary>The cluster time of the newest record applied, µs.</summary>
     public long LogTime { get; private set; }
 
-    /// <summary>No session that is not known and was born at or before this may begin: it may have been evicted.</summary>
+    /// <summary>An unknown session created at or before this time is rejected, because it may have been evicted.</summary>
     public long EvictedThrough { get; private set; }
 
-    /// <summary>The highest birth of any session, evicted or not. No eviction of these shuts out a session born later.</summary>
+    /// <summary>
+    /// The latest creation time of any session, evicted or not. Evicting these sessions never excludes one created later.
+    /// </summary>
     public long NewestBirth { get; private set; }
 
     public int Count => _sessions.Count;
@@ -47,8 +47,8 @@ public sealed class SessionTable
     public long Bytes { get; private set; }
 
     /// <summary>
-    /// A committed record that names its session's id. The sequence must be the session's next. <paramref name="reply"/> is what follows from the record
-    /// alone; longer than <see cref="SessionLimits.ReplyBytesMax"/> it is not kept.
+    /// Applies a committed record that carries its session id and the session's next sequence number. <paramref name="reply"/> must be
+    /// derived from the record alone, and is not stored if it exceeds <see cref="SessionLimits.ReplyBytesMax"/>.
     /// </summary>
     public void Apply(Lsn lsn, long timestamp, SessionStamp stamp, ReadOnlySpan<byte> reply)
     {
@@ -65,13 +65,13 @@ public sealed class SessionTable
         Apply(lsn, timestamp, stamp.Id, Lsn.None, stamp.Sequence, reply, reply.Length <= SessionLimits.ReplyBytesMax);
     }
 
-    /// <summary>A committed record with a stamp.</summary>
+    /// <summary>Applies a committed, stamped record.</summary>
     public void Apply(Lsn lsn, long timestamp, in RecordStamp stamp) =>
         Apply(lsn, timestamp, stamp.Id, stamp.Opening, stamp.Sequence, stamp.Reply, stamp.IsKept);
 
     /// <summary>
-    /// <paramref name="id"/> is read only if <paramref name="opening"/> is none. A record of a session that was evicted after the record was appended leaves no
-    /// trace: its birth tells that it is unknown (T2).
+    /// <paramref name="id"/> is used only if <paramref name="opening"/> is None. The record is ignored if its session was evicted after the
+    /// append; the session's creation time then marks it as unknown (T2).
     /// </summary>
     internal void Apply(Lsn lsn, long timestamp, Guid id, Lsn opening, long sequence, ReadOnlySpan<byte> reply, bool isKept)
     {
@@ -109,7 +109,7 @@ public sealed class SessionTable
         Evict(session);
     }
 
-    /// <summary>A committed record without a session: only the position moves, so that T4 holds for what follows.</summary>
+    /// <summary>Advances past a committed record without a session, which maintains T4.</summary>
     public void Skip(Lsn lsn)
     {
         if (lsn > Through)
@@ -119,7 +119,7 @@ public sealed class SessionTable
     /// <summary>The highest sequence of a session; 0 if it is not known.</summary>
     public long HighestOf(Guid id) => _sessions.TryGetValue(id, out ClientSession? session) ? session.Highest : 0;
 
-    /// <summary>What a write was answered, if its session and sequence are still here. Without an LSN: it has left no record.</summary>
+    /// <summary>Finds the reply to a write that is still in its session's window. The LSN is None if the write left no record.</summary>
     public bool TryFind(SessionStamp stamp, out Lsn lsn, out ReadOnlySpan<byte> reply, out bool isKept)
     {
         if (_sessions.TryGetValue(stamp.Id, out ClientSession? session))
@@ -155,7 +155,7 @@ public sealed class SessionTable
     private void Pass(Lsn lsn, long timestamp)
     {
         Through = lsn;
-        // Times from the future have ended. Every session keeps its age.
+        // Timestamps from the future have been corrected. Shift every session so that it keeps its age.
         for (var session = timestamp < LogTime ? _oldest : null; session is not null; session = session.Newer)
             session.LastUsed = Math.Max(0, session.LastUsed - (LogTime - timestamp));
         LogTime = timestamp;
@@ -165,7 +165,7 @@ public sealed class SessionTable
     {
         if (!_sessions.TryGetValue(id, out ClientSession? session))
         {
-            // Above 1: it was evicted, or what came before left no record. What came before stays unknown.
+            // A sequence number above 1 means that the session was evicted or its earlier writes left no record. They stay unknown.
             session = new ClientSession(id);
             session.Begin(sequence - 1);
             _sessions.Add(id, session);
@@ -183,7 +183,7 @@ public sealed class SessionTable
         return session;
     }
 
-    /// <summary>Never the one that has just written: T2 needs its window.</summary>
+    /// <summary>Never evicts the session that has just written, because T2 needs its window.</summary>
     private void Evict(ClientSession current)
     {
         while (_oldest is { } oldest && oldest != current && (oldest.LastUsed < LogTime - SessionLimits.IdleMicros || Bytes > _bytesMax))

@@ -4,10 +4,10 @@ using Cluster.Storage.Checksums;
 
 namespace Cluster.Storage.Sessions;
 
-/// <summary>The bytes are no session table of a known version, or are damaged.</summary>
+/// <summary>A session table is corrupt or has an unknown version.</summary>
 public sealed class SessionTableFormatException(string message) : Exception(message);
 
-/// <summary>The bytes of a session table in a snapshot or manifest (docs/formats/session-table.md). Equal tables give equal bytes.</summary>
+/// <summary>Encodes a session table for a snapshot or manifest (docs/formats/session-table.md). The encoding is deterministic.</summary>
 public static class SessionTableCodec
 {
     private const uint Magic = 0x53534C43; // "CLSS"
@@ -15,7 +15,7 @@ public static class SessionTableCodec
     private const int Version = 2;
     private const int SessionBytes = 42;
 
-    /// <summary>Of version 1, which did not know where a session was opened.</summary>
+    /// <summary>The size in version 1, which did not store the opening LSN.</summary>
     private const int OldSessionBytes = 34;
     private const ushort NotKept = ushort.MaxValue;
 

@@ -1,8 +1,8 @@
 namespace Cluster.Storage.Sessions;
 
 /// <summary>
-/// Which write of a session a record is to be, and what that write is answered: bytes that storage does not read. Several records of one sequence are
-/// answered by all their replies, one behind the other. Absent unless its stamp is present.
+/// The session, sequence number and opaque reply to store in a record. The replies of several records with one sequence number are
+/// concatenated. Absent unless its stamp is present.
 /// </summary>
 public readonly ref struct SessionWrite(SessionStamp stamp, ReadOnlySpan<byte> reply)
 {
@@ -10,7 +10,7 @@ public readonly ref struct SessionWrite(SessionStamp stamp, ReadOnlySpan<byte> r
 
     public bool IsPresent => Stamp.IsPresent;
 
-    /// <summary>False: the reply is too long to be kept.</summary>
+    /// <summary>False if the reply is too long to store.</summary>
     public bool IsKept { get; } = reply.Length <= SessionLimits.ReplyBytesMax;
 
     /// <summary>Empty if it is not kept.</summary>

@@ -3,14 +3,13 @@ using System.Runtime.InteropServices;
 namespace Cluster.Storage.Sessions;
 
 /// <summary>
-/// The sessions of a shard as its leader sees them: the committed table, and above it what is appended and not committed yet. The same two
-/// layers as keys: commit moves entries down in LSN order, a cut drops them, and nothing else changes the table.
-/// Cost: O(1) per record; entries are in memory that is reused. What is pending is found by its session through an index that is built when a leader
-/// first asks: a follower only queues. Not thread-safe: one owner.
+/// A shard's committed session table plus its pending writes, layered like the keys. A commit moves entries into the table in LSN order, a
+/// truncation drops them, and nothing else changes the table. Costs O(1) per record and reuses its memory. A follower only queues entries;
+/// the index by session is built on a leader's first lookup. Not thread-safe.
 /// </summary>
 public sealed class ShardSessions(SessionTable committed)
 {
-    /// <summary>Of a record whose opening is known the id may be empty until the index is built.</summary>
+    /// <summary>If Opening is known, Id may be empty until the index is built.</summary>
     private record struct Pending(Lsn Lsn, long Timestamp, Guid Id, Lsn Opening, long Sequence, int Offset, int Length);
 
     private record struct Indexed(long Highest, Lsn Opening, int Records);
@@ -21,7 +20,7 @@ public sealed class ShardSessions(SessionTable committed)
     private Pending[] _pending = new Pending[8];
     private byte[] _replies = new byte[64];
     
-    /// <summary>Of the newest repeated write that is pending; made when there is one.</summary>
+    /// <summary>The reply of the most recently retried pending write. Allocated on demand.</summary>
     private byte[] _found = [];
     private int _head;
     private int _count;
@@ -32,13 +31,16 @@ public sealed class ShardSessions(SessionTable committed)
 
     public int PendingCount => _count;
 
-    /// <summary>Before an append: sequences must come without gaps. <paramref name="reply"/> is valid until the next call.</summary>
+    /// <summary>
+    /// Classifies a write before it is appended, requiring consecutive sequence numbers. <paramref name="reply"/> is valid until the next
+    /// call.
+    /// </summary>
     public SessionVerdict Judge(SessionStamp stamp, out Lsn lsn, out ReadOnlySpan<byte> reply, out bool isKept) =>
         Judge(stamp, mayLeaveOut: false, out lsn, out reply, out isKept);
 
     /// <summary>
-    /// The same. With <paramref name="mayLeaveOut"/> sequences that wrote nothing have left no record: then one above the next is taken too, and whoever asks
-    /// sees to it that those between were evaluated before.
+    /// With <paramref name="mayLeaveOut"/>, writes that changed nothing have no record, so gaps are accepted. The caller must ensure that
+    /// the skipped writes were evaluated first.
     /// </summary>
     public SessionVerdict Judge(SessionStamp stamp, bool mayLeaveOut, out Lsn lsn, out ReadOnlySpan<byte> reply, out bool isKept)
     {
@@ -71,28 +73,28 @@ public sealed class ShardSessions(SessionTable committed)
         return _index.TryGetValue(id, out Indexed indexed) ? indexed.Highest : Committed.HighestOf(id);
     }
 
-    /// <summary>The record that opened the session here, none if the next one has to. For a leader that is about to append.</summary>
+    /// <summary>The record that opened the session; None if the next record must open it. Called by a leader before it appends.</summary>
     public Lsn OpeningOf(Guid id)
     {
         Index();
         return _index.TryGetValue(id, out Indexed indexed) ? indexed.Opening : Committed.Find(id)?.Opening ?? Lsn.None;
     }
 
-    /// <summary>A record that names its session's id was appended, at a leader or a replica.</summary>
+    /// <summary>Tracks an appended record that carries its session id, on a leader or a follower.</summary>
     public void Appended(Lsn lsn, long timestamp, SessionStamp stamp, ReadOnlySpan<byte> reply)
     {
         if (stamp.IsPresent)
             Add(lsn, timestamp, stamp.Id, Lsn.None, stamp.Sequence, reply, reply.Length <= SessionLimits.ReplyBytesMax);
     }
 
-    /// <summary>A record with a stamp was appended by somebody else, or is replayed.</summary>
+    /// <summary>Tracks a stamped record that was replicated or replayed.</summary>
     public void Appended(Lsn lsn, long timestamp, in RecordStamp stamp)
     {
         _indexed = false;
         Add(lsn, timestamp, stamp.Id, stamp.Opening, stamp.Sequence, stamp.Reply, stamp.IsKept);
     }
 
-    /// <summary>The leader has appended this write, as one of the session that <paramref name="opening"/> has opened.</summary>
+    /// <summary>Tracks a write that this leader appended for the session opened at <paramref name="opening"/>.</summary>
     public void Appended(Lsn lsn, long timestamp, in SessionWrite write, Lsn opening) =>
         Add(lsn, timestamp, write.Stamp.Id, opening, write.Stamp.Sequence, write.Reply, write.IsKept);
 
@@ -119,7 +121,7 @@ public sealed class ShardSessions(SessionTable committed)
         Committed.Skip(lsn);
     }
 
-    /// <summary>The log was cut: what was appended behind <paramref name="lsn"/> was never committed.</summary>
+    /// <summary>Drops the uncommitted writes after <paramref name="lsn"/>.</summary>
     public void CutAfter(Lsn lsn)
     {
         while (_count > 0 && At(_count - 1).Lsn > lsn)
@@ -161,7 +163,7 @@ public sealed class ShardSessions(SessionTable committed)
             _index.Remove(id);
     }
 
-    /// <summary>Once per leadership, or after a cut: what was queued without being indexed. A record whose session is gone leaves no trace.</summary>
+    /// <summary>Indexes the queued entries, once per leadership or after a truncation. Ignores records of evicted sessions.</summary>
     private void Index()
     {
         if (_indexed)
@@ -185,7 +187,9 @@ public sealed class ShardSessions(SessionTable committed)
 
     private ReadOnlySpan<byte> ReplyOf(in Pending pending) => pending.Length > 0 ? _replies.AsSpan(pending.Offset, pending.Length) : default;
 
-    /// <summary>All pending replies of a sequence behind its committed ones, as the table will have them. Retries are rare: it looks at all that is pending.</summary>
+    /// <summary>
+    /// Appends a write's pending replies to its committed ones, as the table will. Scans all pending entries, since retries are rare.
+    /// </summary>
     private bool CollectPending(SessionStamp stamp, bool isCommitted, ReadOnlySpan<byte> reply, ref Lsn lsn, ref bool isKept, out int length)
     {
         length = 0;
@@ -221,7 +225,10 @@ public sealed class ShardSessions(SessionTable committed)
         return found;
     }
 
-    /// <summary>The session is known without a gap from the sequence on: there is a record of an earlier one, or the next to be applied leaves it out.</summary>
+    /// <summary>
+    /// Whether the session's history is known from this sequence number on: an earlier write has a record, or the next record to apply
+    /// skips it.
+    /// </summary>
     private bool IsBetweenPending(SessionStamp stamp, long highest)
     {
         if (highest - stamp.Sequence >= SessionLimits.Window)

@@ -1,9 +1,8 @@
 namespace Cluster.Storage.Slots;
 
 /// <summary>
-/// Where in the log nothing lies but records that move slots or tell the time: a slot that has passed only such is not recorded as moved, or every advance would be
-/// the reason for the next. Kept for the newest such runs; of older ones, and after an opening, the answer is "something lies there", which costs one record.
-/// Owner only.
+/// Tracks runs of the log that hold only slot advances and time records. A slot that has passed only such records is not advanced, or each
+/// advance would trigger the next. Only recent runs are kept. Forgetting one, by age or on restart, costs one extra record. Owner only.
 /// </summary>
 public sealed class QuietRecords
 {
@@ -24,7 +23,7 @@ public sealed class QuietRecords
         _runs.Add((lsn, lsn));
     }
 
-    /// <summary>True if there is nothing else from <paramref name="first"/> up to and including <paramref name="last"/>.</summary>
+    /// <summary>Whether all records from <paramref name="first"/> to <paramref name="last"/>, inclusive, are quiet.</summary>
     public bool AreAll(Lsn first, Lsn last)
     {
         if (first > last)

@@ -1,18 +1,21 @@
 namespace Cluster.Storage.Slots;
 
-/// <summary>How far whoever holds a replication slot has confirmed the log: newest record written, synced, applied there.</summary>
+/// <summary>The newest records that a slot's consumer has confirmed as written, synced and applied.</summary>
 public readonly record struct SlotProgress(Lsn Written, Lsn Flushed, Lsn Applied)
 {
-    /// <summary>The first record that is still needed: applied alone does not survive a crash there, synced alone is not used yet.</summary>
+    /// <summary>
+    /// The first record still needed. An applied but unsynced record can be lost in a crash; a synced one may not be applied yet.
+    /// </summary>
     public Lsn Restart => Lsn.Min(Flushed, Applied).Next;
 }
 
 /// <summary>
-/// A promise of the shard: records from <see cref="Restart"/> on stay in the log of every replica while the slot is valid. Immutable.
+/// Retains the records from <see cref="Restart"/> on in the log of every replica while the slot is valid. Immutable.
 /// Invariants:
-/// P1. Flushed ≤ Written, Applied ≤ Written, Restart ≤ min(Flushed, Applied) + 1: nothing that is not confirmed is given up, and what is synced does not count as applied.
-/// P2. No LSN of it goes back, and none is beyond the log when it is told.
-/// P3. Once invalid it stays invalid, holds nothing and does not move. It heals by being dropped and created anew.
+/// P1 Flushed ≤ Written, Applied ≤ Written, and Restart ≤ min(Flushed, Applied) + 1. No unconfirmed record is released, and synced does not
+///   imply applied.
+/// P2 Its LSNs never decrease, and none is beyond the end of the log when it is recorded.
+/// P3 An invalid slot stays invalid, retains nothing and does not advance. It must be dropped and re-created.
 /// </summary>
 public sealed record ReplicationSlot
 {
@@ -20,13 +23,13 @@ public sealed record ReplicationSlot
 
     public required ReplicationSlotKind Kind { get; init; }
 
-    /// <summary>The record that created it: with the name its identity. One that is dropped and created again is another.</summary>
+    /// <summary>The record that created the slot. Distinguishes it from earlier slots with the same name.</summary>
     public required Lsn Created { get; init; }
 
-    /// <summary>Of a replica's; else empty.</summary>
+    /// <summary>The node of a replica slot; otherwise empty.</summary>
     public Guid Node { get; init; }
 
-    /// <summary>Of a replica's, as in the configuration; else 0.</summary>
+    /// <summary>The configured incarnation of a replica slot; otherwise 0.</summary>
     public long Incarnation { get; init; }
 
     /// <summary>The first record that it still needs.</summary>
@@ -34,7 +37,7 @@ public sealed record ReplicationSlot
 
     public required SlotProgress Confirmed { get; init; }
 
-    /// <summary>µs of the hybrid clock: when it was last used, as of the last record about it.</summary>
+    /// <summary>The time of last use according to the slot's last record, in µs of the hybrid clock.</summary>
     public required long LastSeen { get; init; }
 
     public ReplicationSlotLimits Limits { get; init; }

@@ -1,4 +1,4 @@
 namespace Cluster.Storage.Slots;
 
-/// <summary>The bytes are no replication slots of a known version, or are damaged. Never read as an empty table: that would give up what slots hold.</summary>
+/// <summary>Slot data is corrupt or has an unknown version. Never treated as an empty table, which would release retained log.</summary>
 public sealed class ReplicationSlotFormatException(string message) : StorageException(message);

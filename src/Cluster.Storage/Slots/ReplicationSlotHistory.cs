@@ -1,23 +1,24 @@
 namespace Cluster.Storage.Slots;
 
 /// <summary>
-/// The committed slots of a shard, and the tables that appended, uncommitted records lead to: commit moves forward, a cut drops.
+/// A shard's committed slot table and the tables that its uncommitted records produce. A commit promotes them; a truncation drops them. One
+/// owner; any thread may read <see cref="Committed"/> and <see cref="Floor"/>.
 /// Invariants:
-/// H1. <see cref="Floor"/> is not above the restart LSN of any slot that is committed here, or that a record of this log creates: a creation holds from its append, an advance,
-/// drop or invalidation frees only once it is committed.
-/// H2. What a crash leaves: the tables that manifest and log lead to again; so the floor of a reopened replica is not above any that it had released by.
-/// One owner; <see cref="Committed"/> and <see cref="Floor"/> on any thread.
+/// H1 <see cref="Floor"/> never exceeds the restart LSN of a committed slot, or of one that a pending record creates. A creation takes
+///   effect on append. An advance, drop or invalidation frees log only on commit.
+/// H2 After a crash the tables are rebuilt from the manifest and the log, so the floor of a reopened replica is not above any floor that it
+///   used for a release.
 /// </summary>
 public sealed class ReplicationSlotHistory(ReplicationSlotTable committed)
 {
-    /// <summary>As many as a snapshot's end may lie behind the commit LSN.</summary>
+    /// <summary>The table after each uncommitted slot record.</summary>
     private readonly List<(Lsn Lsn, ReplicationSlotTable Table)> _pending = [];
     private volatile ReplicationSlotTable _committed = committed;
     private long _floor = committed.Floor.Value;
 
     public ReplicationSlotTable Committed => _committed;
 
-    /// <summary>Pending records counted in: what the next one will be applied to. Owner only.</summary>
+    /// <summary>The table including pending records, to which the next record applies. Owner only.</summary>
     public ReplicationSlotTable Newest => _pending.Count > 0 ? _pending[^1].Table : _committed;
 
     public bool HasPending => _pending.Count > 0;
@@ -29,7 +30,7 @@ public sealed class ReplicationSlotHistory(ReplicationSlotTable committed)
     {
         var table = Newest.Apply(lsn, timestamp, payload);
         if (table == Newest)
-            return; // it is in the table that the log's beginning was replaced by (K3)
+            return; // already included in the manifest's table (K3)
         _pending.Add((lsn, table));
         Refloor();
     }

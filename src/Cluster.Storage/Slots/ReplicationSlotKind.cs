@@ -1,9 +1,9 @@
 namespace Cluster.Storage.Slots;
 
-/// <summary>For whom a replication slot holds the log. Values are on disk: append only.</summary>
+/// <summary>The kind of consumer that a slot retains log for. The values are on disk: append only.</summary>
 public enum ReplicationSlotKind : byte
 {
-    /// <summary>A member of the shard's configuration. Made, advanced and dropped by the shard's leader itself.</summary>
+    /// <summary>A member of the shard's configuration. The leader creates, advances and drops its slot.</summary>
     Replica = 1,
 
     /// <summary>Copies the log elsewhere.</summary>
@@ -13,21 +13,21 @@ public enum ReplicationSlotKind : byte
     Consumer = 3,
 }
 
-/// <summary>Why a replication slot holds nothing any more. Values are on disk: append only.</summary>
+/// <summary>Why a slot no longer retains log. The values are on disk: append only.</summary>
 public enum SlotInvalidation : byte
 {
-    /// <summary>It is valid.</summary>
+    /// <summary>The slot is valid.</summary>
     None = 0,
 
-    /// <summary>The leader's log does not reach back to what it needs: after damage, a repair or a restore.</summary>
+    /// <summary>The leader's log no longer has the records that it needs, after corruption, a repair or a restore.</summary>
     WalRemoved = 1,
 
-    /// <summary>It held more records than its horizon allows.</summary>
+    /// <summary>It retained more records than its limit.</summary>
     HorizonRecords = 2,
 
-    /// <summary>It held more bytes of the log than its horizon allows.</summary>
+    /// <summary>It retained more bytes than its limit.</summary>
     HorizonBytes = 3,
 
-    /// <summary>Nobody had used it for its idle time-out, and it held something.</summary>
+    /// <summary>It retained log and was unused for its idle timeout.</summary>
     IdleTimeout = 4,
 }

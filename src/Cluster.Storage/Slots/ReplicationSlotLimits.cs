@@ -1,9 +1,12 @@
 namespace Cluster.Storage.Slots;
 
-/// <summary>How much a replication slot may hold, and for how long unused. 0: as the node that leads has configured; part of the slot, so that every leader keeps to it.</summary>
-/// <param name="Records">From its restart LSN to the end of the log.</param>
-/// <param name="Bytes">Of segment files, likewise.</param>
-/// <param name="IdleMicros">Since it was last used, while it holds something.</param>
+/// <summary>
+/// The retention and idle limits of a slot. They are stored in the slot so that every leader applies them. 0 selects the leader's
+/// configured default.
+/// </summary>
+/// <param name="Records">Records from the restart LSN to the end of the log.</param>
+/// <param name="Bytes">Segment bytes in the same range.</param>
+/// <param name="IdleMicros">Time since the last use, while the slot retains log.</param>
 public readonly record struct ReplicationSlotLimits(long Records, long Bytes, long IdleMicros)
 {
     internal bool AreValid => Records >= 0 && Bytes >= 0 && IdleMicros >= 0;

@@ -3,8 +3,8 @@ using System.Text;
 namespace Cluster.Storage.Slots;
 
 /// <summary>
-/// Names of replication slots: 1 to 64 of a–z, 0–9, '.', '_', '-', the first a letter or digit. A replica's is `replica:` and its node id, which no
-/// operator's can be: only those have a colon.
+/// A slot name has 1 to 64 characters from a–z, 0–9, '.', '_' and '-', and starts with a letter or digit. Replica slots are named
+/// <c>replica:</c> plus the node id. Only they contain a colon, so they cannot collide with an operator's slot.
 /// </summary>
 public static class ReplicationSlotName
 {
@@ -14,7 +14,7 @@ public static class ReplicationSlotName
 
     public static string OfReplica(Guid node) => ReplicaPrefix + node.ToString("N");
 
-    /// <summary>For a slot that an operator or client names.</summary>
+    /// <summary>Whether an operator or client may use this name.</summary>
     public static bool IsExternal(string name) => IsValid(name) && !name.Contains(':', StringComparison.Ordinal);
 
     internal static bool IsValid(string name)

@@ -3,16 +3,15 @@ using System.Collections.Immutable;
 namespace Cluster.Storage.Slots;
 
 /// <summary>
-/// The replication slots of a shard after some record of its log. Replicated state: it follows from the slot records in LSN order, and from nothing else.
-/// Immutable, so the committed table, the pending ones above it and what a snapshot carries are each just a reference.
-///
+/// A shard's replication slots as of one LSN. Replicated state, derived only from the slot records in LSN order. Immutable, so the
+/// committed table, pending tables and snapshots share instances.
 /// Invariants:
-/// K1. Two tables that applied the same slot records encode to the same bytes.
-/// K2. <see cref="FloorAt"/> never goes back from one record to the next: a slot is created at or above it. So whatever any replica has released
-/// by a floor of the past, no slot of the future needs.
-/// K3. Applying a record at or below <see cref="Through"/> again changes nothing.
-/// K4. An operation that names a slot which is not there, or another one of its name, changes nothing: late or repeated operations are harmless.
-/// K5. At most <see cref="CountMax"/> slots.
+/// K1 Two tables that applied the same records encode to the same bytes.
+/// K2 <see cref="FloorAt"/> never decreases, because a slot is created at or above it. No future slot therefore needs a record that a
+///   replica released under an earlier floor.
+/// K3 Reapplying a record at or below <see cref="Through"/> changes nothing.
+/// K4 An operation on a missing or re-created slot changes nothing, so late and duplicate operations are harmless.
+/// K5 There are at most <see cref="CountMax"/> slots.
 /// </summary>
 public sealed class ReplicationSlotTable
 {
@@ -36,19 +35,22 @@ public sealed class ReplicationSlotTable
         Floor = floor;
     }
 
-    /// <summary>Above every record: nothing is held.</summary>
+    /// <summary>The floor when nothing is retained.</summary>
     public static Lsn Unheld => new(long.MaxValue);
 
-    /// <summary>The last slot record in it.</summary>
+    /// <summary>The last slot record applied.</summary>
     public Lsn Through { get; }
 
     /// <summary>The lowest restart LSN of a valid slot; <see cref="Unheld"/> if there is none.</summary>
     public Lsn Floor { get; }
 
-    /// <summary>By name, in the order of its bytes.</summary>
+    /// <summary>Sorted by name, ordinally.</summary>
     public ImmutableArray<ReplicationSlot> Slots => _slots;
 
-    /// <summary>The lowest LSN at which a record at <paramref name="lsn"/> may create a slot: what is kept everywhere for others, or itself.</summary>
+    /// <summary>
+    /// The lowest restart LSN for a slot created at <paramref name="lsn"/>: the floor that all replicas already retain, or that record
+    /// itself.
+    /// </summary>
     public Lsn FloorAt(Lsn lsn) => Lsn.Min(Floor, lsn);
 
     public ReplicationSlot? Find(string name)
@@ -58,7 +60,8 @@ public sealed class ReplicationSlotTable
     }
 
     /// <summary>
-    /// The table after a committed slot record. Throws <see cref="ReplicationSlotFormatException"/> if the payload is none; what was taken into a log was checked before.
+    /// Returns the table after a slot record. Throws <see cref="ReplicationSlotFormatException"/> for a malformed payload; records in a log
+    /// have already been validated.
     /// </summary>
     public ReplicationSlotTable Apply(Lsn lsn, long timestamp, ReadOnlySpan<byte> payload)
     {
@@ -76,7 +79,7 @@ public sealed class ReplicationSlotTable
         return table.Through == lsn ? table : new ReplicationSlotTable(lsn, slots);
     }
 
-    /// <summary>For the codec: throws unless the slots are in order and keep P1 and K5.</summary>
+    /// <summary>Builds a decoded table. Throws unless the slots are sorted and satisfy P1 and K5.</summary>
     internal static ReplicationSlotTable Restore(Lsn through, ImmutableArray<ReplicationSlot> slots)
     {
         if (slots.Length > CountMax)
@@ -142,7 +145,7 @@ public sealed class ReplicationSlotTable
         };
     }
 
-    /// <summary>P1, P2: what is told too high is taken as the end of the log before this record, what is told too low changes nothing.</summary>
+    /// <summary>P1, P2: an LSN that is too high is clamped to the record before this one. One that is too low is ignored.</summary>
     private static ReplicationSlot Advance(ReplicationSlot slot, Lsn lsn, long timestamp, SlotOperation operation)
     {
         var end = lsn - 1;
@@ -159,7 +162,7 @@ public sealed class ReplicationSlotTable
         };
     }
 
-    /// <summary>Of the name, or the complement of where it belongs.</summary>
+    /// <summary>The index of the name, or the bitwise complement of its insertion point.</summary>
     private int IndexOf(string name)
     {
         var (low, high) = (0, _slots.Length - 1);

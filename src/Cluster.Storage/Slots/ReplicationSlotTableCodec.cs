@@ -5,14 +5,14 @@ using Cluster.Storage.Checksums;
 
 namespace Cluster.Storage.Slots;
 
-/// <summary>The bytes of a slot table in a shard manifest (docs/formats/slot-records.md). Equal tables give equal bytes.</summary>
+/// <summary>Encodes a slot table for the shard manifest (docs/formats/slot-records.md). The encoding is deterministic.</summary>
 public static class ReplicationSlotTableCodec
 {
     private const uint Magic = 0x50534C43; // "CLSP"
     private const int Version = 1;
     private const int HeaderBytes = 20;
 
-    /// <summary>Of a slot, without its name.</summary>
+    /// <summary>Excludes the name.</summary>
     private const int SlotBytes = 1 + 1 + 1 + 8 + 16 + 8 + (4 * 8) + 8 + (3 * 8) + 8 + 8;
 
     public static byte[] Encode(ReplicationSlotTable table)
@@ -36,7 +36,7 @@ public static class ReplicationSlotTableCodec
         return bytes;
     }
 
-    /// <summary>Throws <see cref="ReplicationSlotFormatException"/> unless the bytes are one whole table that keeps its invariants.</summary>
+    /// <summary>Throws <see cref="ReplicationSlotFormatException"/> if the table is malformed or violates an invariant.</summary>
     public static ReplicationSlotTable Decode(ReadOnlySpan<byte> bytes)
     {
         if (bytes.Length < HeaderBytes + 4)

@@ -9,17 +9,19 @@ public enum SlotOperationKind : byte
     Advance = 4,
 }
 
-/// <summary>One operation of a slot record (docs/formats/slot-records.md). The fields of its kind are set, the others are default.</summary>
+/// <summary>
+/// One operation of a slot record (docs/formats/slot-records.md). The fields of its kind are set, the others are default.
+/// </summary>
 public readonly record struct SlotOperation
 {
     public required SlotOperationKind Kind { get; init; }
 
     public required string Name { get; init; }
 
-    /// <summary>Not of a creation: which slot of that name is meant.</summary>
+    /// <summary>The creation LSN of the target slot. Not set for a creation.</summary>
     public Lsn Created { get; init; }
 
-    /// <summary>Of a creation.</summary>
+    /// <summary>Set for a creation.</summary>
     public ReplicationSlotKind SlotKind { get; init; }
 
     public Guid Node { get; init; }
@@ -28,16 +30,16 @@ public readonly record struct SlotOperation
 
     public ReplicationSlotLimits Limits { get; init; }
 
-    /// <summary>Of a creation (none: its own record) and of an advance.</summary>
+    /// <summary>Set for a creation and an advance. In a creation, None means the record's own LSN.</summary>
     public Lsn Restart { get; init; }
 
-    /// <summary>Of an advance.</summary>
+    /// <summary>Set for an advance.</summary>
     public SlotProgress Confirmed { get; init; }
 
-    /// <summary>Of an advance, µs of the hybrid clock.</summary>
+    /// <summary>Set for an advance, in µs of the hybrid clock.</summary>
     public long LastSeen { get; init; }
 
-    /// <summary>Of an invalidation.</summary>
+    /// <summary>Set for an invalidation.</summary>
     public SlotInvalidation Reason { get; init; }
 
     public static SlotOperation Create(string name, ReplicationSlotKind kind, Lsn restart = default, ReplicationSlotLimits limits = default) =>

@@ -2,7 +2,9 @@ using System.Buffers.Binary;
 
 namespace Cluster.Storage.Slots;
 
-/// <summary>Walks through the operations of a slot record. Throws <see cref="ReplicationSlotFormatException"/> where the bytes are none.</summary>
+/// <summary>
+/// Iterates over the operations of a slot record. Throws <see cref="ReplicationSlotFormatException"/> if they are malformed.
+/// </summary>
 public ref struct SlotOperationReader
 {
     private ReadOnlySpan<byte> _rest;

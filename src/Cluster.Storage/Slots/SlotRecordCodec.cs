@@ -43,7 +43,7 @@ public static class SlotRecordCodec
         return count > 0 ? count : throw new ReplicationSlotFormatException("slot record: it has no operation");
     }
 
-    /// <summary>True if it moves slots and does nothing else: such a record is no reason for another one of its kind.</summary>
+    /// <summary>Whether the record only advances slots. Such a record does not justify another advance.</summary>
     public static bool OnlyAdvances(ReadOnlySpan<byte> payload)
     {
         var reader = new SlotOperationReader(payload);
@@ -56,7 +56,7 @@ public static class SlotRecordCodec
         return true;
     }
 
-    /// <summary>-1: unknown.</summary>
+    /// <summary>Returns -1 for an unknown kind.</summary>
     internal static int BodyBytes(SlotOperationKind kind) => kind switch
     {
         SlotOperationKind.Create => CreateBytes,

@@ -6,8 +6,8 @@ using Cluster.Storage.State;
 namespace Cluster.Storage.Snapshots;
 
 /// <summary>
-/// The decision that the received snapshot is the shard (N8), beside the shard's folder and durable before a folder is renamed
-/// (docs/formats/snapshot.md). Which renames have been made can be seen by which folders there are.
+/// The intent to replace a shard with the received snapshot (N8). It is stored next to the shard folder and is durable before any rename
+/// (docs/formats/snapshot.md). The folders that exist show which renames are done.
 /// </summary>
 internal sealed record InstallIntent(Guid Snapshot, Lsn Last, ulong Evidence)
 {
@@ -15,7 +15,7 @@ internal sealed record InstallIntent(Guid Snapshot, Lsn Last, ulong Evidence)
     private const ushort Version = 1;
     private const int ContentBytes = 32;
 
-    /// <summary>Where the old folder goes; it is deleted one day unless it is evidence.</summary>
+    /// <summary>The new name of the old folder. It is deleted later unless it is kept as evidence.</summary>
     public string SetAside(string shardFolder) => Evidence == 0 ? SnapshotFolder.Replaced(shardFolder) : SnapshotFolder.Evidence(shardFolder, Evidence);
 
     public void Save(IFileLayer files, string shardFolder)

@@ -3,14 +3,18 @@ using Cluster.Storage.Log;
 
 namespace Cluster.Storage.Snapshots;
 
-/// <summary>Content of one file of a snapshot, readable and unchanged until it is let go, whatever becomes of its name.</summary>
+/// <summary>
+/// The content of one snapshot file. Stays readable and unchanged until disposed, even if the file is renamed or unlinked.
+/// </summary>
 internal abstract class PinnedFile(SnapshotFile file) : IDisposable
 {
     private int _disposed;
 
     public SnapshotFile File => file;
 
-    /// <summary>Fills the span. Blocks. Throws <see cref="StorageFailedException"/>, or <see cref="WalCorruptException"/> if bytes are missing.</summary>
+    /// <summary>
+    /// Fills the span. Blocks. Throws <see cref="StorageFailedException"/>, or <see cref="WalCorruptException"/> if bytes are missing.
+    /// </summary>
     public abstract void Read(long offset, Span<byte> destination);
 
     public void Dispose()
@@ -22,7 +26,7 @@ internal abstract class PinnedFile(SnapshotFile file) : IDisposable
     protected abstract void Release();
 }
 
-/// <summary>A whole data file. Takes over the caller's hold on it.</summary>
+/// <summary>A whole data file. Takes ownership of the caller's reference.</summary>
 internal sealed class PinnedDataFile(DataFile file) : PinnedFile(new SnapshotFile(SnapshotFileKind.Data, file.Info.Name, file.Info.Bytes))
 {
     public override void Read(long offset, Span<byte> destination)
@@ -35,7 +39,7 @@ internal sealed class PinnedDataFile(DataFile file) : PinnedFile(new SnapshotFil
     protected override void Release() => file.Release();
 }
 
-/// <summary>A small file that may be replaced on disk meanwhile.</summary>
+/// <summary>An in-memory copy of a small file that may be replaced on disk.</summary>
 internal sealed class PinnedBytes(SnapshotFileKind kind, string name, byte[] content) : PinnedFile(new SnapshotFile(kind, name, content.Length))
 {
     public override void Read(long offset, Span<byte> destination) => content.AsSpan((int)offset, destination.Length).CopyTo(destination);
@@ -45,7 +49,7 @@ internal sealed class PinnedBytes(SnapshotFileKind kind, string name, byte[] con
     }
 }
 
-/// <summary>The first bytes of a segment. Takes over the caller's hold on it.</summary>
+/// <summary>A prefix of a segment. Takes ownership of the caller's reference.</summary>
 internal sealed class PinnedSegment(Segment segment, Lsn last, long length)
     : PinnedFile(new SnapshotFile(SnapshotFileKind.Segment, new SegmentName(segment.First, last).ToString(), length))
 {

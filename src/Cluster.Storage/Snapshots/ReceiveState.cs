@@ -7,7 +7,7 @@ using Cluster.Storage.State;
 namespace Cluster.Storage.Snapshots;
 
 /// <summary>
-/// The two small files of a folder that receives (docs/formats/snapshot.md): the manifest, written once, and the position up to which everything is durable (N5).
+/// The two state files of an incoming snapshot (docs/formats/snapshot.md): the manifest, written once, and the durable position (N5).
 /// </summary>
 internal static class ReceiveState
 {
@@ -38,7 +38,7 @@ internal static class ReceiveState
         StateFile.Write(files, Path.Combine(incoming, SnapshotFolder.ReceiveStateName), PositionMagic, Version, content, crashPoints);
     }
 
-    /// <summary>The first byte of the first file if none was saved. Throws <see cref="StateFileException"/>.</summary>
+    /// <summary>Returns the start of the first file if no position was saved. Throws <see cref="StateFileException"/>.</summary>
     public static SnapshotPosition LoadPosition(IFileLayer files, string incoming, SnapshotManifest manifest)
     {
         var path = Path.Combine(incoming, SnapshotFolder.ReceiveStateName);

@@ -1,23 +1,23 @@
 namespace Cluster.Storage.Snapshots;
 
-/// <summary>What became of a chunk.</summary>
+/// <summary>The result of receiving a chunk.</summary>
 public enum SnapshotAcceptance
 {
-    /// <summary>Its bytes were new and are kept; the next chunk is wanted.</summary>
+    /// <summary>The chunk was stored, and more are expected.</summary>
     Taken,
 
-    /// <summary>It was the last one: everything is here and durable.</summary>
+    /// <summary>This was the last chunk. The snapshot is complete and durable.</summary>
     Complete,
 
-    /// <summary>All its bytes were here before. Nothing changed.</summary>
+    /// <summary>The chunk had already been received. Nothing changed.</summary>
     Duplicate,
 
-    /// <summary>Bytes before it are missing: ask for <see cref="SnapshotReceiver.Position"/>. Nothing changed.</summary>
+    /// <summary>Earlier bytes are missing. Request <see cref="SnapshotReceiver.Position"/>. Nothing changed.</summary>
     Gap,
 
-    /// <summary>It belongs to another snapshot and is not its beginning: ask for that one from its start. Nothing changed.</summary>
+    /// <summary>The chunk is from the middle of another snapshot. Request that snapshot from its start. Nothing changed.</summary>
     Other,
 
-    /// <summary>It is no whole chunk, or not one of this snapshot's files. Nothing changed; the link that brought it should be doubted.</summary>
+    /// <summary>The chunk is corrupt or outside this snapshot's files, so its link is suspect. Nothing changed.</summary>
     Damaged,
 }

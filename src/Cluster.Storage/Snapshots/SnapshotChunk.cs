@@ -5,9 +5,8 @@ using Cluster.Storage.Checksums;
 namespace Cluster.Storage.Snapshots;
 
 /// <summary>
-/// A piece of the stream: 40 bytes that say which, then its bytes (docs/formats/snapshot.md). Read and written in place.
-///
-///     0 u32 magic   4 u32 CRC-32C of all the rest   8 snapshot id   24 u32 file   28 u32 length   32 u64 offset   40 content
+/// A chunk of the snapshot stream: a 40-byte header and content (docs/formats/snapshot.md). Read and written in place.
+/// Layout by offset: 0 u32 magic, 4 u32 CRC-32C of the rest, 8 snapshot id, 24 u32 file, 28 u32 length, 32 u64 offset, 40 content.
 /// </summary>
 public readonly ref struct SnapshotChunk
 {
@@ -16,7 +15,7 @@ public readonly ref struct SnapshotChunk
 
     public const int HeaderBytes = 40;
 
-    /// <summary>Of the content. A length field beyond it is damage.</summary>
+    /// <summary>A larger length field indicates corruption.</summary>
     public const int ContentBytesMax = 16 << 20;
 
     public const int DefaultContentBytes = 1 << 20;
@@ -34,7 +33,7 @@ public readonly ref struct SnapshotChunk
 
     public ReadOnlySpan<byte> Content { get; }
 
-    /// <summary>Completes the chunk whose content of that length already stands at <see cref="HeaderBytes"/>.</summary>
+    /// <summary>Writes the header and checksum. The content must already be at offset <see cref="HeaderBytes"/>.</summary>
     public static void Seal(Span<byte> chunk, Guid snapshot, SnapshotPosition position, int contentBytes)
     {
         chunk = chunk[..(HeaderBytes + contentBytes)];
@@ -46,7 +45,7 @@ public readonly ref struct SnapshotChunk
         BinaryPrimitives.WriteUInt32LittleEndian(chunk[4..], Crc32C.Compute(chunk[8..]));
     }
 
-    /// <summary>False unless the bytes are exactly one chunk whose checksum holds. Allocates nothing.</summary>
+    /// <summary>Returns false unless the bytes are exactly one chunk with a valid checksum. Allocates nothing.</summary>
     public static bool TryRead(ReadOnlySpan<byte> bytes, out SnapshotChunk chunk)
     {
         chunk = default;

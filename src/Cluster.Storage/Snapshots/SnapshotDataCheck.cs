@@ -7,14 +7,14 @@ using Cluster.Storage.State;
 namespace Cluster.Storage.Snapshots;
 
 /// <summary>
-/// What stands in the place of the merged beginning of the log: the shard's manifest, and every byte of the data files that it names. Damage is a
-/// <see cref="SnapshotException"/> whatever finds it.
+/// Verifies the merged part of a snapshot: the shard manifest and every byte of its data files. All damage is reported as a
+/// <see cref="SnapshotException"/>.
 /// </summary>
 internal sealed class SnapshotDataCheck(SnapshotManifest manifest, IFileLayer files, string folder)
 {
     private const int BlockBytes = 1 << 20;
 
-    /// <summary>The shard's manifest, or null if the snapshot is all log. Its data files are exactly those of the snapshot.</summary>
+    /// <summary>Reads the shard manifest and checks that it lists exactly the snapshot's data files. Null if nothing was merged.</summary>
     public ShardManifest? ReadMerged()
     {
         var path = Path.Combine(folder, ShardManifestFile.FileName);
@@ -39,7 +39,7 @@ internal sealed class SnapshotDataCheck(SnapshotManifest manifest, IFileLayer fi
         return merged;
     }
 
-    /// <summary>Both checksums of each byte: the one of the whole file, and those that its readers rely on; then what the bytes say.</summary>
+    /// <summary>Verifies the whole-file checksum, the section checksums that readers rely on, and the content.</summary>
     public void DataFile(in DataFileInfo info, IDataFile file, Action<long> report)
     {
         CheckWhole(info, file, report);

@@ -2,7 +2,7 @@ namespace Cluster.Storage.Snapshots;
 
 public enum SnapshotProblem
 {
-    /// <summary>Bytes are not what the manifest or a checksum says: drop what was received and begin anew.</summary>
+    /// <summary>The data does not match the manifest or a checksum. Discard it and start again.</summary>
     Damaged,
 
     /// <summary>It belongs to another cluster, shard or recovery generation.</summary>
@@ -17,10 +17,12 @@ public enum SnapshotProblem
     /// <summary>Not everything has arrived yet.</summary>
     Incomplete,
 
-    /// <summary>It does not fit on the disk; nothing of it was written.</summary>
+    /// <summary>It does not fit on the disk. Nothing was written.</summary>
     NoSpace,
 
-    /// <summary>An earlier snapshot is half-way to its place: open the shard, or <see cref="SnapshotInstall.FinishInterrupted"/>, first.</summary>
+    /// <summary>
+    /// An earlier installation is unfinished. Open the shard or call <see cref="SnapshotInstall.FinishInterrupted"/> first.
+    /// </summary>
     InstallPending,
 }
 
@@ -30,10 +32,10 @@ public sealed class SnapshotException(SnapshotProblem problem, string path, long
 {
     public SnapshotProblem Problem { get; } = problem;
 
-    /// <summary>The file that shows the problem, or the folder.</summary>
+    /// <summary>The affected file or folder.</summary>
     public string Path { get; } = path;
 
-    /// <summary>In that file, in bytes.</summary>
+    /// <summary>The byte offset in that file.</summary>
     public long Offset { get; } = offset;
 
     public string Reason { get; } = reason;

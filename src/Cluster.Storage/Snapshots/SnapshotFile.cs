@@ -3,13 +3,13 @@ using Cluster.Storage.State;
 
 namespace Cluster.Storage.Snapshots;
 
-/// <summary>Values are on disk and on the wire: never changed, only added to.</summary>
+/// <summary>The values are on disk and on the wire: append only.</summary>
 public enum SnapshotFileKind : byte
 {
     /// <summary>A range of the log from a segment's start to the end of a batch, under the name of a sealed segment.</summary>
     Segment = 1,
 
-    /// <summary>What stands in the place of the merged beginning of the log, with the names of the data files.</summary>
+    /// <summary>The shard manifest, which describes the merged prefix of the log and lists the data files.</summary>
     ShardManifest = 2,
 
     /// <summary>Values of a merged range of the log.</summary>
@@ -21,10 +21,10 @@ public sealed record SnapshotFile(SnapshotFileKind Kind, string Name, long Lengt
 {
     public const int NameBytesMax = 200;
 
-    /// <summary>Of a segment: its first and last LSN.</summary>
+    /// <summary>The LSN range, if the file is a segment.</summary>
     internal SegmentName Segment => SegmentName.TryParse(Name, out var name) ? name : default;
 
-    /// <summary>Nothing else may be written into a shard's folder on the word of another node.</summary>
+    /// <summary>Restricts the files that another node can have written into a shard folder.</summary>
     internal bool IsValid => Length > 0 && Kind switch
     {
         SnapshotFileKind.Segment => SegmentName.TryParse(Name, out var name) && name.IsSealed && name.ToString() == Name && Length > SegmentHeader.Bytes,

@@ -1,23 +1,23 @@
 namespace Cluster.Storage.Snapshots;
 
-/// <summary>Names around a shard's folder that tell what a folder beside it is.</summary>
+/// <summary>The names of the snapshot files and folders next to a shard folder.</summary>
 public static class SnapshotFolder
 {
-    /// <summary>In a folder that receives: the manifest as it travelled.</summary>
+    /// <summary>The manifest as received, inside the incoming folder.</summary>
     public const string ManifestName = "snapshot.manifest";
 
-    /// <summary>In a folder that receives: how far it has come.</summary>
+    /// <summary>The transfer's progress, inside the incoming folder.</summary>
     public const string ReceiveStateName = "receive.state";
 
     /// <summary>A snapshot that is being received.</summary>
     public static string Incoming(string shardFolder) => shardFolder + ".incoming";
 
-    /// <summary>The decision to put it in the shard's place. A file.</summary>
+    /// <summary>The file that holds the <see cref="InstallIntent"/>.</summary>
     public static string Intent(string shardFolder) => shardFolder + ".install";
 
-    /// <summary>What it took the place of; deleted once the new one has opened.</summary>
+    /// <summary>The replaced replica. Deleted once the new one has opened.</summary>
     public static string Replaced(string shardFolder) => shardFolder + ".replaced";
 
-    /// <summary>A replica that was given up (diverged, poisoned); kept until an operator deletes it.</summary>
+    /// <summary>A diverged or poisoned replica. Kept until an operator deletes it.</summary>
     public static string Evidence(string shardFolder, ulong id) => FormattableString.Invariant($"{shardFolder}.evidence-{id:x16}");
 }

@@ -4,10 +4,12 @@ namespace Cluster.Storage.Snapshots;
 
 public enum OldReplica
 {
-    /// <summary>It is behind: it gives way, and is deleted once the new one has opened.</summary>
+    /// <summary>The old replica is only lagging. It is deleted once the new one has opened.</summary>
     Replace,
 
-    /// <summary>It diverged or was poisoned and is given up; the replica returns under a new incarnation. Its folder is kept for whoever looks into it.</summary>
+    /// <summary>
+    /// The old replica diverged or was poisoned and returns under a new incarnation. Its folder is kept for investigation.
+    /// </summary>
     KeepAsEvidence,
 }
 
@@ -20,17 +22,17 @@ public enum SnapshotUse
     /// <summary>Everything in it is committed here.</summary>
     NotNewer,
 
-    /// <summary>The log holds its last record, in the same term: the same history, perhaps longer and acknowledged. Pull on instead.</summary>
+    /// <summary>The log has its last record with the same term, and may have later acknowledged ones. Keep pulling instead.</summary>
     InLog,
 }
 
 /// <summary>
-/// Puts a received snapshot in the place of a shard. From the durable intent on the shard is the new one; a crash at any point leaves either the old
-/// one or the new one to the next opening (N8, and the table in DESIGN.md). The store of the shard must be closed. Blocks.
+/// Replaces a shard with a received snapshot. The durable intent is the commit point: after a crash, recovery finds either the old replica
+/// or the new one (N8, and the table in DESIGN.md). The shard's store must be closed. Blocks.
 /// </summary>
 public static class SnapshotInstall
 {
-    /// <summary>Asked of the open store before it is closed for an installation (N7). Owner only.</summary>
+    /// <summary>Decides whether to install, while the store is still open (N7). Owner only.</summary>
     public static SnapshotUse Judge(ShardStore store, SnapshotManifest manifest)
     {
         if (manifest.Last <= store.CommitLsn)
@@ -39,14 +41,18 @@ public static class SnapshotInstall
     }
 
     /// <summary>Verifies the snapshot that was received for that shard and installs it.</summary>
-    /// <param name="options">The shard, and what it has committed: the snapshot must go beyond that and beyond what its folder's state says.</param>
-    /// <param name="old">What becomes of the folder that is there.</param>
-    /// <param name="progress">Of the verification: bytes read, bytes in all.</param>
-    /// <param name="cancellation">Ends the verification with an <see cref="OperationCanceledException"/>; after it nothing is interrupted.</param>
-    /// <exception cref="SnapshotException">Damaged, Foreign, Unsupported, Incomplete, NotNewer, InstallPending. The old folder is untouched.</exception>
-    /// <exception cref="ShardFolderException">The old folder is no whole shard folder, or another's.</exception>
+    /// <param name="options">
+    /// The shard and its commit LSN. The snapshot must be newer than both that LSN and the folder's stored state.
+    /// </param>
+    /// <param name="old">What to do with the existing folder.</param>
+    /// <param name="progress">Receives the bytes verified so far and the total.</param>
+    /// <param name="cancellation">Cancels only the verification, with an <see cref="OperationCanceledException"/>.</param>
+    /// <exception cref="SnapshotException">
+    /// Damaged, Foreign, Unsupported, Incomplete, NotNewer, InstallPending. The old folder is untouched.
+    /// </exception>
+    /// <exception cref="ShardFolderException">The old folder is incomplete or belongs to another shard.</exception>
     /// <exception cref="StateFileException">A state file cannot be read; the old folder is untouched.</exception>
-    /// <exception cref="StorageFailedException">The disk failed: the next opening finds the old replica or the new one.</exception>
+    /// <exception cref="StorageFailedException">The disk failed. Recovery finds either the old replica or the new one.</exception>
     public static SnapshotManifest Run(
         SnapshotReceiveOptions options, OldReplica old, Action<long, long>? progress = null, CancellationToken cancellation = default)
     {
@@ -57,8 +63,8 @@ public static class SnapshotInstall
     }
 
     /// <summary>
-    /// Installs the snapshot that <see cref="SnapshotVerifier"/> has returned the manifest of, in this process: it is read to the last byte while the old replica
-    /// still serves, and only renames are left for the time without one. Exceptions as of <see cref="Run"/>.
+    /// Installs a snapshot that <see cref="SnapshotVerifier"/> has verified in this process. Verifying while the old replica still serves
+    /// reduces the downtime to a few renames. Throws the same exceptions as <see cref="Run"/>.
     /// </summary>
     public static void RunVerified(SnapshotReceiveOptions options, SnapshotManifest manifest, OldReplica old)
     {
@@ -73,7 +79,7 @@ public static class SnapshotInstall
         files.SyncFolder(options.Incoming);
         environment.CrashPoints.Reached("install.prepared");
 
-        // A folder that an earlier installation set aside would be in the way; what it gave way to is set aside now.
+        // A folder left by an earlier installation would block the rename. Its successor is about to be set aside.
         DeleteReplaced(environment, options.Folder);
         environment.CrashPoints.Reached("install.older-deleted");
         var intent = new InstallIntent(manifest.Id, manifest.Last, old == OldReplica.Replace ? 0 : environment.RandomId() | 1);
@@ -83,8 +89,9 @@ public static class SnapshotInstall
     }
 
     /// <summary>
-    /// Sets the folder of a replica that is given up aside without another in its place; null if there is none. The replica's negative incarnation is durable
-    /// already: a crash before the rename finds the damage again, one behind it a folder that is missing. The store is closed. Blocks.
+    /// Sets an abandoned replica's folder aside without replacing it. Returns null if there is no folder. The replica's negative
+    /// incarnation is already durable, so after a crash recovery finds either the same damage or no folder. The store must be closed.
+    /// Blocks.
     /// </summary>
     public static string? SetAside(StorageEnvironment environment, string shardFolder)
     {
@@ -97,10 +104,10 @@ public static class SnapshotInstall
     }
 
     /// <summary>
-    /// Deletes a replica that the shard's members do without, and a snapshot that was on its way to it. Its negative incarnation is durable already. Set aside first, so that a crash leaves
-    /// no half of it in its place. The store is closed. Blocks.
+    /// Deletes a replica that was removed from the shard, and any incoming snapshot. Its negative incarnation is already durable. The
+    /// folder is renamed first, so that a crash leaves no partial replica. The store must be closed. Blocks.
     /// </summary>
-    /// <exception cref="StorageFailedException">The disk failed; what is left is in the way of nothing.</exception>
+    /// <exception cref="StorageFailedException">The disk failed. The leftovers are harmless.</exception>
     public static void Delete(StorageEnvironment environment, string shardFolder)
     {
         var files = environment.Files;
@@ -113,8 +120,9 @@ public static class SnapshotInstall
     }
 
     /// <summary>
-    /// Finishes what a crash interrupted; false if there is nothing. <see cref="ShardStore.Open"/> does it by itself. Throws <see cref="StateFileException"/>,
-    /// <see cref="SnapshotException"/> if the folders are not those of an interrupted installation, or <see cref="StorageFailedException"/>.
+    /// Completes an interrupted installation; returns false if there is none. Called by <see cref="ShardStore.Open"/>. Throws
+    /// <see cref="StateFileException"/>, <see cref="StorageFailedException"/>, or <see cref="SnapshotException"/> if the folders do not
+    /// match the intent.
     /// </summary>
     public static bool FinishInterrupted(StorageEnvironment environment, string shardFolder)
     {
@@ -124,13 +132,14 @@ public static class SnapshotInstall
         if (environment.Files.FolderExists(incoming) && ReceiveState.LoadManifest(environment.Files, incoming, out _)?.Id != intent.Snapshot)
             throw new SnapshotException(SnapshotProblem.InstallPending, incoming, 0, "it is not the snapshot whose installation was begun; set it and the intent aside");
 
-        // What can be read may be a name whose folder sync failed: made durable anew before a folder is renamed on its word. Old and new are both there now, so the disk may be full.
+        // The intent may be readable although its folder sync failed. Make it durable again before renaming anything. Both replicas exist
+        // now, so the disk may be full.
         environment.WithReserve(forState: true, () => intent.Save(environment.Files, shardFolder));
         Apply(environment, shardFolder, intent);
         return true;
     }
 
-    /// <summary>Deletes what an installed snapshot took the place of. <see cref="ShardStore.Open"/> does it once the shard has opened.</summary>
+    /// <summary>Deletes the replica that a snapshot replaced. <see cref="ShardStore.Open"/> calls it once the shard has opened.</summary>
     internal static void DeleteReplaced(StorageEnvironment environment, string shardFolder)
     {
         var replaced = SnapshotFolder.Replaced(shardFolder);
@@ -147,7 +156,8 @@ public static class SnapshotInstall
     }
 
     /// <summary>
-    /// Whether the old replica may lack what it acknowledged, which its successor then may as well. Refuses a snapshot that does not go beyond what it has committed.
+    /// Whether the old replica may have lost acknowledged records; the new one inherits that mark. Rejects a snapshot that is not newer
+    /// than the old replica's commit LSN.
     /// </summary>
     private static bool MustDoubt(SnapshotReceiveOptions options, SnapshotManifest manifest)
     {
@@ -176,7 +186,7 @@ public static class SnapshotInstall
         return state;
     }
 
-    /// <summary>Every step may be done twice, and none again after the one behind it.</summary>
+    /// <summary>Every step is idempotent, and is skipped if a later step has already run.</summary>
     private static void Apply(StorageEnvironment environment, string folder, InstallIntent intent)
     {
         var files = environment.Files;

@@ -3,8 +3,8 @@ using Cluster.Storage.Log;
 namespace Cluster.Storage.Snapshots;
 
 /// <summary>
-/// A snapshot at its source: the manifest, and everything in it held readable (N2), also after the shard has released or rewritten it, until it is
-/// disposed. One lease serves any number of readers on any threads, until all have ended.
+/// The sender's side of a snapshot. Keeps all files of the manifest readable until disposed (N2), even if the shard releases or rewrites
+/// them. One lease serves any number of concurrent readers.
 /// </summary>
 public sealed class SnapshotLease : IDisposable
 {
@@ -22,19 +22,19 @@ public sealed class SnapshotLease : IDisposable
 
     public SnapshotManifest Manifest { get; }
 
-    /// <summary>Bytes of the whole stream without the headers of its chunks.</summary>
+    /// <summary>The size of the stream, excluding chunk headers.</summary>
     public long Bytes { get; }
 
     /// <summary>
-    /// Keeps the records behind <see cref="SnapshotManifest.Last"/> in the log for the new replica. Advance it as that replica acknowledges; once it is
-    /// revoked the snapshot can still be sent, but its receiver may be unable to continue.
+    /// Retains the records after <see cref="SnapshotManifest.Last"/> for the new replica. Advance it as that replica acknowledges them. If
+    /// it is revoked, the snapshot can still be sent, but the receiver may be unable to catch up.
     /// </summary>
     public LogPin Pin { get; }
 
     /// <summary>How many files the stream has, the manifest included.</summary>
     internal int FileCount => _files.Length + 1;
 
-    /// <summary>Lets go of files and log. Readers must have ended.</summary>
+    /// <summary>Releases the files and the log pin. All readers must have finished.</summary>
     public void Dispose()
     {
         Pin.Dispose();

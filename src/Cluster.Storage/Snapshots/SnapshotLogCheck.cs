@@ -6,8 +6,8 @@ using Cluster.Storage.State;
 namespace Cluster.Storage.Snapshots;
 
 /// <summary>
-/// Follows the log of a snapshot from its first segment to its last record: every batch with its checksum, every record with its rules, one chain of LSNs, terms and
-/// digests. At the end it must have become what the manifest says.
+/// Verifies the log of a snapshot: every batch checksum, every record, and the continuity of LSNs, terms and digests. The final state must
+/// match the manifest.
 /// </summary>
 internal sealed class SnapshotLogCheck(SnapshotManifest manifest, ShardManifest? merged)
 {
@@ -47,7 +47,7 @@ internal sealed class SnapshotLogCheck(SnapshotManifest manifest, ShardManifest?
         _digest = scanner.Digest;
     }
 
-    /// <summary>Compares what the files add up to with the manifest.</summary>
+    /// <summary>Compares the final state with the manifest.</summary>
     public void End(string path)
     {
         Require(_last == manifest.Last, 64, $"the log ends with LSN {_last}");
@@ -91,7 +91,7 @@ internal sealed class SnapshotLogCheck(SnapshotManifest manifest, ShardManifest?
         CheckMerged(header.DigestBefore, header.TermBefore, file, 24);
     }
 
-    /// <summary>The log and what stands for its beginning are one history.</summary>
+    /// <summary>Checks that the log and the shard manifest belong to the same history.</summary>
     private void CheckMerged(ulong digest, Term term, IDataFile file, long offset)
     {
         if (merged is not null && _last == merged.MergedThrough && (digest != merged.Digest || term != merged.LastTerm))
@@ -121,7 +121,7 @@ internal sealed class SnapshotLogCheck(SnapshotManifest manifest, ShardManifest?
         if (record.Kind is not (RecordKind.Configuration or RecordKind.Topology))
             return;
         var control = new ControlRecord(record.Kind, record.Lsn, record.Term, record.Timestamp, record.Payload.ToArray());
-        // Merged records may still be in the log, and be older than what was merged.
+        // The log may still hold merged control records that are older than those in the shard manifest.
         if (record.Kind == RecordKind.Configuration)
             _configuration = _configuration?.Lsn > control.Lsn ? _configuration : control;
         else

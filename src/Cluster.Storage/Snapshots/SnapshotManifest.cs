@@ -3,14 +3,13 @@ using Cluster.Storage.Log;
 namespace Cluster.Storage.Snapshots;
 
 /// <summary>
-/// What a snapshot consists of and what its files add up to (docs/formats/snapshot.md). Immutable.
-/// Invariants: the segments follow each other without a gap and end with <see cref="Last"/>; what lies before them is in the data files that the shard's
-/// manifest names, which is among the files if anything was ever merged; the timeline, the configuration and the topology are those
-/// as of <see cref="Last"/>.
+/// Describes a snapshot's files and the state that they produce (docs/formats/snapshot.md). Immutable.
+/// Invariants: the segments are contiguous and end at <see cref="Last"/>. Earlier records are in the data files of the shard manifest,
+/// which is included if anything was merged. Timeline, configuration and topology are as of <see cref="Last"/>.
 /// </summary>
 public sealed record SnapshotManifest
 {
-    /// <summary>Random: two snapshots at the same LSN are not the same, for their files may differ.</summary>
+    /// <summary>Random, because two snapshots at the same LSN may have different files.</summary>
     public required Guid Id { get; init; }
 
     public required Guid ClusterId { get; init; }
@@ -21,7 +20,7 @@ public sealed record SnapshotManifest
     /// <summary>Raised by an operator's unsafe recovery; 0 where there was none.</summary>
     public long RecoveryGeneration { get; init; }
 
-    /// <summary>S: the newest record in it. Committed, and the end of a batch at its source.</summary>
+    /// <summary>The snapshot's last record. It is committed and ends a batch in the sender's log.</summary>
     public required Lsn Last { get; init; }
 
     /// <summary>Term of that record.</summary>
@@ -30,7 +29,7 @@ public sealed record SnapshotManifest
     /// <summary>The shard's rolling digest after that record.</summary>
     public required ulong Digest { get; init; }
 
-    /// <summary>µs since 1970 at its source.</summary>
+    /// <summary>The sender's time, in µs since 1970.</summary>
     public required long CreatedAt { get; init; }
 
     /// <summary>Terms up to <see cref="Last"/> as far back as the source knows them, ascending.</summary>
@@ -45,8 +44,8 @@ public sealed record SnapshotManifest
     public required IReadOnlyList<SnapshotFile> Files { get; init; }
 
     /// <summary>
-    /// What the source has to tell beyond the shard's files. An installation does not store it: what a shard must keep lies in its log and in the sections of its
-    /// <see cref="State.ShardManifest"/>, which travels as a file.
+    /// Extra information from the sender, which an installation does not store. Persistent state belongs in the log or in the sections of
+    /// the <see cref="State.ShardManifest"/>, which is sent as a file.
     /// </summary>
     public IReadOnlyList<SnapshotSection> Sections { get; init; } = [];
 
@@ -64,11 +63,13 @@ public sealed record SnapshotManifest
 
     public byte[] Encode() => SnapshotManifestCodec.Encode(this);
 
-    /// <summary>Throws <see cref="SnapshotException"/> (Damaged, Unsupported) naming <paramref name="path"/> and the offset. Allocates no more than a small multiple of the bytes.</summary>
+    /// <summary>
+    /// Throws <see cref="SnapshotException"/> (Damaged, Unsupported) naming <paramref name="path"/> and the offset. Allocates no more than
+    /// a small multiple of the bytes.
+    /// </summary>
     public static SnapshotManifest Decode(ReadOnlySpan<byte> bytes, string path = SnapshotFolder.ManifestName) => SnapshotManifestCodec.Decode(bytes, path);
 }
 
-/// <summary>A part of a snapshot that only its owner can read.</summary>
-/// <param name="Id">Given once, in docs/formats/snapshot.md.</param>
-/// <param name="Content">As its owner encoded it.</param>
+/// <summary>An opaque extension of a snapshot manifest.</summary>
+/// <param name="Id">Assigned in docs/formats/snapshot.md and never reused.</param>
 public sealed record SnapshotSection(uint Id, ReadOnlyMemory<byte> Content);

@@ -5,17 +5,17 @@ using Cluster.Storage.Checksums;
 
 namespace Cluster.Storage.Snapshots;
 
-/// <summary>Bytes of a manifest: 128 bytes, then timeline, files, control records and sections (docs/formats/snapshot.md).</summary>
+/// <summary>Encodes a manifest: a 128-byte header, then timeline, files, control records and sections (docs/formats/snapshot.md).</summary>
 internal static class SnapshotManifestCodec
 {
     public const ulong Magic = 0x3150414E53554C43; // "CLUSNAP1"
     public const ushort Version = 1;
     public const int HeaderBytes = 128;
 
-    /// <summary>Known as soon as this much has arrived: <see cref="LengthOf"/>.</summary>
+    /// <summary>The prefix that <see cref="LengthOf"/> needs.</summary>
     public const int PrefixBytes = 16;
 
-    /// <summary>A length field beyond it is damage. Tens of thousands of files with their sessions stay far below it.</summary>
+    /// <summary>A larger length field indicates corruption. Tens of thousands of files with their sessions stay far below it.</summary>
     public const int BytesMax = 64 << 20;
 
     private const int TermBytes = 16;
@@ -93,7 +93,7 @@ internal static class SnapshotManifestCodec
         return bytes;
     }
 
-    /// <summary>The manifest's whole length as its first bytes say it, 0 if they are no manifest's.</summary>
+    /// <summary>Reads the manifest's total length from its prefix; 0 if the prefix is invalid.</summary>
     public static int LengthOf(ReadOnlySpan<byte> prefix)
     {
         if (BinaryPrimitives.ReadUInt64LittleEndian(prefix) != Magic)

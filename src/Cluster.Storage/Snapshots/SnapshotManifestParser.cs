@@ -5,7 +5,7 @@ using Cluster.Storage.Log;
 
 namespace Cluster.Storage.Snapshots;
 
-/// <summary>Reads a manifest whose checksum holds, and still believes nothing: another node wrote it.</summary>
+/// <summary>Parses a manifest with a valid checksum. Still validates every field, because another node wrote it.</summary>
 internal ref struct SnapshotManifestParser(ReadOnlySpan<byte> bytes, string path)
 {
     private readonly ReadOnlySpan<byte> _bytes = bytes;
@@ -130,7 +130,7 @@ internal ref struct SnapshotManifestParser(ReadOnlySpan<byte> bytes, string path
         return sections;
     }
 
-    /// <summary>A count that the bytes cannot hold must not make anybody allocate.</summary>
+    /// <summary>Rejects a count that the content is too short to hold, which bounds allocation.</summary>
     private readonly int Count(int count, int entryBytes)
     {
         Require(count >= 0 && count <= (_bytes.Length - _at) / entryBytes, "a count goes beyond its end");

@@ -1,14 +1,14 @@
 namespace Cluster.Storage.Snapshots;
 
-/// <summary>What a source is to know about a snapshot.</summary>
+/// <summary>The sender's options for a snapshot.</summary>
 public sealed record SnapshotOptions
 {
     /// <summary>Raised by an operator's unsafe recovery; 0 where there was none.</summary>
     public long RecoveryGeneration { get; init; }
 
     /// <summary>
-    /// File bytes that the log may keep for the sake of the new replica, which continues from the snapshot's end. Above it the log is
-    /// released all the same and the replica will need another snapshot. Should exceed the write rate times the time of the transfer.
+    /// The log bytes that may be retained for the new replica, which continues from the end of the snapshot. Beyond this the log is
+    /// released and the replica needs another snapshot. Should exceed the write rate times the transfer time.
     /// </summary>
     public long PinBytesMax { get; init; } = 8L << 30;
 

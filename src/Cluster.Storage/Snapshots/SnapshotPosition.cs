@@ -1,10 +1,8 @@
 namespace Cluster.Storage.Snapshots;
 
 /// <summary>
-/// A place in the stream of a snapshot. File 0 is the manifest, file n the nth of its files; behind the last one the stream has ended.
+/// A position in the snapshot stream. File 0 is the manifest and file n is its nth file. The position after the last file is the end.
 /// </summary>
-/// <param name="File">From 0 on.</param>
-/// <param name="Offset">In that file, in bytes.</param>
 public readonly record struct SnapshotPosition(int File, long Offset) : IComparable<SnapshotPosition>
 {
     public static readonly SnapshotPosition Start;

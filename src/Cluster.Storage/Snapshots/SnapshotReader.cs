@@ -1,8 +1,8 @@
 namespace Cluster.Storage.Snapshots;
 
 /// <summary>
-/// Reads a leased snapshot as a stream of chunks, in order, from any position on (N4). The caller owns the buffer; nothing is allocated per chunk.
-/// One thread at a time, any thread that may block.
+/// Reads a leased snapshot as a stream of chunks, in order, from any position on (N4). The caller owns the buffer; nothing is allocated per
+/// chunk. One thread at a time, any thread that may block.
 /// </summary>
 public sealed class SnapshotReader
 {
@@ -11,7 +11,7 @@ public sealed class SnapshotReader
     private SnapshotPosition _position;
 
     /// <param name="lease">Must outlive the reader.</param>
-    /// <param name="contentBytes">Of a chunk, at most <see cref="SnapshotChunk.ContentBytesMax"/>.</param>
+    /// <param name="contentBytes">The content size of a chunk, at most <see cref="SnapshotChunk.ContentBytesMax"/>.</param>
     public SnapshotReader(SnapshotLease lease, int contentBytes = SnapshotChunk.DefaultContentBytes)
     {
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(contentBytes);
@@ -28,7 +28,9 @@ public sealed class SnapshotReader
 
     public bool IsAtEnd => _position.File >= _lease.FileCount;
 
-    /// <summary>Goes on from there, as a receiver asks. False, and nothing changes, if the stream has no such place: the receiver has another snapshot.</summary>
+    /// <summary>
+    /// Moves to the position that a receiver requests. Returns false, without moving, if it does not exist in this snapshot.
+    /// </summary>
     public bool TrySeek(SnapshotPosition position)
     {
         var isEnd = position == new SnapshotPosition(_lease.FileCount, 0);
@@ -39,8 +41,9 @@ public sealed class SnapshotReader
     }
 
     /// <summary>
-    /// Writes the next chunk into <paramref name="buffer"/>, at least <see cref="ChunkBytesMax"/> long, and moves on. False at the end. Blocks on the disk. Throws
-    /// <see cref="StorageFailedException"/> or <see cref="WalCorruptException"/>; the position is then unchanged.
+    /// Writes the next chunk into <paramref name="buffer"/>, at least <see cref="ChunkBytesMax"/> long, and moves on. False at the end.
+    /// Blocks on the disk. Throws <see cref="StorageFailedException"/> or <see cref="WalCorruptException"/>; the position is then
+    /// unchanged.
     /// </summary>
     public bool TryRead(Span<byte> buffer, out int length)
     {

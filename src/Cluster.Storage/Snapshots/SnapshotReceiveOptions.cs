@@ -12,15 +12,15 @@ public sealed record SnapshotReceiveOptions
 
     public required Guid ClusterId { get; init; }
 
-    /// <summary>A snapshot of another one is refused.</summary>
+    /// <summary>A snapshot from another recovery generation is rejected.</summary>
     public long RecoveryGeneration { get; init; }
 
-    /// <summary>What this replica has committed: a snapshot that does not go beyond it is refused before anything is received.</summary>
+    /// <summary>This replica's commit LSN. A snapshot that is not newer is rejected before its files are received.</summary>
     public Lsn OwnCommit { get; init; }
 
     public required StorageEnvironment Environment { get; init; }
 
-    /// <summary>Received bytes between two syncs: what a crash costs at most.</summary>
+    /// <summary>The bytes received between syncs, which is the most that a crash loses.</summary>
     public long SyncBytes { get; init; } = 64L << 20;
 
     /// <summary>Free bytes that must be left when everything has arrived.</summary>

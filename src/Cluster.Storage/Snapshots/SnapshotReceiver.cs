@@ -3,9 +3,9 @@ using Cluster.Storage.Files;
 namespace Cluster.Storage.Snapshots;
 
 /// <summary>
-/// Receives a snapshot beside the shard's folder, chunk by chunk in order (N5). Ask the source for <see cref="Position"/> of <see cref="Snapshot"/>: after a lost
-/// connection, and after a restart of the process, which forgets at most what came since the last sync. The old replica goes on meanwhile.
-/// One thread at a time, one that may block. After an exception of <see cref="Accept"/> it takes nothing more; open another one.
+/// Receives a snapshot next to the shard folder, chunk by chunk in order (N5), while the old replica keeps serving. To resume after a lost
+/// connection or a restart, request <see cref="Position"/> of <see cref="Snapshot"/>. A restart loses only unsynced data. Once
+/// <see cref="Accept"/> has thrown, open a new receiver. One thread at a time. Blocks.
 /// </summary>
 public sealed class SnapshotReceiver : IDisposable
 {
@@ -27,10 +27,10 @@ public sealed class SnapshotReceiver : IDisposable
         _incoming = options.Incoming;
     }
 
-    /// <summary>Of the snapshot under way; null until its first chunk has come.</summary>
+    /// <summary>The id of the incoming snapshot; null before its first chunk.</summary>
     public Guid? Snapshot => _snapshot;
 
-    /// <summary>Null until the manifest is whole.</summary>
+    /// <summary>Null until the manifest is complete.</summary>
     public SnapshotManifest? Manifest { get; private set; }
 
     /// <summary>The first byte that is missing.</summary>
@@ -39,15 +39,15 @@ public sealed class SnapshotReceiver : IDisposable
     /// <summary>Everything is here and durable; it can be verified and installed.</summary>
     public bool IsComplete => Manifest is { } manifest && _position.File > manifest.Files.Count;
 
-    /// <summary>Bytes of the stream that are here, <see cref="BytesTotal"/> when it is complete.</summary>
+    /// <summary>Reaches <see cref="BytesTotal"/> when the snapshot is complete.</summary>
     public long BytesReceived { get; private set; }
 
-    /// <summary>Bytes of the whole stream; 0 until the manifest is whole.</summary>
+    /// <summary>The size of the stream; 0 until the manifest is complete.</summary>
     public long BytesTotal { get; private set; }
 
     /// <summary>
-    /// Goes on with what an earlier receiver has left, or is ready to begin. What cannot be resumed (no manifest, damage, another shard's) is given up: it is but
-    /// a copy in the making. Throws <see cref="SnapshotException"/> (InstallPending) or <see cref="StorageFailedException"/>.
+    /// Resumes an earlier transfer or starts a new one. A partial copy that cannot be resumed (no manifest, corrupt, another shard's) is
+    /// discarded. Throws <see cref="SnapshotException"/> (InstallPending) or <see cref="StorageFailedException"/>.
     /// </summary>
     public static SnapshotReceiver OpenOrBegin(SnapshotReceiveOptions options)
     {
@@ -60,8 +60,9 @@ public sealed class SnapshotReceiver : IDisposable
     }
 
     /// <summary>
-    /// Takes one chunk. The first chunk of another snapshot drops what is here and begins that one. Throws <see cref="SnapshotException"/> when the manifest is whole but
-    /// cannot be received (Damaged, Unsupported, Foreign, NotNewer, NoSpace), and <see cref="StorageFailedException"/> when the disk fails.
+    /// Accepts one chunk. The first chunk of another snapshot discards the current one. Throws <see cref="SnapshotException"/> if the
+    /// complete manifest is rejected (Damaged, Unsupported, Foreign, NotNewer, NoSpace), and <see cref="StorageFailedException"/> if the
+    /// disk fails.
     /// </summary>
     public SnapshotAcceptance Accept(ReadOnlySpan<byte> chunk)
     {
@@ -74,14 +75,14 @@ public sealed class SnapshotReceiver : IDisposable
         return result;
     }
 
-    /// <summary>Makes what has come durable now. Not needed: it is done every so many bytes.</summary>
+    /// <summary>Makes the received data durable now. Optional: the receiver also syncs periodically.</summary>
     public void Sync()
     {
         if (Manifest is not null && !_failed)
             Save();
     }
 
-    /// <summary>Gives the snapshot up and deletes what has come of it.</summary>
+    /// <summary>Abandons the snapshot and deletes the received data.</summary>
     public void Cancel()
     {
         CloseFile();
@@ -89,7 +90,7 @@ public sealed class SnapshotReceiver : IDisposable
         Forget();
     }
 
-    /// <summary>Closes the files; what has come can be resumed up to the last sync.</summary>
+    /// <summary>Closes the files. The transfer can be resumed from the last sync.</summary>
     public void Dispose() => CloseFile();
 
     private bool TryResume()
@@ -154,7 +155,7 @@ public sealed class SnapshotReceiver : IDisposable
         return have < length ? Advance(content.Length) : Begin(length);
     }
 
-    /// <summary>The manifest is whole: from here on the transfer survives a restart.</summary>
+    /// <summary>Handles the complete manifest. From here on the transfer survives a restart.</summary>
     private SnapshotAcceptance Begin(int length)
     {
         var manifest = SnapshotManifest.Decode(_manifestBytes.AsSpan(0, length));
@@ -221,7 +222,9 @@ public sealed class SnapshotReceiver : IDisposable
             OpenFile();
     }
 
-    /// <summary>The file of the position. What an earlier receiver may have written behind it was never said to be durable.</summary>
+    /// <summary>
+    /// Opens the file at the current position. Anything that an earlier receiver wrote beyond it was never reported durable.
+    /// </summary>
     private void OpenFile()
     {
         var path = Path.Combine(_incoming, Manifest!.Files[_position.File - 1].Name);
@@ -236,7 +239,7 @@ public sealed class SnapshotReceiver : IDisposable
         _file.Truncate(_position.Offset);
     }
 
-    /// <summary>In this order: bytes, names, position (N5).</summary>
+    /// <summary>Syncs in this order: file content, file names, position (N5).</summary>
     private void Save()
     {
         _file?.Sync();
@@ -275,7 +278,7 @@ public sealed class SnapshotReceiver : IDisposable
         _namesUnsynced = false;
     }
 
-    /// <summary>The manifest first: a folder whose deletion was interrupted must not look like one to resume.</summary>
+    /// <summary>Deletes the manifest first, so that a partly deleted folder does not look resumable.</summary>
     private void Discard()
     {
         if (_files.FolderExists(_incoming))

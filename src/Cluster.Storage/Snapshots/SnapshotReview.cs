@@ -2,12 +2,14 @@ using Cluster.Storage.Files;
 
 namespace Cluster.Storage.Snapshots;
 
-/// <summary>What stands beside a shard's folder because of snapshots, in words for an operator. Changes nothing and does not read the received files' content.</summary>
+/// <summary>
+/// Describes, for an operator, the snapshot files and folders next to a shard folder. Changes nothing and does not verify the received
+/// files.
+/// </summary>
 public static class SnapshotReview
 {
-    /// <param name="files">Where the folder is.</param>
     /// <param name="shardFolder">The shard's own folder, whether it exists or not.</param>
-    /// <returns>Name and description of each thing that is there; not whole: the next opening refuses because of it.</returns>
+    /// <returns>The name and description of each item. Whole is false if the item prevents the shard from opening.</returns>
     public static IReadOnlyList<(string Name, string Text, bool Whole)> Of(IFileLayer files, string shardFolder)
     {
         var found = new List<(string, string, bool)>();

@@ -7,8 +7,8 @@ using Cluster.Storage.Time;
 namespace Cluster.Storage.Snapshots;
 
 /// <summary>
-/// A snapshot that was begun: everything it may need is held, but its exact end is not known yet, for that takes a look at the disk.
-/// <see cref="Complete"/> it on a worker, or dispose it.
+/// A snapshot whose files are pinned but whose exact end is not known yet, because finding it needs disk I/O. <see cref="Complete"/> it on
+/// a worker, or dispose it.
 /// </summary>
 public sealed class SnapshotStart : IDisposable
 {
@@ -25,7 +25,7 @@ public sealed class SnapshotStart : IDisposable
     private readonly LogPin _pin;
     private bool _over;
 
-    /// <summary>Owner of the store. Touches no disk.</summary>
+    /// <summary>Store owner only. No disk access.</summary>
     internal SnapshotStart(ShardLogOptions log, ShardLog source, KeyState state, SnapshotOptions options)
     {
         _log = log;
@@ -44,9 +44,9 @@ public sealed class SnapshotStart : IDisposable
     internal long ExpiryOffsetAt(Lsn last) => _clocks.TryAt(last, out var clock) ? ClockRecord.Of(clock).ExpiryOffset : 0;
 
     /// <summary>
-    /// Finds the snapshot's end. Null if no whole batch is committed and durable yet, or none that says which configuration held at its end: a replica can then
-    /// pull all there is, or ask again after the next commit. Blocks; any thread, once. Throws <see cref="WalCorruptException"/> or
-    /// <see cref="StorageFailedException"/>; what was held is let go unless a lease is returned.
+    /// Finds the end of the snapshot. Returns null if no complete batch is committed and durable yet, or if the configuration at its end is
+    /// unknown. The replica can then pull the log, or retry after the next commit. Releases all pins unless it returns a lease. Throws
+    /// <see cref="WalCorruptException"/> or <see cref="StorageFailedException"/>. Call it once, on any thread. Blocks.
     /// </summary>
     public SnapshotLease? Complete()
     {
@@ -76,8 +76,8 @@ public sealed class SnapshotStart : IDisposable
     }
 
     /// <summary>
-    /// The newest manifest with all its files, which are in the table before it is seen: one that is gone tells that there is a newer manifest. The log is
-    /// pinned already, so what lies behind any manifest seen from now on is still there.
+    /// Acquires the newest manifest's files. They enter the table before the manifest is published, so a missing file means that there is a
+    /// newer manifest. The log is already pinned, so the records after any manifest seen here still exist.
     /// </summary>
     private ShardManifest? AcquireMerged(KeyState state)
     {
@@ -100,7 +100,7 @@ public sealed class SnapshotStart : IDisposable
         {
             var lease = new SnapshotLease(Describe(end, digest, files, configuration, topology), files, _pin);
             _pin.Advance(end);
-            _over = true; // the lease lets go from now on
+            _over = true; // the lease now owns the pins
             return lease;
         }
         catch
@@ -111,10 +111,10 @@ public sealed class SnapshotStart : IDisposable
         }
     }
 
-    /// <summary>What holds segments and data files is the pinned files from now on.</summary>
+    /// <summary>Transfers the segment and data file references to the pinned files.</summary>
     private List<PinnedFile> TakeOver(Lsn end, long length)
     {
-        // The last segment always comes along: a log has an end to go on from.
+        // Always include the last segment, so that the new log has an end to continue from.
         var merged = _merged?.MergedThrough ?? Lsn.None;
         while (_segments.Count > 1 && _segments[0].Last <= merged)
         {
@@ -166,7 +166,7 @@ public sealed class SnapshotStart : IDisposable
         };
     }
 
-    /// <summary>The end of the last batch up to the horizon; segments behind it are let go. Null if there is none.</summary>
+    /// <summary>Finds the end of the last batch within the horizon, or null. Releases later segments.</summary>
     private Lsn? FindEnd(out ulong digest, out long length)
     {
         digest = 0;
@@ -184,7 +184,7 @@ public sealed class SnapshotStart : IDisposable
 
     private Lsn? FindEnd(Segment segment, out ulong digest, out long length)
     {
-        // A seek entry is the start of a batch, so also the end of the one before; at most a seek step of batches is passed by their headers.
+        // A seek entry is a batch boundary. From there, at most one seek step of batches is skipped by their headers.
         var entry = segment.Seek(_horizon);
         var end = entry.First - 1;
         var start = entry.Offset;
@@ -210,7 +210,9 @@ public sealed class SnapshotStart : IDisposable
         return end;
     }
 
-    /// <summary>A cut may rewrite the header of the batch that crosses the commit LSN while it is looked at: only a whole one counts.</summary>
+    /// <summary>
+    /// A concurrent truncation may rewrite the header of the batch that crosses the commit LSN, so verify the whole batch.
+    /// </summary>
     private static void CheckLastBatch(Segment segment, long start, long end, Lsn last)
     {
         if (start == end)

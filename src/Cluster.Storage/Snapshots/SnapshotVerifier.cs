@@ -5,8 +5,8 @@ using Cluster.Storage.State;
 namespace Cluster.Storage.Snapshots;
 
 /// <summary>
-/// Reads a received snapshot to the last byte and believes nothing (N6): what passes opens as this shard with the manifest's last LSN, digest and
-/// configuration. Changes nothing.
+/// Verifies every byte of a received snapshot without changing it (N6). A snapshot that passes opens as this shard, with the manifest's
+/// last LSN, digest and configuration.
 /// </summary>
 public sealed class SnapshotVerifier
 {
@@ -26,10 +26,9 @@ public sealed class SnapshotVerifier
         _cancellation = cancellation;
     }
 
-    /// <param name="options">Whose snapshot it is; its folder of incoming files is read.</param>
-    /// <param name="progress">Gets the bytes that were read and those there are in all, now and then.</param>
-    /// <param name="cancellation">Ends it with an <see cref="OperationCanceledException"/>.</param>
-    /// <returns>The manifest that everything agrees with.</returns>
+    /// <param name="options">The shard whose incoming folder is verified.</param>
+    /// <param name="progress">Periodically receives the bytes read and the total.</param>
+    /// <returns>The verified manifest.</returns>
     /// <exception cref="SnapshotException">Damaged, Foreign, Unsupported or Incomplete; names file and offset.</exception>
     /// <exception cref="StateFileException">The manifest or the receiver's state cannot be read.</exception>
     /// <exception cref="StorageFailedException">The disk fails.</exception>
@@ -71,7 +70,7 @@ public sealed class SnapshotVerifier
         check.End(Path.Combine(_folder, SnapshotFolder.ManifestName));
     }
 
-    /// <summary>What is not in the manifest would be opened with the shard; what is missing would not.</summary>
+    /// <summary>The folder must hold exactly the manifest's files, because the shard would open any extra file too.</summary>
     private void CheckNames()
     {
         var expected = new HashSet<string>(StringComparer.Ordinal);

@@ -1,16 +1,18 @@
 namespace Cluster.Actors;
 
 /// <summary>
-/// The shards that a leaving node still leads, handed over a few at a time. The writers of a shard pause from the moment it takes nothing more until its next leader has
-/// committed: a few syncs on two nodes, which wait for each other when many shards elect at once. The others are served meanwhile.
-/// Invariant: at most <see cref="AtOnce"/> are under way, those that were given up waiting for (<see cref="Overdue"/>) not counted.
+/// Paces a stopping node's leadership transfers. A shard's writes pause until its new leader commits. That takes a few syncs on two nodes,
+/// and these queue up if many shards elect at once. Shards that wait their turn keep serving.
+/// Invariant: at most <see cref="AtOnce"/> transfers are in progress, not counting <see cref="Overdue"/> ones.
 /// </summary>
 internal sealed class HandOverQueue
 {
-    /// <summary>However many shards there are, this many rounds: with <see cref="Patience"/> for each it ends within the time that a node has to leave.</summary>
+    /// <summary>
+    /// Bounds the total time for any shard count: this many rounds of <see cref="Patience"/> fit in the shutdown timeout.
+    /// </summary>
     public const int RoundsMax = 32;
 
-    /// <summary>How long the next ones wait for those before them.</summary>
+    /// <summary>How long the next transfers wait for the current ones.</summary>
     public static readonly TimeSpan Patience = TimeSpan.FromMilliseconds(100);
 
     private readonly Queue<int> _waiting;
@@ -25,10 +27,10 @@ internal sealed class HandOverQueue
 
     public int AtOnce { get; }
 
-    /// <summary>Every shard has another leader, or none could be found.</summary>
+    /// <summary>Every transfer has succeeded or failed.</summary>
     public bool IsDone => _waiting.Count + _underWay == 0;
 
-    /// <summary>The next shard to hand over now.</summary>
+    /// <summary>Takes the next shard to transfer, if one may start now.</summary>
     public bool TryStart(out int shard)
     {
         shard = 0;
@@ -37,13 +39,13 @@ internal sealed class HandOverQueue
         return true;
     }
 
-    /// <summary>One of those under way has ended.</summary>
+    /// <summary>Records the end of one transfer.</summary>
     public void Ended()
     {
         _underWay--;
         _overdue = Math.Min(_overdue, _underWay);
     }
 
-    /// <summary>Those under way take too long: the next ones do not wait for them.</summary>
+    /// <summary>Stops counting the current transfers against the limit, because they are taking too long.</summary>
     public void Overdue() => _overdue = _underWay;
 }

@@ -12,8 +12,7 @@ using Cluster.Storage;
 namespace Cluster.Actors;
 
 /// <summary>
-/// What a node is apart from its actors: it lives as long as the process, while an ActorSystem may be replaced underneath
-/// (a node that was downed or quarantined closes nothing on disk). Any thread.
+/// The node's state outside its actors. It lasts as long as the process, while the ActorSystem may be replaced. Thread-safe.
 /// </summary>
 public sealed class NodeContext
 {
@@ -37,7 +36,7 @@ public sealed class NodeContext
 
     public required MembershipSettings Membership { get; init; }
 
-    /// <summary>What the nodes of the cluster prove to each other.</summary>
+    /// <summary>The secrets with which nodes authenticate each other.</summary>
     public SharedSecrets Secrets { get; init; } = new();
 
     /// <summary>Opens or creates the shards that a topology places on this node. Blocks; called once per process, off the dispatchers.</summary>
@@ -52,13 +51,13 @@ public sealed class NodeContext
     internal string InOwnScheme(string remote) =>
         string.Concat(Contact.Self.Remote.AsSpan(0, Contact.Self.Remote.IndexOf(':') + 1), remote.AsSpan(remote.IndexOf(':') + 1));
 
-    /// <summary>The links to other nodes, for operators.</summary>
+    /// <summary>The status of the peer links, for monitoring.</summary>
     public LinkDirectory Links { get; } = new();
 
     /// <summary>Null until the first topology of this process is known and its shards are open.</summary>
     public NodeShards? Shards { get => _shards; internal set => _shards = value; }
 
-    /// <summary>Who leads and replicates each shard, as the nodes say.</summary>
+    /// <summary>Each shard's leader and replicas, as reported by the nodes.</summary>
     public ShardMembersMap Members { get; } = new();
 
     /// <summary>The newest snapshot; null until there is a topology.</summary>
@@ -77,7 +76,7 @@ public sealed class NodeContext
     {
         while (true)
         {
-            var changed = Volatile.Read(ref _changed).Task; // before the look, so that no change is missed
+            var changed = Volatile.Read(ref _changed).Task; // read before the check, so that no change is missed
             if (_topology is { } topology && topology.Epoch > epoch) return;
             await changed.ConfigureAwait(false);
         }
@@ -93,20 +92,20 @@ public sealed class NodeContext
 
     internal void ShardStarted(int shard, IActorRef actor) => _shardActors[shard] = actor;
 
-    /// <summary>Of the current ActorSystem; null before there is one, or without a journal.</summary>
+    /// <summary>The current ActorSystem's slot manager; null before it starts, or without a journal.</summary>
     public IActorRef? SlotManager { get; internal set; }
 
     public bool LeadsMeta => _shards?.Directory[ShardId.Meta].Leadership.Leader == Contact.Self.Id;
 }
 
-/// <summary>The shards of a node: open stores, queues and published states. Made once, handed from ActorSystem to ActorSystem.</summary>
+/// <summary>A node's open stores, queues and published states. Created once and reused by each ActorSystem.</summary>
 public abstract class NodeShards : IDisposable
 {
     public abstract ShardDirectory Directory { get; }
 
     public abstract ShardRouter Router { get; }
 
-    /// <summary>How long the shards keep their logs for whom.</summary>
+    /// <summary>The log retention limits of replication slots.</summary>
     public SlotPolicies SlotPolicies { get; } = new();
 
     /// <summary>
@@ -117,27 +116,27 @@ public abstract class NodeShards : IDisposable
     /// <summary>Null: this node archives nothing.</summary>
     public virtual NodeArchive? Archive => null;
 
-    /// <summary>The store of the shard's replica on this node; null if there is none that is open. Another one after the replica was opened anew.</summary>
+    /// <summary>The open store of the local replica, or null. Reopening the replica creates a new instance.</summary>
     public virtual ShardStore? StoreOf(int shard) => null;
 
     public abstract void Dispose();
 }
 
-/// <summary>Times of the membership rules.</summary>
+/// <summary>Timeouts and limits for membership changes.</summary>
 public sealed record MembershipSettings
 {
     /// <summary>A member that was unreachable for this long is downed by the leader of the meta shard.</summary>
     public TimeSpan DownAfter { get; init; } = TimeSpan.FromSeconds(5);
 
-    /// <summary>The replicas of a node that was silent for this long are made anew on others. Zero: never without an order.</summary>
+    /// <summary>The replicas of a node unreachable for this long are re-created elsewhere. Zero means only on request.</summary>
     public TimeSpan ReplaceAfter { get; init; } = TimeSpan.FromMinutes(10);
 
-    /// <summary>Replicas that may be on their way to, or from, one node at once.</summary>
+    /// <summary>The maximum number of concurrent replica moves to or from one node.</summary>
     public int MovesPerNode { get; init; } = 8;
 
-    /// <summary>An order to the cluster that nobody could take by then is refused.</summary>
+    /// <summary>An administrative request fails if no leader has accepted it by then.</summary>
     public TimeSpan OrderTimeout { get; init; } = TimeSpan.FromSeconds(5);
 
-    /// <summary>A third of the election timeout: the beat of the links between nodes.</summary>
+    /// <summary>The heartbeat interval of peer links: a third of the election timeout.</summary>
     public TimeSpan LinkHeartbeat { get; init; } = TimeSpan.FromMilliseconds(250);
 }

@@ -10,22 +10,24 @@ using Cluster.Actors.Topology;
 
 namespace Cluster.Actors;
 
-/// <summary>To the guardian: the node leaves; let others lead its shards. Answered with <see cref="LeadershipHandedOver"/>. Local.</summary>
+/// <summary>
+/// Asks the guardian to transfer all leaderships before the node stops. The reply is <see cref="LeadershipHandedOver"/>. Local.
+/// </summary>
 public sealed class HandOverLeadership
 {
     public static readonly HandOverLeadership Instance = new();
 }
 
-/// <summary>This node leads nothing any more that somebody else could lead.</summary>
+/// <summary>Every leadership that could be transferred has been.</summary>
 public sealed class LeadershipHandedOver
 {
     public static readonly LeadershipHandedOver Instance = new();
 }
 
 /// <summary>
-/// Root of a node's actors (/user/node) and their order of start: contact → (topology known) → shards opened → gate, shards,
-/// topology. A child that fails is restarted, for each can begin again from what is on disk and on the network; a failing
-/// shard looks after itself (it fences, or ends with its reason).
+/// The root of a node's actors (/user/node). Start order: discovery, then the shard stores once the topology is known, then the peer gate,
+/// shard actors and topology actor. A failed child is restarted and recovers from the disk and the network. A shard handles its own
+/// failures by fencing itself or stopping.
 /// </summary>
 public sealed class NodeGuardian : ReceiveActor, IWithTimers
 {
@@ -79,7 +81,7 @@ public sealed class NodeGuardian : ReceiveActor, IWithTimers
         _contact = Context.ActorOf(ContactActor.Props(_node), ContactActor.Name);
     }
 
-    // The children belong to one start of the guardian; it is not restarted but stopped, and the host builds anew.
+    // The children belong to one guardian instance, so a failure makes the host rebuild the ActorSystem.
     protected override void PreRestart(Exception reason, object message)
     {
         base.PreRestart(reason, message);
@@ -139,7 +141,7 @@ public sealed class NodeGuardian : ReceiveActor, IWithTimers
         _node.Host.Started(content);
     }
 
-    /// <summary>Without a journal there is nothing that it could remember.</summary>
+    /// <summary>The slot manager needs a journal.</summary>
     private void StartSlotManager()
     {
         if (Context.System.Settings.Config.GetString("cluster.persistence.journal.folder", "").Length == 0 || _node.Shards is not { } shards) return;

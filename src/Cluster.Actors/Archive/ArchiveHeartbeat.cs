@@ -3,7 +3,7 @@ using Cluster.Storage.Archive.Stores;
 namespace Cluster.Actors.Archive;
 
 /// <summary>
-/// Says to a service outside that this node's archive is well, as long as it is: a fault that silences the node as well is noticed by the silence.
+/// Pings an external monitor while archiving is healthy. The monitor alerts on missing pings, so it also detects a dead node.
 /// </summary>
 internal sealed class ArchiveHeartbeat(NodeArchive archive) : IDisposable
 {
@@ -11,10 +11,10 @@ internal sealed class ArchiveHeartbeat(NodeArchive archive) : IDisposable
 
     private readonly HttpClient _client = new() { Timeout = Patience };
 
-    /// <summary>How old the oldest record may be that is not archived: a tail that is late once is nothing to call somebody for.</summary>
+    /// <summary>The maximum age of an unarchived record. One late upload should not page anyone.</summary>
     private TimeSpan GapMax => archive.Settings.RpoTarget * 5 + TimeSpan.FromSeconds(30);
 
-    /// <summary>Somebody wants to hear that the archive is well, and it is.</summary>
+    /// <summary>A heartbeat URL is configured and archiving is healthy.</summary>
     public bool HasGoodNews => archive.Settings.HeartbeatUrl is not null && archive.Report is { IsWell: true, Address: not null } && archive.Report.Shards.All(shard => shard.GapAge <= GapMax);
 
     public async Task BeatAsync(CancellationToken cancellation)

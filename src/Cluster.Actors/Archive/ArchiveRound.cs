@@ -1,13 +1,14 @@
 namespace Cluster.Actors.Archive;
 
 /// <summary>
-/// Something that an archiver does again and again, one at a time: at its interval, at once if there is more, and after a failure with waits that double to five minutes. Pure but for the work itself.
+/// Schedules one recurring archiver task, one run at a time. It runs at its interval, immediately if work remains, and with exponential
+/// backoff of up to five minutes after a failure.
 /// </summary>
-/// <param name="name">For people: what has failed.</param>
-/// <param name="next">How long from the beginning of one that took so long to the beginning of the next.</param>
-/// <param name="run">True: there is more.</param>
-/// <param name="when">Only while that is so; what was due meanwhile is done at once then.</param>
-/// <param name="firstAt">Not before, monotonic µs.</param>
+/// <param name="name">The task's name in failure messages.</param>
+/// <param name="next">Maps a run's duration to the time between its start and the next start.</param>
+/// <param name="run">Returns true if work remains.</param>
+/// <param name="when">A precondition. An overdue run starts as soon as it holds.</param>
+/// <param name="firstAt">The earliest start, monotonic µs.</param>
 internal sealed class ArchiveRound(string name, Func<TimeSpan, TimeSpan> next, Func<CancellationToken, Task<bool>> run, Func<bool>? when = null, long firstAt = 0)
 {
     public static readonly TimeSpan LongestPause = TimeSpan.FromMinutes(5);
@@ -17,7 +18,7 @@ internal sealed class ArchiveRound(string name, Func<TimeSpan, TimeSpan> next, F
     private TimeSpan _pause = FirstPause;
     private long _begunAt;
 
-    /// <summary>With the same pause from the end of each to the beginning of the next.</summary>
+    /// <summary>Creates a task with a fixed pause between runs.</summary>
     public ArchiveRound(string name, TimeSpan interval, Func<CancellationToken, Task<bool>> run, Func<bool>? when = null, long firstAt = 0)
         : this(name, took => took + interval, run, when, firstAt)
     {
@@ -29,7 +30,7 @@ internal sealed class ArchiveRound(string name, Func<TimeSpan, TimeSpan> next, F
 
     public bool IsRunning { get; private set; }
 
-    /// <summary>Null: the last one went well, or there was none.</summary>
+    /// <summary>The last run's failure, or null.</summary>
     public string? Failure { get; private set; }
 
     /// <summary>Monotonic µs.</summary>
@@ -61,6 +62,6 @@ internal sealed class ArchiveRound(string name, Func<TimeSpan, TimeSpan> next, F
         return pause;
     }
 
-    /// <summary>Something has changed: whoever waits longer tries again then.</summary>
+    /// <summary>Brings the next run forward to that time.</summary>
     public void Hurry(long at) => DueAt = Math.Min(DueAt, at);
 }

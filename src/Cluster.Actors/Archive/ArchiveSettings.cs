@@ -1,35 +1,35 @@
 namespace Cluster.Actors.Archive;
 
-/// <summary>What happens when the log cannot be archived for so long that the disk has to keep too much of it.</summary>
+/// <summary>What happens when the unarchived log reaches its size limit.</summary>
 public enum WhenBehind
 {
-    /// <summary>Clients' writes to the shard are refused until the archive has caught up: nothing is ever missing in it.</summary>
+    /// <summary>The shard rejects client writes until the archive catches up, so the archive never has a gap.</summary>
     StopWrites,
 
-    /// <summary>The archive is given up for the records that are missing, which it says; a snapshot begins a new chain.</summary>
+    /// <summary>The unarchived records are abandoned, and the archive records the gap. A snapshot starts a new chain.</summary>
     Gap,
 }
 
-/// <summary>When an archiver does what. Every default is the one of hocon/reference.conf.</summary>
+/// <summary>The archiver's schedule and limits. The defaults match hocon/reference.conf.</summary>
 public sealed record ArchiveSettings
 {
-    /// <summary>How much of the newest writes may be missing in the archive, as time.</summary>
+    /// <summary>The recovery point objective: how far the archive may lag.</summary>
     public TimeSpan RpoTarget { get; init; } = TimeSpan.FromSeconds(1);
 
     public WhenBehind WhenBehind { get; init; } = WhenBehind.StopWrites;
 
-    /// <summary>Log of one shard that may wait for its archive.</summary>
+    /// <summary>The maximum unarchived log per shard.</summary>
     public long BehindBytesMax { get; init; } = 16L << 30;
 
-    /// <summary>Zero: only by command, and where a chain must begin.</summary>
+    /// <summary>With zero, snapshots are taken only on request or to start a chain.</summary>
     public TimeSpan SnapshotInterval { get; init; } = TimeSpan.FromDays(1);
 
-    /// <summary>Null: nobody hears that the archive is well.</summary>
+    /// <summary>Null disables the heartbeat.</summary>
     public Uri? HeartbeatUrl { get; init; }
 
     public TimeSpan HeartbeatInterval { get; init; } = TimeSpan.FromMinutes(5);
 
-    /// <summary>So often each node looks whether what it has archived is still there.</summary>
+    /// <summary>How often a node checks that the objects it archived still exist.</summary>
     public TimeSpan CheckInterval { get; init; } = TimeSpan.FromMinutes(10);
 
     public TimeSpan MergeInterval { get; init; } = TimeSpan.FromMinutes(1);

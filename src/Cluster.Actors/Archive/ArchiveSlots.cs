@@ -6,17 +6,18 @@ using Cluster.Storage.Slots;
 namespace Cluster.Actors.Archive;
 
 /// <summary>
-/// The archiver's replication slots, one per shard that is led here: what whole segments do not have yet stays in the log of every replica, so whoever leads next can archive it. Pure: says what to ask of a shard.
-///
-/// Invariant: a shard is archived only once its slot is committed, so nothing is released between the look into the archive and the first upload; and the slot is told only what was read back.
-/// A crash leaves the slot lower than it could stand: more log for a while. One that somebody has dropped meanwhile is made anew with the next advance; whether records went before that, the archiver sees in the log.
+/// Maintains the archiver's replication slot on each shard led here. Every replica retains the records not yet archived in whole segments,
+/// so the next leader can archive them. Pure: it only emits requests.
+/// Invariant: a shard is archived only after its slot is committed, so no log is released between listing the archive and the first upload.
+/// The slot advances only over what was read back. A crash leaves it lower, which only retains more log.
+/// A dropped slot is re-created at the next advance. The archiver detects from the log whether records were lost meanwhile.
 /// </summary>
 internal sealed class ArchiveSlots(Action<int, SlotRequest> ask)
 {
-    /// <summary>An answer that was lost is asked for again; both requests may be repeated.</summary>
+    /// <summary>The retry interval for lost replies. Both requests are idempotent.</summary>
     private const long AgainMicros = 1_000_000;
 
-    /// <summary>How much may wait is the archiver's own decision (cluster.archive.max-behind-bytes), never the slot's.</summary>
+    /// <summary>The archiver enforces its own limit (cluster.archive.max-behind-bytes), so the slot has none.</summary>
     private static readonly ReplicationSlotLimits Unlimited = new(SlotStanding.NoLimit, SlotStanding.NoLimit, SlotStanding.NoLimit);
 
     private readonly Dictionary<int, State> _states = [];
@@ -27,10 +28,10 @@ internal sealed class ArchiveSlots(Action<int, SlotRequest> ask)
 
         public bool IsReady { get; set; }
 
-        /// <summary>What it holds is of no use any more: a new chain begins now.</summary>
+        /// <summary>The retained log is no longer needed, because a new chain starts now.</summary>
         public bool FromNowOn { get; set; }
 
-        /// <summary>It has to be dropped before it can be made anew.</summary>
+        /// <summary>The slot must be dropped before it can be re-created.</summary>
         public bool IsSpent { get; set; }
 
         public long AskedAt { get; set; } = long.MinValue / 2;
@@ -40,7 +41,7 @@ internal sealed class ArchiveSlots(Action<int, SlotRequest> ask)
 
     public bool IsReady(int shard) => _states.TryGetValue(shard, out var state) && state.IsReady;
 
-    /// <summary>This node leads the shard in that term. Called again and again.</summary>
+    /// <summary>Called repeatedly while this node leads the shard in that term.</summary>
     public void Tend(int shard, long term, long now)
     {
         if (!_states.TryGetValue(shard, out var state) || state.Term != term) _states[shard] = state = new State(term);
@@ -54,11 +55,11 @@ internal sealed class ArchiveSlots(Action<int, SlotRequest> ask)
 
     public void Answered(SlotAnswer answer)
     {
-        // Of an earlier leadership, or of a slot that was given up: nobody waits for it.
+        // Ignore replies for an earlier leadership or an abandoned slot.
         if (!_states.TryGetValue(answer.Shard, out var state) || !ReferenceEquals(answer.Tag, state)) return;
         if (state.IsReady)
         {
-            // An advance of a slot that is not there, or holds nothing any more.
+            // The advance found the slot missing or invalidated.
             if (answer.Verdict is SlotVerdict.NoSuchSlot or SlotVerdict.Invalidated)
                 _states[answer.Shard] = new State(state.Term) { IsSpent = answer.Verdict == SlotVerdict.Invalidated };
             return;
@@ -80,7 +81,7 @@ internal sealed class ArchiveSlots(Action<int, SlotRequest> ask)
         }
     }
 
-    /// <summary>Whole segments have everything up to there.</summary>
+    /// <summary>Whole segments are archived through this LSN.</summary>
     public void Archived(int shard, Lsn through)
     {
         if (!_states.TryGetValue(shard, out var state) || !state.IsReady || through <= state.Told) return;
@@ -88,7 +89,7 @@ internal sealed class ArchiveSlots(Action<int, SlotRequest> ask)
         ask(shard, new AdvanceSlot(ArchiveSource.SlotName, through, Tag: state));
     }
 
-    /// <summary>The archive is given up for what is missing: the log may go, and is held anew from now on.</summary>
+    /// <summary>Accepts a gap: releases the retained log and retains again from now on.</summary>
     public void Renew(int shard)
     {
         if (!IsReady(shard)) return;

@@ -9,8 +9,8 @@ using Cluster.Storage.Snapshots;
 namespace Cluster.Actors.Archive;
 
 /// <summary>
-/// Archives the shards that this node leads: says to the <see cref="NodeArchiver"/> which those are, calls its rounds, asks shards for snapshots, and tells people when something does not go on. Path:
-/// /user/node/archiver. Keeps nothing of its own: how far a shard is archived is in the archive, found again by whoever leads it next.
+/// Archives the shards that this node leads (/user/node/archiver). It passes them to the <see cref="NodeArchiver"/>, schedules its tasks,
+/// requests snapshots and logs stalls. It persists nothing: the next leader finds its position in the archive.
 /// </summary>
 public sealed class ArchiverActor : ReceiveActor, IWithTimers
 {
@@ -18,19 +18,19 @@ public sealed class ArchiverActor : ReceiveActor, IWithTimers
 
     private const long WarningMicros = 30_000_000;
 
-    /// <summary>For half a minute after a crash of the machine it is the lease of the node's earlier life.</summary>
+    /// <summary>For 30 s after a machine crash, the conflicting lease is that of this node's previous process.</summary>
     private const long ExcludedMicros = 60_000_000;
 
-    /// <summary>Slots of many shards are answered at once: one look for all of them.</summary>
+    /// <summary>Coalesces the slot replies of many shards into one pass.</summary>
     private const long SoonMicros = 20_000;
 
-    /// <summary>Looks at the status, one per second.</summary>
+    /// <summary>In status checks, which run once per second.</summary>
     private const int ProblemLooks = 300;
     private const int ProblemLooksFirst = 5;
 
     private static readonly TimeSpan LeaseInterval = TimeSpan.FromSeconds(10);
 
-    /// <summary>It reads every small object of the archive: not in the middle of a failover.</summary>
+    /// <summary>Retention reads every small object in the archive, so it should not start during a failover.</summary>
     private const long FirstClearingMicros = 600_000_000;
 
     private static readonly TimeSpan InfoInterval = TimeSpan.FromMinutes(1);
@@ -75,7 +75,7 @@ public sealed class ArchiverActor : ReceiveActor, IWithTimers
         var rpo = archive.Settings.RpoTarget;
         bool MayUpload() => _archiver.MayUpload;
 
-        // What concerns the whole archive is done by the node that leads the meta shard.
+        // The meta shard's leader runs the archive-wide tasks.
         bool SpeaksForAll() => _archiver.MayUpload && _node.LeadsMeta;
         _rounds =
         [
@@ -137,7 +137,7 @@ public sealed class ArchiverActor : ReceiveActor, IWithTimers
         WakeForRounds();
     }
 
-    /// <summary>Each round begins when it is due, not up to a tick later: of the recovery point that would be a quarter.</summary>
+    /// <summary>Starts each task when it is due. Waiting for the next tick could cost a quarter of the recovery point objective.</summary>
     private void WakeForRounds()
     {
         foreach (var round in _rounds)
@@ -188,7 +188,9 @@ public sealed class ArchiverActor : ReceiveActor, IWithTimers
         _log.Warning("archiving waits: {0} ({1}); tried again in {2:F1} s. Nothing is lost, the log is kept: CLUSTER ARCHIVE STATUS shows how much", ended.Error.Message, ended.Round.Name, pause.TotalSeconds);
     }
 
-    /// <summary>Somebody else's lease is looked at often, so that its end is seen soon; one that was got again means that the store is back.</summary>
+    /// <summary>
+    /// Polls another process's lease often, to notice its expiry early. Regaining the lease means that the store is back.
+    /// </summary>
     private void LeaseKnown()
     {
         long now = _clock.Now;
@@ -212,7 +214,9 @@ public sealed class ArchiverActor : ReceiveActor, IWithTimers
             if (round.Failure is not null) round.Hurry(_clock.Now);
     }
 
-    /// <summary>The lease says how far the shards are archived; without that a missing end cannot be seen. Their first records are on their way.</summary>
+    /// <summary>
+    /// Renews the lease soon after the first upload of new shards. It records their positions, which is how a missing tail is detected.
+    /// </summary>
     private void TellHeadsSoon()
     {
         _hasNewShards = false;
@@ -245,7 +249,7 @@ public sealed class ArchiverActor : ReceiveActor, IWithTimers
         }
         else
         {
-            // What was known is old: nobody is to take it for well.
+            // The previous report is stale and must not appear healthy.
             _archive.Report = _archive.Report with { Failures = [$"the status: {described.Error!.Message}"] };
             _failing = true;
             if (_clock.Now - _warnedAt >= WarningMicros)
@@ -258,7 +262,9 @@ public sealed class ArchiverActor : ReceiveActor, IWithTimers
         Timers.StartSingleTimer("describe", DescribeNow.Instance, Second);
     }
 
-    /// <summary>One that lasts is said after a few seconds, then every few minutes: a replica that is just closing has none.</summary>
+    /// <summary>
+    /// Logs a lasting problem after a few seconds, then every few minutes. The delay skips replicas that are only closing.
+    /// </summary>
     private void TellProblems(IReadOnlyList<ShardArchiveStatus> shards)
     {
         foreach (var shard in shards)
@@ -281,7 +287,7 @@ public sealed class ArchiverActor : ReceiveActor, IWithTimers
 
     private void GiveUp(int shard)
     {
-        if (!_slots.IsReady(shard)) return; // it is under way
+        if (!_slots.IsReady(shard)) return; // the slot is already being renewed
         string reason = $"the archive could not be reached until more than {_archive.Settings.BehindBytesMax >> 20} MiB of log waited for it (cluster.archive.when-behind = gap)";
         _log.Error("shard {0}: records are missing in the archive from now on: {1}. A snapshot begins a new chain as soon as the archive is reached", shard, reason);
         _archiver.GiveUp(shard, reason);
@@ -292,7 +298,7 @@ public sealed class ArchiverActor : ReceiveActor, IWithTimers
     {
         int wanted = _archive.SnapshotsWanted;
 
-        // Whoever orders one has mended what was wrong, and writes may be refused until that is seen.
+        // A snapshot request suggests that an operator fixed the cause. Retry now, because writes may be blocked.
         if (wanted != _snapshotsWanted) TryAgainNow();
         _snapshots.Plan(shards, all: wanted != _snapshotsWanted, _archiver.Now);
         _snapshotsWanted = wanted;

@@ -5,8 +5,8 @@ using Cluster.Storage.Archive.Upload;
 namespace Cluster.Actors.Archive;
 
 /// <summary>
-/// Watches how much log waits for the archive. From half of what may wait on it says so, every time another tenth is gone; at the limit either the shard's writes are refused, until the archive has caught up to three
-/// quarters of it, or the archive is given up for what is missing. One owner.
+/// Monitors the unarchived log. It warns at 50% of the limit and at each further 10%. At the limit, the shard either rejects writes until
+/// the backlog falls to 75%, or accepts a gap in the archive. Not thread-safe.
 /// </summary>
 internal sealed class BehindWatch(ArchiveSettings settings, ShardDirectory directory, ILoggingAdapter log)
 {
@@ -14,7 +14,7 @@ internal sealed class BehindWatch(ArchiveSettings settings, ShardDirectory direc
 
     private readonly Dictionary<int, int> _told = [];
 
-    /// <summary>The shards whose archive is to be given up now.</summary>
+    /// <summary>Returns the shards that must accept a gap now.</summary>
     public List<int> Look(IReadOnlyList<ShardArchiveStatus> shards)
     {
         var givenUp = new List<int>();

@@ -5,8 +5,8 @@ using Cluster.Storage.Archive.Upload;
 namespace Cluster.Actors.Archive;
 
 /// <summary>
-/// Which shards this node leads, with a slot that holds their logs for the archive. A leadership is known by its store and its term: a replica that was opened anew, or elected again, begins from what the archive
-/// says. One owner.
+/// Tracks the shards that this node leads and whose archive slot is ready. A leadership is identified by store and term, so a reopened or
+/// re-elected replica reads its position from the archive again. Not thread-safe.
 /// </summary>
 internal sealed class Leaderships(NodeContext node, NodeShards shards, ArchiveSlots slots, SnapshotQueue snapshots)
 {
@@ -16,7 +16,7 @@ internal sealed class Leaderships(NodeContext node, NodeShards shards, ArchiveSl
 
     public bool Has(int shard) => _led.ContainsKey(shard);
 
-    /// <summary>Looks at all shards; true if something has changed.</summary>
+    /// <summary>Checks all shards and returns true if anything changed.</summary>
     /// <param name="now">Monotonic µs.</param>
     public bool Look(long now)
     {

@@ -2,11 +2,11 @@ using Cluster.Storage.Archive.Upload;
 
 namespace Cluster.Actors.Archive;
 
-/// <summary>How archiving goes on this node. Immutable.</summary>
-/// <param name="Address">Of the store, without anything secret; null until it was reached.</param>
-/// <param name="IsExcluded">Another process archives for this node's id.</param>
-/// <param name="Shards">Those that this node leads.</param>
-/// <param name="Failures">What fails at the moment, one line each.</param>
+/// <summary>An immutable view of this node's archiving.</summary>
+/// <param name="Address">The store's address without credentials; null until it has been reached.</param>
+/// <param name="IsExcluded">Another process archives under this node's id.</param>
+/// <param name="Shards">The shards that this node leads.</param>
+/// <param name="Failures">The current failures, one line each.</param>
 public sealed record ArchiveReport(string? Address, bool IsExcluded, IReadOnlyList<ShardArchiveStatus> Shards, IReadOnlyList<string> Failures)
 {
     public static readonly ArchiveReport None = new(null, false, [], []);
@@ -15,10 +15,10 @@ public sealed record ArchiveReport(string? Address, bool IsExcluded, IReadOnlyLi
     public bool IsWell => !IsExcluded && Failures.Count == 0 && Shards.All(static shard => shard is { State: ShardArchiveState.Archiving, Problem: null });
 }
 
-/// <summary>The archiving of a node as it outlives an ActorSystem. The host makes it and disposes it; any thread reads it.</summary>
+/// <summary>The archiving state that outlives an ActorSystem. The host creates and disposes it. Any thread may read it.</summary>
 public sealed class NodeArchive(NodeArchiver archiver, ArchiveSettings settings) : IAsyncDisposable
 {
-    /// <summary>A planned end waits so long for the last records to be archived.</summary>
+    /// <summary>How long a graceful stop waits for the last upload.</summary>
     private static readonly TimeSpan LastRoundTimeout = TimeSpan.FromSeconds(5);
 
     private volatile ArchiveReport _report = ArchiveReport.None;
@@ -31,12 +31,14 @@ public sealed class NodeArchive(NodeArchiver archiver, ArchiveSettings settings)
     /// <summary>Refreshed every second.</summary>
     public ArchiveReport Report { get => _report; internal set => _report = value; }
 
-    /// <summary>A snapshot of every shard that this node leads is to be archived now. Any thread.</summary>
+    /// <summary>Requests a snapshot of every shard that this node leads. Thread-safe.</summary>
     public void WantSnapshots() => Interlocked.Increment(ref _snapshotsWanted);
 
     internal int SnapshotsWanted => _snapshotsWanted;
 
-    /// <summary>The last records of shards that nobody else has taken over, then the lease. The stores are still open, and no actor uses this any more.</summary>
+    /// <summary>
+    /// Uploads the last records of shards still led here, then releases the lease. Call after the actors stop and before the stores close.
+    /// </summary>
     public async Task FinishAsync()
     {
         using var soon = new CancellationTokenSource(LastRoundTimeout);
@@ -50,7 +52,7 @@ public sealed class NodeArchive(NodeArchiver archiver, ArchiveSettings settings)
         }
         catch (Exception e) when (e is Storage.StorageException or OperationCanceledException)
         {
-            // They are in the log, and archived after the next start.
+            // The records remain in the log and are archived after the next start.
         }
     }
 

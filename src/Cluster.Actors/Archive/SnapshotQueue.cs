@@ -3,10 +3,10 @@ using Cluster.Storage.Archive.Upload;
 namespace Cluster.Actors.Archive;
 
 /// <summary>
-/// Which shards a snapshot is to be archived of: one at a time, for each holds files that its shard would give up, and has the line to itself. One that fails is made anew after a pause, in which the others have their
-/// turn. Pure; one owner.
+/// Schedules archive snapshots one at a time, because each pins files and uses the full bandwidth. A failed snapshot is retried after a
+/// pause, during which other shards proceed. Pure; not thread-safe.
 /// </summary>
-/// <param name="interval">Between two snapshots of a shard; zero: none is made for its age.</param>
+/// <param name="interval">The time between a shard's snapshots. Zero disables periodic snapshots.</param>
 internal sealed class SnapshotQueue(TimeSpan interval)
 {
     private const long PauseMicros = 60_000_000;
@@ -16,8 +16,8 @@ internal sealed class SnapshotQueue(TimeSpan interval)
     private int? _running;
     private int? _justEnded;
 
-    /// <param name="shards">As they are archived.</param>
-    /// <param name="all">Somebody wants one of every shard, newer than any that is under way.</param>
+    /// <param name="shards">The archive status of each shard.</param>
+    /// <param name="all">Requests a snapshot of every shard, newer than any in progress.</param>
     /// <param name="time">µs since 1970.</param>
     public void Plan(IReadOnlyList<ShardArchiveStatus> shards, bool all, long time)
     {
@@ -37,9 +37,9 @@ internal sealed class SnapshotQueue(TimeSpan interval)
         _justEnded = null;
     }
 
-    /// <summary>The shard whose snapshot begins now, until <see cref="Ended"/>; null: none.</summary>
+    /// <summary>Returns the shard to snapshot now, or null. The caller must call <see cref="Ended"/>.</summary>
     /// <param name="now">Monotonic µs.</param>
-    /// <param name="isReady">Whether its log is held for the archive.</param>
+    /// <param name="isReady">Whether a shard's archive slot is ready.</param>
     public int? Begin(long now, Func<int, bool> isReady)
     {
         if (_running is not null) return null;
@@ -68,7 +68,7 @@ internal sealed class SnapshotQueue(TimeSpan interval)
         }
     }
 
-    /// <summary>It is not led here any more.</summary>
+    /// <summary>Called when this node no longer leads the shard.</summary>
     public void Forget(int shard)
     {
         _due.Remove(shard);

@@ -1,18 +1,21 @@
 namespace Cluster.Actors.Archive;
 
 /// <summary>
-/// When the newest records go out. The oldest record of an upload was written just after the one before had looked at the log: when it is archived, it is as old as the time between two beginnings and the upload itself
-/// together. So the beginnings are timed, not the pauses between; and while the store is slow they come closer, as far as that helps. Pure; one owner.
+/// Times the uploads of the log tail. When an upload ends, its oldest record is as old as the interval between starts plus the upload time.
+/// So starts are timed, not pauses, and the interval shrinks while the store is slow. Pure; not thread-safe.
 /// </summary>
-/// <param name="target">How old that record may be.</param>
+/// <param name="target">The maximum age of that record.</param>
 internal sealed class TailCadence(TimeSpan target)
 {
-    /// <summary>Of the slowest upload so much is remembered after each further one: half of it after seven seconds.</summary>
+    /// <summary>The decay of the slowest upload time per upload: a half-life of about seven seconds.</summary>
     private const double Memory = 0.95;
 
     private TimeSpan _slowest;
 
-    /// <summary>From the beginning of an upload that took so long to the beginning of the next: half the target, down to a quarter if the next might not be done in the other half, were it twice as slow as the slowest.</summary>
+    /// <summary>
+    /// The time from this upload's start to the next. It is half the target, reduced to as little as a quarter to leave room for an upload
+    /// twice as slow as the slowest.
+    /// </summary>
     public TimeSpan Next(TimeSpan took)
     {
         _slowest = took > _slowest * Memory ? took : _slowest * Memory;

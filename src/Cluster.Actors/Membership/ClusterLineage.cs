@@ -2,13 +2,12 @@ using Cluster.Actors.Wire;
 
 namespace Cluster.Actors.Membership;
 
-/// <summary>What another node is to this one, by its lineage.</summary>
+/// <summary>How another node's lineage relates to this node's.</summary>
 public enum Kinship : byte
 {
-    /// <summary>Of the same cluster and the same recovery: the only one whose pulls, votes, acknowledgements, forwards and heartbeats count.</summary>
+    /// <summary>Same cluster and recovery. Only then are its pulls, votes, acknowledgements, forwards and heartbeats accepted.</summary>
     Same = 0,
 
-    /// <summary>Another cluster.</summary>
     OtherCluster = 1,
 
     /// <summary>The other was given up by a recovery that this one is part of.</summary>
@@ -17,20 +16,20 @@ public enum Kinship : byte
     /// <summary>This one was given up by a recovery that the other is part of.</summary>
     Superseded = 3,
 
-    /// <summary>Both were recovered, each giving up the other: two histories that nobody can join.</summary>
+    /// <summary>Each side recovered without the other. The two histories cannot be merged.</summary>
     Parted = 4,
 }
 
 /// <summary>
-/// Which history of which cluster a node is part of. An unsafe recovery goes on without a quorum, so what the nodes that it gave up still
-/// hold, promise or elect contradicts it: it raises the generation, and from then on the two sides must not act on a word of each other.
-/// Pure: the gate of the links, the contacts between nodes and the simulator ask the same question here.
+/// Identifies one history of one cluster. An unsafe recovery proceeds without a quorum, so the data and votes of the nodes it gave up may
+/// contradict it. It therefore raises the generation, and the two sides must ignore each other. Pure; shared by the peer gate, discovery
+/// and the simulator.
 /// Invariants:
-/// L1 A node's lineage is durable (bootstrap.state) before it says or does anything under it, and holds for the life of a process.
-/// L2 Generations only grow, one per recovery. <see cref="Recovery"/> is random per recovery, so that two that were begun apart never pass for one.
-/// L3 Nothing that replicas say is acted on unless <see cref="Judge"/> says <see cref="Kinship.Same"/>.
+/// L1 A node's lineage is durable (bootstrap.state) before the node acts under it, and is fixed for the life of a process.
+/// L2 Each recovery raises the generation by one. <see cref="Recovery"/> is unique per recovery, so independent recoveries never match.
+/// L3 Replica messages are processed only if <see cref="Judge"/> returns <see cref="Kinship.Same"/>.
 /// </summary>
-/// <param name="Generation">0: never recovered.</param>
+/// <param name="Generation">0 if the cluster was never recovered.</param>
 /// <param name="Recovery">Empty in generation 0.</param>
 public sealed record ClusterLineage(Guid ClusterId, long Generation, Guid Recovery)
 {
@@ -42,7 +41,7 @@ public sealed record ClusterLineage(Guid ClusterId, long Generation, Guid Recove
         return other.Recovery == Recovery ? Kinship.Same : Kinship.Parted;
     }
 
-    /// <summary>The lineage of those that go on after an unsafe recovery.</summary>
+    /// <summary>The survivors' lineage after an unsafe recovery.</summary>
     public ClusterLineage Recovered(Guid recovery) => new(ClusterId, Generation + 1, recovery);
 
     internal void Write(WireWriter to)

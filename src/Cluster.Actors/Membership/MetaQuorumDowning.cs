@@ -8,9 +8,8 @@ namespace Cluster.Actors.Membership;
 using AkkaCluster = Akka.Cluster.Cluster;
 
 /// <summary>
-/// Who may remove an unreachable member from the Akka cluster: only the leader of the meta shard, after a quorum round of it.
-/// So a side without that quorum downs nobody, itself included, and no two sides down each other. Named by
-/// akka.cluster.downing-provider-class.
+/// The akka.cluster.downing-provider-class. Only the meta shard's leader downs unreachable members, after confirming its quorum. So a
+/// minority downs no node, not even itself, and two sides never down each other.
 /// </summary>
 public sealed class MetaQuorumDowningProvider : IDowningProvider
 {
@@ -35,7 +34,7 @@ public sealed class MetaQuorumDowningProvider : IDowningProvider
     }
 }
 
-/// <summary>Looks every half second for members that have been unreachable too long. Keeps nothing over a restart but their times.</summary>
+/// <summary>Checks twice a second for members that have been unreachable too long.</summary>
 internal sealed class DowningActor : ReceiveActor, IWithTimers
 {
     private static readonly TimeSpan TickInterval = TimeSpan.FromMilliseconds(500);

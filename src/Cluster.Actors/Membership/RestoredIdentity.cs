@@ -11,9 +11,9 @@ using Cluster.Storage.Slots;
 namespace Cluster.Actors.Membership;
 
 /// <summary>
-/// Makes shards that were restored from an archive those of a new cluster with one node. Nothing of the old one is asked for any more: each shard gets a configuration with that node as
-/// its only voter, in an incarnation that was never given out, replication slots are dropped, and the meta shard gets a first topology. Client sessions stay: a write that is sent again after the restore
-/// is answered as it was if it is part of the restored state, and applied if it is not.
+/// Turns restored shards into a new single-node cluster that is independent of the old one. The node becomes each shard's only voter with
+/// an unused incarnation, replication slots are dropped, and the meta shard gets a first topology.
+/// Client sessions are kept: a retried write gets its original reply if it was restored, and is applied otherwise.
 /// </summary>
 public sealed class RestoredIdentity(FeatureRange levels) : IRestoredIdentity
 {
@@ -22,7 +22,9 @@ public sealed class RestoredIdentity(FeatureRange levels) : IRestoredIdentity
 
     private int? _replicas;
 
-    /// <summary>Nobody else is there yet: the new cluster begins at the highest. What was archived at a lower level is read at every higher one.</summary>
+    /// <summary>
+    /// The new cluster has no other nodes, so it starts at the highest level. Every level reads what lower ones archived.
+    /// </summary>
     private int _level = levels.Highest;
 
     public long Settle(RestoredCluster cluster, ShardStore shard, Term term, long timestamp)
@@ -44,7 +46,7 @@ public sealed class RestoredIdentity(FeatureRange levels) : IRestoredIdentity
     public void Found(RestoredCluster cluster, StorageEnvironment environment, string folder) =>
         new BootstrapFile(environment.Files, folder).Save(BootstrapState.Empty with { Committed = Topology(cluster) });
 
-    /// <summary>Whom the log was kept for is in the old cluster: a slot that nobody moves would keep all of it.</summary>
+    /// <summary>The slots' consumers belong to the old cluster. A slot that never advances would retain the whole log.</summary>
     private static void DropSlots(ShardStore shard, Term term, long timestamp)
     {
         SlotOperation[] drops = [.. shard.ReplicationSlots.Newest.Slots.Select(SlotOperation.Drop)];

@@ -2,7 +2,10 @@ using Cluster.Actors.Wire;
 
 namespace Cluster.Actors.Peers;
 
-/// <summary>Large messages on their way in, one per shard and kind. A gap in the stream drops them all: their senders repeat what matters. Owned by the link's actor.</summary>
+/// <summary>
+/// Reassembles incoming large messages, one per shard and kind. A gap in the stream drops them all, and their senders retry. Owned by the
+/// link's actor.
+/// </summary>
 internal sealed class GatheredItems
 {
     private readonly Dictionary<(int Shard, PeerItemKind Kind), Item> _items = [];
@@ -23,7 +26,9 @@ internal sealed class GatheredItems
         _items.Clear();
     }
 
-    /// <summary>The whole message if this was its last piece, else nothing. The array is the caller's alone. Throws <see cref="WireFormatException"/>.</summary>
+    /// <summary>
+    /// Returns the whole message after its last part, otherwise empty. The caller owns the array. Throws <see cref="WireFormatException"/>.
+    /// </summary>
     public ReadOnlyMemory<byte> Add(int shard, ReadOnlyMemory<byte> part, out PeerItemKind kind)
     {
         var reader = new WireReader(part);

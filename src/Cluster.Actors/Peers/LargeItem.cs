@@ -4,8 +4,8 @@ using Cluster.Actors.Wire;
 namespace Cluster.Actors.Peers;
 
 /// <summary>
-/// A message above the frame's limit on its way out. Its arguments or replies are copied piece by piece from where they are: nobody stands still for 64 MiB.
-/// Holds the message until it is disposed.
+/// An outgoing message larger than a frame. Its arguments or replies are copied part by part, so a 64 MiB copy never stalls the link. It
+/// holds the message until disposed.
 /// </summary>
 internal sealed class LargeItem : IDisposable
 {
@@ -27,7 +27,7 @@ internal sealed class LargeItem : IDisposable
 
     public bool IsSent => Sent == Length;
 
-    /// <summary>Copies the next bytes, as many as there is room for.</summary>
+    /// <summary>Fills the span with the next bytes.</summary>
     public void Take(Span<byte> to)
     {
         int head = Math.Clamp(_head.Length - Sent, 0, to.Length);

@@ -3,8 +3,8 @@ using Cluster.Actors.Shards;
 namespace Cluster.Actors.Peers;
 
 /// <summary>
-/// What a link has to send in pieces: one message of each shard at a time, the shards in turn. Between two pieces everything small goes on, except forwards of a shard
-/// behind a large one of its own, for their numbers have to arrive in order. Owned by the link's actor.
+/// The queue of messages sent in parts: one per shard at a time, round-robin. Small messages go between the parts, except forwards that
+/// follow a large one of the same shard, which must stay in order. Owned by the link's actor.
 /// </summary>
 internal sealed class LargeItems
 {
@@ -12,8 +12,7 @@ internal sealed class LargeItems
     private readonly Queue<Line> _turns = new();
     private readonly Dictionary<Line, LargeItem> _current = [];
 
-    /// <param name="Shard">Whose messages they are.</param>
-    /// <param name="GoesAhead">Arguments before their batch: no other message has to wait for these.</param>
+    /// <param name="GoesAhead">The queue holds arguments sent ahead of their batch. They delay no other message.</param>
     private readonly record struct Line(int Shard, bool GoesAhead);
 
     private readonly record struct Entry(ShardMessage Message, int Bytes);
@@ -36,7 +35,9 @@ internal sealed class LargeItems
         waiting.Enqueue(new Entry(message, bytes));
     }
 
-    /// <summary>The large message whose turn it is. Null: the next of its shard is a small one, to be sent whole and given back by <see cref="TakeSmall"/>.</summary>
+    /// <summary>
+    /// The next large message. Returns null if the shard's next message is small; <see cref="TakeSmall"/> then returns it.
+    /// </summary>
     public LargeItem? Next(out int shard)
     {
         var line = _turns.Peek();
@@ -57,7 +58,7 @@ internal sealed class LargeItems
         return entry.Message;
     }
 
-    /// <summary>A piece of it is sent. Returns what it counted for while it waited, once it is sent whole, else 0.</summary>
+    /// <summary>Records a sent part. Returns the message's accounted size after its last part, otherwise 0.</summary>
     public int EndPiece()
     {
         var line = _turns.Peek();
@@ -73,7 +74,7 @@ internal sealed class LargeItems
         return bytes;
     }
 
-    /// <summary>They no longer wait in the port's account.</summary>
+    /// <summary>Drops all messages and releases their bytes from the port's count.</summary>
     public void DropAll(LinkPort port)
     {
         foreach (var (line, waiting) in _lines)

@@ -5,17 +5,17 @@ using Cluster.Actors.Shards;
 namespace Cluster.Actors.Peers;
 
 /// <summary>
-/// The way into one link, for any thread: a bounded queue, and one cached message to the link's actor whenever the queue stops
-/// being empty. A message costs no envelope of its own, and all that gathers while the link works goes into its next frames.
-/// Two lanes, in order each: what carries records or clients' commands, and the small rest, by which replicas stay in touch. The rest may overtake, or
-/// a value of 64 MiB on its way would look like a leader that is dead. Chunks of snapshots have a lane of their own, behind both.
+/// A link's thread-safe, bounded input queue. One cached message wakes the link's actor when the queue becomes non-empty, so messages need
+/// no envelope and are batched into frames.
+/// There are three ordered lanes. Small urgent messages overtake records and client commands; otherwise a 64 MiB value in transit would
+/// make a leader look dead. Snapshot chunks have the lowest priority.
 /// </summary>
 internal sealed class LinkPort(IActorRef link, long waitingBytesMax) : IThreadPoolWorkItem
 {
     private readonly ConcurrentQueue<(int Shard, ShardMessage Message, int Bytes)> _bulk = new();
     private readonly ConcurrentQueue<(int Shard, ShardMessage Message, int Bytes)> _urgent = new();
     private readonly ConcurrentQueue<(int Shard, ShardMessage Message, int Bytes)> _snapshots = new();
-    /// <summary>Large messages that may wait, in bytes, in multiples of what others may.</summary>
+    /// <summary>The byte limit for queued large messages, as a multiple of the limit for others.</summary>
     private const int LargeShare = 4;
 
     private long _waitingBytes;
@@ -37,8 +37,8 @@ internal sealed class LinkPort(IActorRef link, long waitingBytesMax) : IThreadPo
     public void Put(int shard, ShardMessage message)
     {
         int bytes = PeerItem.BytesOf(message);
-        // Large messages are counted by themselves: one on its way must not shut the port to what replicas stay in touch by. One that finds room is taken whole,
-        // however large: it could never be sent otherwise.
+        // Large messages have their own budget, so they cannot block heartbeats and votes. If any budget is left, a message is accepted
+        // whatever its size; otherwise it could never be sent.
         long limit = IsLarge(bytes) ? LargeShare * waitingBytesMax : waitingBytesMax;
         if (Interlocked.Add(ref CounterOf(bytes), bytes) - bytes > limit)
         {
@@ -51,22 +51,22 @@ internal sealed class LinkPort(IActorRef link, long waitingBytesMax) : IThreadPo
         if (Interlocked.Exchange(ref _woken, 1) == 0) ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
     }
 
-    /// <summary>The link is woken behind the sockets and clients that are ready now. What they send then shares its frame.</summary>
+    /// <summary>Wakes the link after the sockets and clients that are already runnable, so that their messages share its frame.</summary>
     void IThreadPoolWorkItem.Execute() => Link.Tell(PeerLink.Wake.Instance, ActorRefs.NoSender);
 
-    /// <summary>The link's actor, before it empties the queue: what is put from now on wakes it again.</summary>
+    /// <summary>Called by the link's actor before it drains the queue, so that later messages wake it again.</summary>
     public void Rearm() => Interlocked.Exchange(ref _woken, 0);
 
     public bool TryTakeUrgent(out int shard, out ShardMessage message) => TryTake(_urgent, out shard, out message, out _);
 
-    /// <param name="shard">It belongs to.</param>
-    /// <param name="message">The caller's now.</param>
-    /// <param name="bytes">What it has counted for. It does no longer, unless the caller gives it to <see cref="Keep"/>.</param>
+    /// <summary>
+    /// Transfers a message to the caller. Its <paramref name="bytes"/> stop counting against the limit unless passed to <see cref="Keep"/>.
+    /// </summary>
     public bool TryTakeBulk(out int shard, out ShardMessage message, out int bytes) => TryTake(_bulk, out shard, out message, out bytes);
 
     public bool TryTakeSnapshot(out int shard, out ShardMessage message) => TryTake(_snapshots, out shard, out message, out _);
 
-    /// <summary>A message of that size was taken and waits on in the link, until <see cref="Done"/>.</summary>
+    /// <summary>Keeps counting a dequeued message against the limit until <see cref="Done"/>.</summary>
     public void Keep(int bytes) => Interlocked.Add(ref CounterOf(bytes), bytes);
 
     public void Done(int bytes) => Interlocked.Add(ref CounterOf(bytes), -bytes);

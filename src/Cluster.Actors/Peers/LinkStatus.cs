@@ -3,7 +3,7 @@ using System.Collections.Concurrent;
 namespace Cluster.Actors.Peers;
 
 /// <summary>
-/// What operators see of the links to one other node, over the whole life of the process. Written by the link, read by anybody; each value is consistent in itself.
+/// Statistics of the links to one node over the life of the process. The link writes them, and any thread reads. Each value is atomic.
 /// </summary>
 public sealed class LinkStatus(Guid node)
 {
@@ -31,7 +31,6 @@ public sealed class LinkStatus(Guid node)
 
     public long BytesReceived => Interlocked.Read(ref _bytesReceived);
 
-    /// <summary>How often the link was opened, and how often it was lost or the peer had hardly been heard.</summary>
     public long Opened => Interlocked.Read(ref _opened);
 
     public long Lost => Interlocked.Read(ref _lost);
@@ -44,7 +43,7 @@ public sealed class LinkStatus(Guid node)
     /// <summary>Monotonic µs of the newest frame; 0: none.</summary>
     public long HeardAt => Interlocked.Read(ref _heardAt);
 
-    /// <summary>Its wall clock less ours, µs: the part that no delay explains.</summary>
+    /// <summary>The peer's wall clock minus the local one, beyond what network delay explains.</summary>
     public long SkewMicros
     {
         get => Interlocked.Read(ref _skew);

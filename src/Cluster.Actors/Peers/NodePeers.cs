@@ -5,9 +5,7 @@ using Cluster.Actors.Shards;
 
 namespace Cluster.Actors.Peers;
 
-/// <summary>
-/// Where shards and links of one ActorSystem meet: shards send to nodes, links deliver to shards. Any thread.
-/// </summary>
+/// <summary>Connects the shards and links of one ActorSystem: shards send to nodes, and links deliver to shards. Thread-safe.</summary>
 public sealed class NodePeers(TimeProvider time, LinkDirectory links) : IShardPeers
 {
     private readonly ConcurrentDictionary<Guid, LinkPort> _links = new();
@@ -18,17 +16,15 @@ public sealed class NodePeers(TimeProvider time, LinkDirectory links) : IShardPe
     {
     }
 
-    /// <summary>For shards that may be parked.</summary>
     public IShardParking Parking => Parked;
 
-    /// <summary>For operators.</summary>
     public LinkDirectory Links { get; } = links;
 
     internal TimeProvider Time { get; } = time;
 
     internal NodeParking Parked { get; } = new(time);
 
-    /// <summary>What the gate was last told; kept here so that it outlives a restart of the gate.</summary>
+    /// <summary>The gate's last peer list, kept here to survive a restart of the gate.</summary>
     internal PeersChanged? Known { get; set; }
 
     public void Send(Guid to, int shard, ShardMessage message)
@@ -37,7 +33,7 @@ public sealed class NodePeers(TimeProvider time, LinkDirectory links) : IShardPe
         else message.Release();
     }
 
-    /// <summary>From now on what arrives for the shard is told to its actor as a <see cref="ShardInbound"/>.</summary>
+    /// <summary>Delivers the shard's incoming messages to this actor as <see cref="ShardInbound"/>.</summary>
     public void Register(int shard, IActorRef actor) => _shards[shard] = actor;
 
     public void Unregister(int shard, IActorRef actor) => _shards.TryRemove(new KeyValuePair<int, IActorRef>(shard, actor));

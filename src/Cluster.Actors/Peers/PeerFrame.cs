@@ -4,15 +4,14 @@ using Cluster.Actors.Wire;
 namespace Cluster.Actors.Peers;
 
 /// <summary>
-/// One multi-shard message of a link, already encoded: whatever holds pooled memory was released when it was written, so a
-/// frame that remoting drops leaks nothing. Layout: docs/formats/peer-frame.md.
-/// Counters are cumulative per stream, so a lost frame costs its items and nothing else.
+/// An encoded multi-shard message of a link (docs/formats/peer-frame.md). It holds no pooled memory, so remoting can drop it without a
+/// leak. Counters are cumulative per stream, so losing a frame loses only its items.
 /// </summary>
 public sealed class PeerFrame(byte[] bytes)
 {
     public const byte FormatVersion = 2;
 
-    /// <summary>The same with a seal behind the items: between nodes with a shared secret.</summary>
+    /// <summary>The same format with a seal after the items, used with a shared secret.</summary>
     public const byte SealedFormatVersion = 3;
 
     /// <summary>Bytes before the first item.</summary>
@@ -24,11 +23,11 @@ public sealed class PeerFrame(byte[] bytes)
     public byte[] Bytes { get; } = bytes;
 }
 
-/// <summary>The fields in front of the items of a frame.</summary>
-/// <param name="Stream">Random per opening of the sending direction.</param>
-/// <param name="SentBytes">Frame bytes of this stream up to and with this frame.</param>
-/// <param name="EchoStream">The newest stream that the sender receives from the peer; 0 = none yet.</param>
-/// <param name="EchoBytes">SentBytes of the newest frame received on it: what the peer may take out of its in-flight count.</param>
+/// <summary>The header of a frame.</summary>
+/// <param name="Stream">Random each time the sending direction opens.</param>
+/// <param name="SentBytes">The bytes sent on this stream, including this frame.</param>
+/// <param name="EchoStream">The latest stream received from the peer, or 0.</param>
+/// <param name="EchoBytes">SentBytes of the latest frame received on it. It acknowledges the peer's in-flight bytes.</param>
 /// <param name="Hlc">The sender's hybrid clock, µs.</param>
 /// <param name="Wall">The sender's wall clock, µs since 1970.</param>
 public readonly record struct PeerFrameHeader(long Stream, long SentBytes, long EchoStream, long EchoBytes, long Hlc, long Wall, int Items)

@@ -7,8 +7,8 @@ using Cluster.Actors.Topology;
 namespace Cluster.Actors.Peers;
 
 /// <summary>
-/// The node's door for other nodes, at a path that everybody knows (/user/node/peers). Keeps one <see cref="PeerLink"/> per node
-/// of the topology and checks who says hello. State: the list of peers. A restart loses the links; they are opened anew.
+/// The entry point for other nodes (/user/node/peers). It validates hellos and keeps one <see cref="PeerLink"/> per node of the topology.
+/// After a restart it reopens the links.
 /// </summary>
 public sealed class PeerGate : ReceiveActor
 {
@@ -55,7 +55,7 @@ public sealed class PeerGate : ReceiveActor
             }
             else
             {
-                // Told also if it is the same: a topology that changes is a reason to try again what was refused.
+                // Sent even if unchanged: a new topology is a reason to retry a rejected link.
                 _links[address.Node] = (address, known.Link);
                 known.Link.Tell(address);
             }
@@ -81,7 +81,7 @@ public sealed class PeerGate : ReceiveActor
         Sender.Tell(new HelloRefused(reason.Value, text, hello.Attempt), Self);
     }
 
-    /// <summary>A refused node asks again and again: one line for each cause.</summary>
+    /// <summary>A rejected node keeps retrying, so each cause is logged once.</summary>
     private bool IsNews(Guid node, string text)
     {
         if (_refused.GetValueOrDefault(node) == text) return false;

@@ -4,12 +4,12 @@ using Cluster.Storage;
 
 namespace Cluster.Actors.Peers;
 
-// Items that are too large for a frame, and those that spare others from being so.
+// Items that exceed a frame, and items that refer to data sent ahead.
 internal static partial class PeerItem
 {
     /// <summary>
-    /// As <see cref="Write(ShardMessage, WireWriter)"/>, in two pieces: writes what comes before the arguments of a batch or the replies to it, and says how many bytes of these
-    /// follow (<see cref="CopyTail"/>). Other messages are all head.
+    /// The first half of <see cref="Write(ShardMessage, WireWriter)"/>: writes the fields before a batch's arguments or replies, and
+    /// returns the length of the rest (<see cref="CopyTail"/>). Other messages have no tail.
     /// </summary>
     public static PeerItemKind WriteHead(ShardMessage message, WireWriter to, out int tail)
     {

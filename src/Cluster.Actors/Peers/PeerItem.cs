@@ -23,17 +23,17 @@ public enum PeerItemKind : byte
     ArgumentsAhead = 11,
     ArgumentsHeld = 12,
 
-    /// <summary>As ForwardRequest and PullAnswer, without what went ahead.</summary>
+    /// <summary>ForwardRequest and PullAnswer without the data that was sent ahead.</summary>
     ForwardRequestWithoutArguments = 13,
     PullAnswerByReference = 14,
     NotAMember = 15,
     SnapshotRequest = 16,
     SnapshotAnswer = 17,
 
-    /// <summary>Between the links themselves: for all shards that are parked on both nodes.</summary>
+    /// <summary>Link-level: covers all shards parked on both nodes.</summary>
     NodeHeartbeat = 20,
 
-    /// <summary>Between the links themselves: the clocks of the sender.</summary>
+    /// <summary>Link-level: the sender's clocks.</summary>
     ClockReading = 21,
 
     /// <summary>A piece of an item that is too large for one frame: u8 kind, i32 bytes of the whole, i32 offset, bytes.</summary>
@@ -43,10 +43,10 @@ public enum PeerItemKind : byte
 /// <summary>The bytes of one message between shards (docs/formats/peer-frame.md). Fields in the order of the core's declarations.</summary>
 internal static partial class PeerItem
 {
-    /// <summary>An item up to this size goes whole. An answer's record bytes stay below it (1 MiB, and its fields).</summary>
+    /// <summary>Items up to this size are not split. A pull response (1 MiB of records plus fields) fits.</summary>
     public const int WholeBytesMax = 1100 * 1024;
 
-    /// <summary>Small, so that what else there is to say stands behind little, and frames stay below the large object heap's limit.</summary>
+    /// <summary>Small, so that other messages wait little and frames stay off the large object heap.</summary>
     public const int PartBytesMax = 16 * 1024;
 
     public const int PartHeaderBytes = 1 + 4 + 4;
@@ -57,7 +57,7 @@ internal static partial class PeerItem
     /// <summary>Room for the fixed fields of any item.</summary>
     private const int FieldBytesMax = 256;
 
-    /// <summary>What a message will about take on the wire; never less than its variable parts.</summary>
+    /// <summary>The approximate encoded size; never less than the message's variable parts.</summary>
     public static int BytesOf(ShardMessage message) => FieldBytesMax + message switch
     {
         PullAnswerMessage answer => BytesOf(answer.Bytes) + ((answer.Answer.TermStarts?.Length ?? 0) + (answer.Answer.Timeline?.Length ?? 0)) * 16,

@@ -9,7 +9,7 @@ public sealed partial class PeerLink
 {
     private const long ReadingMicros = 200_000;
 
-    /// <summary>In a row, so for at least five seconds.</summary>
+    /// <summary>Consecutive slow readings, which span at least five seconds.</summary>
     private const int SlowReadingsMax = 25;
 
     private long _slowReadings;

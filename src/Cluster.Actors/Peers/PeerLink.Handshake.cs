@@ -7,12 +7,12 @@ using Purpose = Cluster.Actors.Peers.Security.LinkTranscript.Purpose;
 namespace Cluster.Actors.Peers;
 
 /// <summary>
-/// How a link comes to stand: either end asks, and with a shared secret both prove it first (<see cref="LinkTranscript"/>). Both may ask at once; each handshake that
-/// ends well gives keys, the newest are used to seal, and the ones before still open what was on its way.
+/// The link handshake. Either end may start it, or both at once. With a shared secret both authenticate first (see LinkTranscript). Each
+/// successful handshake yields keys: the newest seal frames, and the previous ones still verify frames in flight.
 /// </summary>
 public sealed partial class PeerLink
 {
-    /// <summary>Hellos that were challenged and have not been proven. A stranger can push the peer's out of here, and then only makes it ask again.</summary>
+    /// <summary>The maximum number of open challenges. An attacker can evict the peer's, which only makes the peer retry.</summary>
     private const int ChallengesMax = 8;
 
     private readonly Queue<(IActorRef Asker, long Attempt, LinkTranscript Transcript)> _challenged = [];
@@ -55,7 +55,7 @@ public sealed partial class PeerLink
         NotePeerLevels(hello.Levels);
         if (!_settings.Secrets.AreNeeded)
         {
-            // First the answer: frames that overtook it would be dropped as coming from a stranger.
+            // Reply first: frames that overtook the reply would be dropped as coming from an unknown sender.
             Sender.Tell(new HelloAccepted(_settings.Node, _settings.ProcessId, hello.Attempt, Levels: _settings.Levels), Self);
             Connect(Sender, hello.ProcessId, seal: null);
             return;
@@ -136,7 +136,7 @@ public sealed partial class PeerLink
     {
         Span<byte> bytes = stackalloc byte[SharedSecrets.ProofBytes];
         bytes.Clear();
-        // What is no proof at all is a wrong one.
+        // A malformed proof counts as a wrong one.
         if (proof.Length == 2 * SharedSecrets.ProofBytes) Convert.FromHexString(proof, bytes, out _, out _);
         return _settings.Secrets.Verify(transcript, bytes);
     }
@@ -154,7 +154,7 @@ public sealed partial class PeerLink
         TakeSeal(null);
     }
 
-    /// <summary>P5. How many bytes of the frame are the peer's; 0: it is not to be read.</summary>
+    /// <summary>P5. Returns the length of the frame's authenticated content, or 0 if it must be dropped.</summary>
     private int Unseal(PeerFrame frame)
     {
         var bytes = frame.Bytes;

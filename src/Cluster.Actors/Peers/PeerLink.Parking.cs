@@ -4,14 +4,16 @@ using Cluster.Actors.Shards;
 
 namespace Cluster.Actors.Peers;
 
-/// <summary>The node-pair heartbeat of a link: it travels as an item of a frame, once per interval while anything is parked, and at once when more is.</summary>
+/// <summary>
+/// Sends the node heartbeat as a frame item: once per interval while shards are parked, and immediately when another parks.
+/// </summary>
 public sealed partial class PeerLink
 {
     private readonly List<VouchChange> _vouched = [];
     private readonly List<int> _doubtful = [];
     private NodePair _pair = null!;
 
-    /// <summary>After this time without a heartbeat that counts, parked shards go on by themselves: their election timers have not run out then.</summary>
+    /// <summary>Shards unpark after this long without a valid heartbeat, which is before their election timers expire.</summary>
     private long PatienceMicros => (long)(_settings.HeartbeatInterval * 2).TotalMicroseconds;
 
     private void OpenPair()
@@ -43,7 +45,7 @@ public sealed partial class PeerLink
     private void OnNodeHeartbeat(ReadOnlyMemory<byte> body)
     {
         var heartbeat = NodeHeartbeat.Read(body);
-        // Of a process that the link is not opened to: its list is nobody's.
+        // Ignore a heartbeat from a process other than the linked one.
         if (heartbeat.Process != _remoteProcess) return;
         long now = _peers.Parked.Now;
         _vouched.Clear();

@@ -6,7 +6,7 @@ using Cluster.Actors.Wire;
 
 namespace Cluster.Actors.Peers;
 
-/// <summary>The two streams of a link: gathering what waits into frames, and taking frames apart.</summary>
+/// <summary>The two streams of a link: packing queued messages into frames, and unpacking received frames.</summary>
 public sealed partial class PeerLink
 {
     private readonly WireWriter _out;
@@ -18,7 +18,7 @@ public sealed partial class PeerLink
 
     private readonly LargeItems _large = new();
 
-    /// <summary>Where in the stream the pieces end that the peer has not confirmed, the oldest first.</summary>
+    /// <summary>The stream offsets at which unacknowledged parts end, oldest first.</summary>
     private readonly Queue<long> _pieces = new();
 
     /// <summary>Bytes of other messages since the last piece.</summary>
@@ -51,26 +51,28 @@ public sealed partial class PeerLink
         _large.DropAll(_port);
     }
 
-    /// <summary>Urgent messages are small, and there are only as many as shards: an eighth more than the window is room for them.</summary>
+    /// <summary>Urgent messages are small and bounded by the shard count, so an extra eighth of the window is enough.</summary>
     private bool UrgentWindowIsOpen => _outSent - _outConfirmed < _settings.InFlightBytesMax + _settings.InFlightBytesMax / 8;
 
-    /// <summary>Chunks of snapshots get this turn even while there is always something else: slow is not never.</summary>
+    /// <summary>A snapshot chunk is sent at least once in this many turns, so snapshots never starve.</summary>
     private const int TurnsPerSnapshot = 32;
 
-    /// <summary>What has come and was not confirmed: the peer's window for snapshots must not wait for a heartbeat.</summary>
+    /// <summary>Received bytes that trigger an acknowledgement, so that the peer's snapshot window need not wait for a heartbeat.</summary>
     private const long UnconfirmedBytesMax = 512 << 10;
 
     private bool WindowIsOpen => _outSent - _outConfirmed < _settings.InFlightBytesMax;
 
-    /// <summary>Pieces of large messages have a window of their own within the other: what is small stands behind little, and they go on however much of it there is.</summary>
+    /// <summary>
+    /// Parts of large messages have their own window inside the main one. They delay small messages little and never starve.
+    /// </summary>
     private bool LargeWindowIsOpen => _pieces.Count * PeerItem.PartBytesMax < _settings.LargeInFlightBytesMax;
 
-    /// <summary>A large message gets as much of the link as all small ones together, and the rest.</summary>
+    /// <summary>A large message gets half of the link, plus whatever small messages leave unused.</summary>
     private bool IsLargeTurn => !_large.IsEmpty && LargeWindowIsOpen && (_sincePiece >= PeerItem.PartBytesMax || !_port.HasBulk);
 
     private bool SnapshotWindowIsOpen => _outSent - _outConfirmed < _settings.SnapshotInFlightBytesMax;
 
-    /// <summary>Sends what waits, as far as the window allows; what is left goes when the peer confirms.</summary>
+    /// <summary>Sends queued messages as far as the window allows. The rest follows when the peer acknowledges.</summary>
     private void Pump()
     {
         _port.Rearm();
@@ -217,7 +219,7 @@ public sealed partial class PeerLink
 
     private void OnFrame(PeerFrame frame)
     {
-        // A frame of a link that was given up, or of an earlier incarnation of the peer: its stream is dead.
+        // Drop frames from an abandoned link or an earlier process of the peer.
         if (_remote is null || !Sender.Equals(_remote)) return;
         int length = Unseal(frame);
         if (length == 0) return;
@@ -288,7 +290,7 @@ public sealed partial class PeerLink
     {
         var target = _peers.ShardActor(shard);
         if (target is null) return;
-        // Only about how replicas are: it asks nothing of the shard.
+        // A status report needs no action from the shard, so it stays parked.
         if (kind != PeerItemKind.ReplicaStatus) _peers.Parked.Disturb(shard);
         target.Tell(new ShardInbound(_address.Node, PeerItem.Read(kind, body)), Self);
     }

@@ -10,25 +10,23 @@ using Cluster.Actors.Wire;
 namespace Cluster.Actors.Peers;
 
 /// <summary>
-/// One stream of multi-shard messages each way between this node and another. At most once, in order while the link stands.
-///
-/// state       | accepts                        | leaves when
-/// Connecting  | hellos; drops what is sent     | the peer's link is known: its hello came, or it accepted ours
-/// Connected   | everything                     | nine heartbeats of silence, a refusal, a moved peer → Connecting; a new process → Connected anew
-///
+/// One stream of multi-shard messages in each direction between two nodes. Delivery is at most once, and ordered while the link is up.
+/// Nothing is persisted.
+/// Connecting: handles hellos and drops outgoing messages, until the peer's hello arrives or the peer accepts ours.
+/// Connected: returns to Connecting after nine missed heartbeats, a rejection or an address change. A new peer process reconnects.
 /// Invariants:
-/// P1 A message is released exactly once: when it is encoded, or when it is dropped.
-/// P2 Unconfirmed bytes ≤ limit + an eighth for urgent messages + one frame; heartbeats pass always, so a lost frame cannot close the window for good.
-/// P3 A message above the frame's limit travels as consecutive parts of the stream; a gap drops what was gathered of it.
-/// L3 A link stands only between nodes of one lineage, so nothing that travels on it has to name its own.
-/// P4 Chunks of snapshots wait until there is nothing else to send, and only a few are unconfirmed at a time.
-/// P5 With a shared secret nothing is delivered that the peer has not sealed with the keys of a handshake in which both have proven it.
-/// Nothing here survives a crash, and nothing needs to.
+/// P1 A message is released exactly once: when it is encoded or dropped.
+/// P2 Unacknowledged bytes ≤ the limit + an eighth for urgent messages + one frame. Heartbeats always pass, so a lost frame cannot close
+/// the window permanently.
+/// P3 A message larger than a frame is sent as consecutive parts. A gap drops the parts received so far.
+/// P4 Snapshot chunks wait until nothing else is queued, and only a few are unacknowledged at a time.
+/// P5 With a shared secret, only frames sealed with the keys of a mutually authenticated handshake are delivered.
+/// Links exist only within one lineage (L3), so messages need not carry it.
 /// </summary>
 public sealed partial class PeerLink : ReceiveActor, IWithTimers
 {
     /// <summary>
-    /// Whoever cannot be reached is tried again this soon, however long that has lasted: a network that is back should be noticed at once, and an attempt costs a packet.
+    /// The longest retry interval for an unreachable peer. An attempt costs one packet, and recovery should be noticed quickly.
     /// </summary>
     private static readonly TimeSpan SilentWaitMax = TimeSpan.FromMilliseconds(200);
 
@@ -45,7 +43,7 @@ public sealed partial class PeerLink : ReceiveActor, IWithTimers
     private readonly BackOff _backOff = new();
     private long _heardAt;
 
-    /// <summary>The peer was declared broken, and nothing was heard since; for a closed connection, or for silence.</summary>
+    /// <summary>The peer was reported broken (closed connection or timeout), and nothing has arrived since.</summary>
     private bool _broken;
 
     private bool _closed;
@@ -119,7 +117,7 @@ public sealed partial class PeerLink : ReceiveActor, IWithTimers
         }
         else if (_remote is null && _refusal.Length > 0)
         {
-            // The topology has changed, perhaps what was refused with it.
+            // The topology changed, which may have removed the reason for the rejection.
             _backOff.Cancel();
             SayHello();
         }
@@ -166,13 +164,13 @@ public sealed partial class PeerLink : ReceiveActor, IWithTimers
         SayHello();
     }
 
-    /// <summary>Far sooner than silence: the system of a process that has ended closes its connections at once.</summary>
+    /// <summary>Much faster than a timeout: the operating system closes a dead process's connections immediately.</summary>
     private void OnDisassociated(DisassociatedEvent end)
     {
         if (_remote is null || _closed || !end.RemoteAddress.Equals(_address.Remote)) return;
         _closed = _broken = true;
         Context.System.EventStream.Publish(new PeerBroken(_address.Node, Closed: true));
-        // If only the connection has ended: what goes out opens it anew.
+        // If only the connection broke, sending reopens it.
         SendFrame();
     }
 

@@ -6,8 +6,8 @@ using Cluster.Actors.Wire;
 namespace Cluster.Actors.Peers;
 
 /// <summary>
-/// Version of the handshake, and of what every link begins with. It is not raised any more for what nodes may say later: that begins with a feature level (<see cref="FeatureLevels"/>), which the
-/// handshake compares, and nodes of several builds stay linked.
+/// The handshake version. It is no longer raised for new messages: those use <see cref="FeatureLevels"/>, which the handshake compares, so
+/// that nodes of different builds stay linked.
 /// </summary>
 public static class PeerProtocolVersion
 {
@@ -15,8 +15,10 @@ public static class PeerProtocolVersion
 }
 
 /// <summary>
-/// Opens or renews a link. From a PeerLink to the peer's PeerGate; crosses the network; the sender is the link itself.
-/// <see cref="ShardCount"/> 0: not told. <see cref="Nonce"/> empty: this side has no shared secret. <see cref="Levels"/> null: a build that does not know levels. Answered with <see cref="HelloChallenge"/> if it has one, else with <see cref="HelloAccepted"/> by the peer's own link, or with <see cref="HelloRefused"/> by its gate.
+/// Opens or renews a link. Sent by a PeerLink to the peer's PeerGate. <see cref="ShardCount"/> is 0 if unknown, <see cref="Nonce"/> is
+/// empty without a shared secret, and <see cref="Levels"/> is null for a build that predates levels. The peer's link replies with
+/// <see cref="HelloChallenge"/> if there is a secret, or else <see cref="HelloAccepted"/>. Its gate may reply with
+/// <see cref="HelloRefused"/>.
 /// </summary>
 public sealed record Hello(
     int Version,
@@ -42,12 +44,12 @@ public sealed record HelloChallenge(long ProcessId, long Attempt, Guid Nonce) : 
 /// <param name="Proof">Hexadecimal.</param>
 public sealed record HelloProof(long Attempt, string Proof) : IControlMessage;
 
-/// <summary>The peer takes the link; the sender is its link. <see cref="Attempt"/> is that of the hello it answers.</summary>
-/// <param name="Proof">Of the peer, hexadecimal; empty if there is no shared secret.</param>
-/// <param name="Levels">Of the peer: one that knows no levels takes links that it should not.</param>
+/// <summary>Sent by the peer's link to accept the hello with this <see cref="Attempt"/>.</summary>
+/// <param name="Proof">The peer's proof in hexadecimal; empty without a shared secret.</param>
+/// <param name="Levels">The peer's feature levels. The caller checks them, because a build without levels accepts any link.</param>
 public sealed record HelloAccepted(Guid FromNode, long ProcessId, long Attempt, string Proof = "", FeatureRange? Levels = null) : IControlMessage;
 
-/// <summary>Why a peer does not take a link. The numbers are on the wire.</summary>
+/// <summary>Why a peer rejects a link. The values are part of the wire format.</summary>
 public enum HelloRefusal : byte
 {
     /// <summary>The peer speaks another protocol version.</summary>
@@ -56,7 +58,7 @@ public enum HelloRefusal : byte
     /// <summary>The peer belongs to another cluster.</summary>
     Cluster = 2,
 
-    /// <summary>At that address lives another node than the one addressed.</summary>
+    /// <summary>The address belongs to a different node.</summary>
     Node = 3,
 
     /// <summary>Another recovery generation than the peer's, or another recovery.</summary>
@@ -65,38 +67,35 @@ public enum HelloRefusal : byte
     /// <summary>The peer does not know the caller (yet): its topology is behind, or the caller was removed. Transient.</summary>
     Unknown = 5,
 
-    /// <summary>The peer's cluster has another number of shards: keys would lie in other places.</summary>
+    /// <summary>The peer has a different shard count, so keys would map to other shards.</summary>
     ShardCount = 6,
 
-    /// <summary>One of them does not prove the shared secret.</summary>
+    /// <summary>One side failed to prove the shared secret.</summary>
     Secret = 7,
 
-    /// <summary>One of them cannot run at the feature level of the other's cluster.</summary>
+    /// <summary>One side does not support the other's feature level.</summary>
     Level = 8,
 }
 
 public sealed record HelloRefused(HelloRefusal Reason, string Text, long Attempt) : IControlMessage;
 
-/// <summary>Where another node of the cluster is to be found.</summary>
 public sealed record PeerAddress(Guid Node, string Name, Address Remote);
 
-/// <summary>The nodes that links are kept to: replaces the list before. To the PeerGate, from whoever knows the topology. Local.</summary>
+/// <summary>Replaces the PeerGate's list of nodes to link to. Local.</summary>
 public sealed record PeersChanged(IReadOnlyList<PeerAddress> Peers);
 
 /// <summary>A link carries messages (again). Published on the event stream, local.</summary>
 public sealed record PeerUp(Guid Node, long ProcessId);
 
 /// <summary>
-/// A link lost its peer: silence, a new process there, or a refusal. What was in flight has an unknown outcome.
-/// Published on the event stream, local.
+/// A link was lost to a timeout, a peer restart or a rejection. Messages in flight have an unknown outcome. Published on the local event
+/// stream.
 /// </summary>
 public sealed record PeerLost(Guid Node, string Reason);
 
 /// <summary>
-/// The peer is hardly there any more. The link stands until it has been silent for longer; <see cref="PeerUp"/> follows if the peer is heard
-/// again. Published on the event stream, local.
+/// The peer is suspected to be down. The link stays up until its longer timeout, and <see cref="PeerUp"/> follows if the peer responds.
+/// Published on the local event stream.
 /// </summary>
-/// <param name="Closed">
-/// The connection was closed, by the peer's end or by the network: most often its process has ended. False: nothing was heard for three heartbeats.
-/// </param>
+/// <param name="Closed">True if the connection closed, usually because the process ended. False after three missed heartbeats.</param>
 public sealed record PeerBroken(Guid Node, bool Closed);

@@ -4,10 +4,10 @@ using Cluster.Actors.Topology;
 
 namespace Cluster.Actors.Peers;
 
-/// <summary>This node towards its peers, and the limits of a link.</summary>
+/// <summary>This node's identity toward its peers, and the limits of a link.</summary>
 public sealed record PeerSettings
 {
-    /// <summary>Links stand only between nodes of the same one (L3).</summary>
+    /// <summary>Only nodes of the same lineage link (L3).</summary>
     public required ClusterLineage Lineage { get; init; }
 
     public required Guid Node { get; init; }
@@ -17,19 +17,21 @@ public sealed record PeerSettings
     /// <summary>Random per process start.</summary>
     public required long ProcessId { get; init; }
 
-    /// <summary>What both ends prove before anything else is said.</summary>
+    /// <summary>Both ends prove one of these before anything else is sent.</summary>
     public SharedSecrets Secrets { get; init; } = new();
 
     /// <summary>Data shards of the cluster, the same on every node; 0: not known (tests of the link alone).</summary>
     public int ShardCount { get; init; }
 
-    /// <summary>At which this process can run.</summary>
+    /// <summary>The feature levels that this process supports.</summary>
     public FeatureRange Levels { get; init; } = FeatureRange.OfThisBuild;
 
-    /// <summary>What the newest topology asks of every node. Any thread.</summary>
+    /// <summary>The level that the latest topology requires. Thread-safe.</summary>
     public Func<int> RequiredLevel { get; init; } = static () => FeatureLevels.First;
 
-    /// <summary>A link that has nothing to say says so at this interval; nine of them without a word from the peer lose it.</summary>
+    /// <summary>
+    /// An idle link sends a heartbeat at this interval. The link is lost after nine intervals without a frame from the peer.
+    /// </summary>
     public TimeSpan HeartbeatInterval { get; init; } = TimeSpan.FromMilliseconds(250);
 
     public TimeSpan SilenceMax => HeartbeatInterval * 9;
@@ -40,15 +42,15 @@ public sealed record PeerSettings
     /// <summary>Above this many bytes that the peer has not confirmed, messages wait in the link.</summary>
     public long InFlightBytesMax { get; init; } = 8L << 20;
 
-    /// <summary>Of these, what may be pieces of messages that are larger than a frame.</summary>
+    /// <summary>The share of the in-flight bytes that parts of large messages may use.</summary>
     public long LargeInFlightBytesMax { get; init; } = 2L << 20;
 
     /// <summary>
-    /// Chunks of snapshots leave only below this many unconfirmed bytes: what else there is to say stands behind at most that. Enough for several
-    /// hundred MB/s between machines of one building.
+    /// Snapshot chunks are sent only below this many unacknowledged bytes, which bounds the delay of other messages. It allows several
+    /// hundred MB/s on a LAN.
     /// </summary>
     public long SnapshotInFlightBytesMax { get; init; } = 2L << 20;
 
-    /// <summary>Above this many waiting bytes new messages are dropped (all of them survive loss) and counted.</summary>
+    /// <summary>Above this many queued bytes, new messages are dropped and counted. Every message type tolerates loss.</summary>
     public long WaitingBytesMax { get; init; } = 64L << 20;
 }

@@ -4,7 +4,7 @@ using Cluster.Storage.Snapshots;
 
 namespace Cluster.Actors.Peers;
 
-/// <summary>The items of a snapshot's way between two nodes (docs/formats/peer-frame.md).</summary>
+/// <summary>Encodes the items of a snapshot transfer (docs/formats/peer-frame.md).</summary>
 internal static class SnapshotItems
 {
     public static void Write(SnapshotRequest request, WireWriter to)

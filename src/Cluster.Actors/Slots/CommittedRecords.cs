@@ -3,7 +3,7 @@ using Cluster.Storage;
 
 namespace Cluster.Actors.Slots;
 
-/// <summary>The answer to <see cref="ReadRecords"/>. Its bytes are of a pool: dispose it once, when they have been used.</summary>
+/// <summary>The reply to <see cref="ReadRecords"/>. Its buffer is pooled: dispose it exactly once after use.</summary>
 public sealed class CommittedRecords(int shard, ReadVerdict verdict, Lsn after, object? tag) : IDisposable
 {
     private byte[]? _bytes;
@@ -13,7 +13,7 @@ public sealed class CommittedRecords(int shard, ReadVerdict verdict, Lsn after, 
 
     public ReadVerdict Verdict => verdict;
 
-    /// <summary>As asked.</summary>
+    /// <summary>The position in the request.</summary>
     public Lsn After { get; } = after;
 
     public object? Tag => tag;
@@ -24,13 +24,13 @@ public sealed class CommittedRecords(int shard, ReadVerdict verdict, Lsn after, 
     /// <summary>Everything up to here was committed when this was read.</summary>
     public Lsn Commit { get; init; }
 
-    /// <summary>Cluster time less the time of day when this was read, µs.</summary>
+    /// <summary>Cluster time minus the time of day at the read, µs.</summary>
     public long ExpiryOffset { get; init; }
 
     /// <summary>The oldest record in this replica's log.</summary>
     public Lsn First { get; init; }
 
-    /// <summary>Whole encoded records, one behind the other, from After + 1 to Last: <see cref="RecordView.TryParse"/>.</summary>
+    /// <summary>The encoded records from After + 1 to Last, concatenated. Parse them with <see cref="RecordView.TryParse"/>.</summary>
     public ReadOnlyMemory<byte> Bytes => _bytes.AsMemory(0, _length);
 
     internal int Length => _length;

@@ -2,7 +2,7 @@ using Cluster.Storage;
 
 namespace Cluster.Actors.Slots;
 
-/// <summary>What whoever looks after replication slots has to know of the shard's log.</summary>
+/// <summary>The view of a shard's log that slot management needs.</summary>
 public interface ISlotLog
 {
     /// <summary>The oldest record that is still there.</summary>
@@ -10,12 +10,12 @@ public interface ISlotLog
 
     Lsn Last { get; }
 
-    /// <summary>File bytes that are kept for somebody who needs the records from there on; the segment that is being written is kept anyway.</summary>
+    /// <summary>The file bytes retained for the records from this LSN. The active segment is excluded, because it is kept anyway.</summary>
     long BytesFrom(Lsn lsn);
 
-    /// <summary>Whoever has moved so far holds at least one segment less.</summary>
+    /// <summary>Whether advancing over this range frees at least one segment.</summary>
     bool EndsSegmentWithin(Lsn from, Lsn to);
 
-    /// <summary>Nothing lies there but advances of slots and time records.</summary>
+    /// <summary>Whether the range holds only slot advances and time records.</summary>
     bool IsQuiet(Lsn first, Lsn last);
 }

@@ -3,7 +3,7 @@ using Cluster.Storage.Slots;
 
 namespace Cluster.Actors.Slots;
 
-/// <summary>What an operator reads of a slot that comes near a limit or has passed it, and what to type next.</summary>
+/// <summary>The log line for a slot that is near or past a limit, with advice.</summary>
 public static class SlotAlarm
 {
     public static string Describe(SlotStanding standing, int shard)

@@ -4,11 +4,11 @@ using Cluster.Actors.Shards;
 
 namespace Cluster.Actors.Slots;
 
-/// <param name="Error">As a client of the Redis protocol reads it; null: done.</param>
-/// <param name="Restart">The first LSN that the slot holds now; 0 if there is none any more.</param>
+/// <param name="Error">A RESP error text, or null on success.</param>
+/// <param name="Restart">The first LSN that the slot retains; 0 if the slot no longer exists.</param>
 public readonly record struct SlotReply(string? Error, long Restart);
 
-/// <summary>Asks the leaders of shards about their slots, from any node, as a connection would. Any thread.</summary>
+/// <summary>Sends slot commands to shard leaders from any node, as a client connection would. Thread-safe.</summary>
 public sealed class SlotClient(ShardRouter router)
 {
     public int Shards => router.Shards;

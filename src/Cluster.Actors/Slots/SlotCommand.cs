@@ -15,22 +15,24 @@ public enum SlotCommandKind : byte
     AdvanceNow = 4,
 }
 
-/// <summary>What an operator or client asks of a shard's leader from any node: the value of a <see cref="Shards.CommandKind.ReplicationSlot"/>, whose key is the slot's name.</summary>
-/// <param name="Lsn">Of a creation where it begins (none: now), of an advance the newest that is not needed any more.</param>
+/// <summary>
+/// A slot operation for a shard's leader. It is the value of a <see cref="Shards.CommandKind.ReplicationSlot"/> command whose key is the
+/// slot name.
+/// </summary>
+/// <param name="Lsn">For Create, the first record to retain (none: from now on). For Advance, the last record no longer needed.</param>
 public readonly record struct SlotCommand(SlotCommandKind Kind, ReplicationSlotKind SlotKind, Lsn Lsn, ReplicationSlotLimits Limits)
 {
     public const int Bytes = 2 + (4 * sizeof(long));
 
-    /// <param name="archiver">Else a reader of changes.</param>
-    /// <param name="from">First LSN that it holds; 0: from now on.</param>
-    /// <param name="recordsMax">Limits, 0: as configured.</param>
-    /// <param name="bytesMax">Likewise.</param>
-    /// <param name="idleMax">Likewise.</param>
+    /// <summary>
+    /// Creates an archiver or consumer slot that retains the log from <paramref name="from"/> (0: from now on). A limit of 0 uses the
+    /// configured one.
+    /// </summary>
     public static SlotCommand Create(bool archiver, long from, long recordsMax, long bytesMax, TimeSpan idleMax) => new(
         SlotCommandKind.Create, archiver ? ReplicationSlotKind.Archiver : ReplicationSlotKind.Consumer, new Lsn(from), new ReplicationSlotLimits(recordsMax, bytesMax, (long)idleMax.TotalMicroseconds));
 
-    /// <param name="through">Nothing up to here is needed any more; 0: the holder is only here.</param>
-    /// <param name="now">Recorded and committed before the answer; else with the next record about slots.</param>
+    /// <param name="through">The last record no longer needed. 0 only marks the slot as active.</param>
+    /// <param name="now">Commits the advance before replying. Otherwise it goes into the next slot record.</param>
     public static SlotCommand Advance(long through, bool now) => new(now ? SlotCommandKind.AdvanceNow : SlotCommandKind.Advance, default, new Lsn(through), default);
 
     public static SlotCommand Drop() => new(SlotCommandKind.Drop, default, Lsn.None, default);
@@ -45,7 +47,7 @@ public readonly record struct SlotCommand(SlotCommandKind Kind, ReplicationSlotK
         BinaryPrimitives.WriteInt64LittleEndian(to[26..], Limits.IdleMicros);
     }
 
-    /// <summary>False if the bytes are none, or say what is of no use.</summary>
+    /// <summary>Returns false if the bytes are malformed or the values are invalid.</summary>
     public static bool TryRead(ReadOnlySpan<byte> from, out SlotCommand command)
     {
         command = default;

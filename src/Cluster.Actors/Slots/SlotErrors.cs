@@ -3,7 +3,7 @@ using Cluster.Storage.Slots;
 
 namespace Cluster.Actors.Slots;
 
-/// <summary>Refusals as a client reads them: what was expected, and what to type next.</summary>
+/// <summary>The RESP errors of slot commands, with advice.</summary>
 public static class SlotErrors
 {
     public static string Describe(SlotVerdict verdict, string name, int shard, ReplicationSlot? slot) => verdict switch

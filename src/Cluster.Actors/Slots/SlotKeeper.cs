@@ -5,14 +5,14 @@ using Cluster.Storage.Slots;
 namespace Cluster.Actors.Slots;
 
 /// <summary>
-/// The leader's part in replication slots, pure: what it has heard of their holders in its term, and which operations it has to record for that.
+/// The leader's slot logic: tracks the holders' progress in this term and decides which operations to log. Pure.
 /// Invariants:
-/// L1. Nothing is assumed of a holder that has said nothing to this leader: its slot stays where it is recorded, until it speaks or has passed a limit for
-/// <see cref="SlotPolicy.GraceMicros"/>. So a new leader keeps the floor that the replicas have.
-/// L2. A slot is invalidated only after a round in which it was at risk: there is an alarm before a loss.
-/// L3. An advance is recorded only if it frees a segment or the last one is <see cref="SlotPolicy.RecordMicros"/> ago, and never for having passed advances and time
-/// records alone: no record is the reason for the next.
-/// What a crash or a lost leadership leaves: what was not recorded is forgotten; slots then stand lower than they could.
+/// L1 A slot whose holder has not contacted this leader stays at its recorded position, until the holder reports or the slot has exceeded a
+/// limit for <see cref="SlotPolicy.GraceMicros"/>. So a new leader keeps the replicas' retention floor.
+/// L2 A slot is invalidated only after a round in which it was at risk, so an alarm precedes every loss.
+/// L3 An advance is logged only if it frees a segment or <see cref="SlotPolicy.RecordMicros"/> have passed. It is never logged for passing
+/// only advances and time records, so no record triggers the next.
+/// A crash or lost leadership forgets unlogged progress, which only retains more log.
 /// </summary>
 public sealed class SlotKeeper
 {
@@ -22,7 +22,7 @@ public sealed class SlotKeeper
     private long _recordedAt;
     private long _decidedAt;
 
-    /// <summary>Of the slot that this record created.</summary>
+    /// <summary>The progress of the slot created at this LSN.</summary>
     private sealed class Heard(Lsn created)
     {
         public Lsn Created { get; } = created;
@@ -32,7 +32,7 @@ public sealed class SlotKeeper
         /// <summary>µs since 1970.</summary>
         public long SeenAt { get; set; }
 
-        /// <summary>The holder has spoken since the last decision.</summary>
+        /// <summary>The holder has reported since the last decision.</summary>
         public bool HasSpoken { get; set; } = true;
 
         /// <summary>Monotonic µs, so that no leap of the time of day makes a holder idle.</summary>
@@ -41,7 +41,7 @@ public sealed class SlotKeeper
         public bool WasAtRisk { get; set; }
     }
 
-    /// <summary>A slot of an archiver or consumer has moved, which is not recorded yet: a leader does not rest before it is.</summary>
+    /// <summary>An archiver or consumer slot has unlogged progress. The leader does not park until it is logged.</summary>
     public bool HasUnrecorded { get; private set; }
 
     public void BeginLeading(long now)
@@ -52,10 +52,14 @@ public sealed class SlotKeeper
         HasUnrecorded = false;
     }
 
-    /// <summary>A member of the shard, this leader among them, has said in this term how far it is, and that at <paramref name="time"/> (µs since 1970).</summary>
+    /// <summary>
+    /// Records the progress that a member, possibly the leader, reported in this term at <paramref name="time"/> (µs since 1970).
+    /// </summary>
     public void ReplicaAt(Member member, SlotProgress progress, long time) => _replicas[member.Node] = (member.Incarnation, progress, time);
 
-    /// <summary>The holder of a valid slot that is no replica's has confirmed everything up to there. Going back changes nothing, what lies beyond the log counts as its end.</summary>
+    /// <summary>
+    /// Records an acknowledgement on a valid archiver or consumer slot. It never moves back, and is clamped to the end of the log.
+    /// </summary>
     public void Confirmed(ReplicationSlot slot, Lsn through, Lsn last, long time)
     {
         var heard = Of(slot);
@@ -65,14 +69,14 @@ public sealed class SlotKeeper
             heard.Confirmed = new SlotProgress(through, through, through);
     }
 
-    /// <summary>The holder of a slot was here: it is not idle.</summary>
+    /// <summary>Marks the slot as active.</summary>
     public void Seen(ReplicationSlot slot, long time)
     {
         var heard = Of(slot);
         (heard.SeenAt, heard.HasSpoken) = (time, true);
     }
 
-    /// <summary>The slot with what is known beyond its records.</summary>
+    /// <summary>The slot including its unlogged progress.</summary>
     public ReplicationSlot Newest(ReplicationSlot slot)
     {
         if (!slot.IsValid)
@@ -88,15 +92,16 @@ public sealed class SlotKeeper
         return slot with { Confirmed = confirmed, Restart = Lsn.Max(slot.Restart, told.Restart), LastSeen = seenAt != 0 ? seenAt : slot.LastSeen };
     }
 
-    /// <summary>What has to be recorded now, as one record; nothing: none. What is decided here counts as recorded: if it is not, the caller says so with <see cref="BeginLeading"/>.</summary>
-    /// <param name="table">With the pending records.</param>
-    /// <param name="members">The newest configuration, if it is committed; else null.</param>
-    /// <param name="log">Of this leader.</param>
-    /// <param name="policy">Now.</param>
+    /// <summary>
+    /// Decides the operations to log now, as one record. They count as logged; if they are not, the caller must call
+    /// <see cref="BeginLeading"/>.
+    /// </summary>
+    /// <param name="table">The slot table, including pending records.</param>
+    /// <param name="members">The latest configuration if it is committed, otherwise null.</param>
     /// <param name="now">Monotonic µs.</param>
     /// <param name="time">µs since 1970.</param>
-    /// <param name="operations">Gets them.</param>
-    /// <param name="news">Gets what operators want to hear: slots newly at risk, and those that are invalidated by this.</param>
+    /// <param name="operations">Receives the operations, if any.</param>
+    /// <param name="news">Receives the slots that became at risk or are being invalidated.</param>
     public void Decide(
         ReplicationSlotTable table, Configuration? members, ISlotLog log, SlotPolicy policy, long now, long time, List<SlotOperation> operations, List<SlotStanding> news)
     {
@@ -151,8 +156,8 @@ public sealed class SlotKeeper
     }
 
     /// <summary>
-    /// Every member has a slot of its incarnation. One that was given up heals as soon as its replica gets on again within the limits, by pulling or with a new copy: by
-    /// a new slot, for an invalid one never becomes valid again.
+    /// Gives every member a slot for its incarnation. An invalidated slot never becomes valid again. It is replaced once its replica is
+    /// back within the limits, by pulling or by a resync.
     /// </summary>
     private void DecideMembers(ReplicationSlotTable table, Configuration members, ISlotLog log, SlotPolicy policy, List<SlotOperation> operations)
     {
@@ -189,7 +194,7 @@ public sealed class SlotKeeper
             operations.Add(SlotOperation.Drop(existing));
         }
 
-        // Raised to the lowest that everybody has kept (K2 of the table).
+        // The table raises this to the oldest record that every replica retains (K2 of the table).
         operations.Add(SlotOperation.CreateReplica(member.Node, member.Incarnation, restart));
     }
 
@@ -197,7 +202,7 @@ public sealed class SlotKeeper
     private SlotInvalidation Judge(ReplicationSlot newest, ISlotLog log, SlotPolicy policy, long now, long time, List<SlotStanding> news)
     {
         var heard = Of(newest);
-        // Nobody was idle while nobody led: a slot begins as one that has spoken.
+        // Time without a leader is not idle time, so a slot starts as active.
         if (heard.HasSpoken)
             heard.IdleSince = heard.SeenAt == 0 ? now : now - Math.Clamp(time - heard.SeenAt, 0, Math.Max(0, now - _decidedAt));
         heard.HasSpoken = false;

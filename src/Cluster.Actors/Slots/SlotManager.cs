@@ -8,9 +8,9 @@ using Cluster.Storage.Slots;
 namespace Cluster.Actors.Slots;
 
 /// <summary>
-/// The node's memory of replication slots: limits that an operator has set, which hold for every shard that this node leads, and what became of slots. The slots themselves are state of their shards;
-/// nothing here is needed to keep a promise, so a journal that fails costs settings and history, never log that somebody needs.
-/// What a crash leaves: what was answered is there again; events of the last second may be missing.
+/// Persists this node's slot history and the limits set by an operator, which apply to every shard it leads. The slots themselves are shard
+/// state, so a journal failure loses only settings and history, never retained log.
+/// After a crash, acknowledged settings are intact. Events of the last second may be missing.
 /// </summary>
 public sealed class SlotManager : ReceivePersistentActor, IWithTimers
 {

@@ -7,10 +7,10 @@ public sealed class SlotManagerClient(NodeContext node)
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
 
-    /// <summary>Null: it does not answer now.</summary>
+    /// <summary>Returns null if the manager does not reply.</summary>
     public Task<SlotSettings?> GetAsync() => AskAsync(GetSlotSettings.Instance);
 
-    /// <summary>Null: it is not known whether they are set; it may be repeated.</summary>
+    /// <summary>Returns null if the outcome is unknown. Safe to retry.</summary>
     public Task<SlotSettings?> SetAsync(SetSlotLimits limits) => AskAsync(limits);
 
     private async Task<SlotSettings?> AskAsync(object request)

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 
 namespace Cluster.Actors.Slots;
 
-// What the slot manager of a node is told and answers, local only; and what it persists.
+// The slot manager's local messages and persisted payloads.
 
 /// <summary>Persisted by <see cref="SlotSerializer"/>. Never a command: remoting decodes these without a proof of the secret.</summary>
 public interface ISlotPayload;
@@ -19,14 +19,17 @@ public enum SlotEventKind
     Dropped = 5,
 }
 
-/// <summary>What became of a slot while this node led its shard. Creations and drops of replicas' slots are not told: the shard does that by itself.</summary>
+/// <summary>A slot event seen while this node led the shard. The automatic creation and removal of replica slots is not recorded.</summary>
 /// <param name="At">µs since 1970.</param>
-/// <param name="Restart">The first LSN that it needed.</param>
-/// <param name="Bytes">Of log files that it held.</param>
-/// <param name="Cause">Of a loss.</param>
+/// <param name="Restart">The first LSN that the slot needed.</param>
+/// <param name="Bytes">The size of the log files that it retained.</param>
+/// <param name="Cause">Why it was lost, if it was.</param>
 public sealed record SlotEvent(long At, int Shard, string Slot, SlotEventKind Kind, long Restart, long Bytes, string Cause) : ISlotPayload;
 
-/// <summary>Limits of slots that have none of their own and are no replica's; they take the place of cluster.slots on this node. 0: none. Answered with <see cref="SlotSettings"/> once they are durable.</summary>
+/// <summary>
+/// Sets the default limits of archiver and consumer slots, overriding cluster.slots on this node; 0 means no limit. The reply is
+/// <see cref="SlotSettings"/>, once they are durable.
+/// </summary>
 public sealed record SetSlotLimits(long MaxRecords, long MaxBytes, long MaxIdleMicros);
 
 /// <summary>The event of a <see cref="SetSlotLimits"/>.</summary>
@@ -43,5 +46,5 @@ public sealed class GetSlotSettings
 public sealed record SlotSettings(SetSlotLimits Limits, ImmutableArray<SlotEvent> History);
 
 /// <summary>The manager's snapshot.</summary>
-/// <param name="IsSet">The limits were set, and hold whatever is configured.</param>
+/// <param name="IsSet">An operator set the limits, so they override the configuration.</param>
 public sealed record SlotManagerState(bool IsSet, SetSlotLimits Limits, ImmutableArray<SlotEvent> History) : ISlotPayload;

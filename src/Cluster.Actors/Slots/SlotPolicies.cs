@@ -1,6 +1,6 @@
 namespace Cluster.Actors.Slots;
 
-/// <summary>The node's policy for replication slots: read by all its shards, replaced by whoever changes the settings. Any thread.</summary>
+/// <summary>Holds the node's current slot policy, which all its shards read. Thread-safe.</summary>
 public sealed class SlotPolicies
 {
     private volatile SlotPolicy _current = SlotPolicy.Default;
@@ -11,7 +11,7 @@ public sealed class SlotPolicies
         set => _current = value;
     }
 
-    /// <param name="replicaBytes">Log that a shard keeps for its replicas; part of how it was opened.</param>
+    /// <param name="replicaBytes">The log that the shard retains for replicas, fixed when it was opened.</param>
     internal SlotPolicy For(long replicaBytes)
     {
         var current = _current;

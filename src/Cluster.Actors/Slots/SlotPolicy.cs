@@ -2,24 +2,24 @@ using Cluster.Storage.Slots;
 
 namespace Cluster.Actors.Slots;
 
-/// <summary>What a leader does about replication slots that hold much, or that nobody uses. Immutable: replaced as a whole. Limits of 0: none.</summary>
+/// <summary>The immutable retention and idle limits of replication slots. A limit of 0 means none.</summary>
 public sealed record SlotPolicy
 {
     public static readonly SlotPolicy Default = new();
 
-    /// <summary>Of slots of replicas (`cluster.wal-keep-bytes`): one that is away for longer needs a new copy.</summary>
+    /// <summary>The limits of replica slots (`cluster.wal-keep-bytes`). A replica that exceeds them needs a resync.</summary>
     public ReplicationSlotLimits Replicas { get; init; } = new(0, 1L << 30, 0);
 
-    /// <summary>Of all other slots, unless one has limits of its own.</summary>
+    /// <summary>The default limits of all other slots.</summary>
     public ReplicationSlotLimits Others { get; init; } = new(0, 16L << 30, 0);
 
-    /// <summary>A slot is at risk, and its alarm is given, from this part of a limit on, in percent.</summary>
+    /// <summary>The percentage of a limit at which a slot is at risk and raises an alarm.</summary>
     public int AtRiskPercent { get; init; } = 75;
 
     /// <summary>Advances that free no segment are recorded this often, µs.</summary>
     public long RecordMicros { get; init; } = 10_000_000;
 
-    /// <summary>A new leader judges by what is recorded only after this time without a word of a slot's holder, µs.</summary>
+    /// <summary>How long a new leader waits for a holder before it applies the limits to the recorded position.</summary>
     public long GraceMicros { get; init; } = 5_000_000;
 
     public ReplicationSlotLimits LimitsOf(ReplicationSlot slot)

@@ -1,7 +1,7 @@
 namespace Cluster.Actors.Slots;
 
-/// <summary>The replication slots of a shard as the replica of this node sees them, once per second while the shard is not parked.</summary>
-/// <param name="Leads">With what the leader knows beyond the records.</param>
+/// <summary>The local replica's view of a shard's slots, published every second unless the shard is parked.</summary>
+/// <param name="Leads">The report is the leader's and includes unlogged progress.</param>
 public sealed record SlotReport(bool Leads, IReadOnlyList<SlotStanding> Slots)
 {
     public static readonly SlotReport None = new(Leads: false, []);

@@ -3,31 +3,30 @@ using Cluster.Storage.Slots;
 
 namespace Cluster.Actors.Slots;
 
-/// <summary>How well what a replication slot needs is kept.</summary>
 public enum SlotState : byte
 {
-    /// <summary>What it needs is there and stays.</summary>
+    /// <summary>The slot's records are retained.</summary>
     Reserved = 0,
 
-    /// <summary>It comes near a limit; beyond it, it is given up.</summary>
+    /// <summary>The slot is near a limit, past which it is invalidated.</summary>
     AtRisk = 1,
 
-    /// <summary>Given up: it holds nothing.</summary>
+    /// <summary>The slot is invalidated and retains nothing.</summary>
     Lost = 2,
 }
 
-/// <summary>A slot at some moment, as one replica of the shard sees it.</summary>
-/// <param name="Slot">With the newest that is known of its progress, recorded or not.</param>
-/// <param name="RetainedBytes">Log files from its restart LSN on.</param>
-/// <param name="RecordsBeforeLoss">Until its limit; -1: it has none.</param>
-/// <param name="BytesBeforeLoss">Likewise.</param>
-/// <param name="IdleBeforeLoss">µs, likewise; -1 also while it holds nothing.</param>
+/// <summary>A slot's status as one replica sees it.</summary>
+/// <param name="Slot">The slot with its latest known progress, logged or not.</param>
+/// <param name="RetainedBytes">The size of the log files from its restart LSN.</param>
+/// <param name="RecordsBeforeLoss">Records left until the limit; -1 without a limit.</param>
+/// <param name="BytesBeforeLoss">Bytes left until the limit; -1 without a limit.</param>
+/// <param name="IdleBeforeLoss">µs left until the limit; -1 without a limit or while the slot retains nothing.</param>
 public sealed record SlotStanding(ReplicationSlot Slot, SlotState State, long RetainedBytes, long RecordsBeforeLoss, long BytesBeforeLoss, long IdleBeforeLoss)
 {
-    /// <summary>As a limit of the slot's own, where 0 means as configured: it is never given up for that.</summary>
+    /// <summary>Disables a per-slot limit, where 0 would mean the configured default.</summary>
     public const long NoLimit = long.MaxValue / 4;
 
-    /// <summary>The limit that it has passed; None: none.</summary>
+    /// <summary>The limit that the slot has exceeded, if any.</summary>
     public SlotInvalidation Passed { get; private init; }
 
     public static SlotStanding Of(ReplicationSlot slot, ISlotLog log, SlotPolicy policy, long time)

@@ -4,7 +4,9 @@ using Cluster.Storage.Slots;
 
 namespace Cluster.Actors.Slots;
 
-/// <summary>What has become of the slots of the shards that a node leads, since it looked last. A shard that it begins to lead is only noted. One thread.</summary>
+/// <summary>
+/// Detects slot events on the shards led here since the last sweep. A newly led shard only sets the baseline. Not thread-safe.
+/// </summary>
 internal sealed class SlotSweep(Guid self)
 {
     private readonly record struct Seen(Lsn Created, SlotState State, ReplicationSlotKind Kind, long Restart);

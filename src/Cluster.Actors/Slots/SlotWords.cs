@@ -2,7 +2,7 @@ using Cluster.Storage.Slots;
 
 namespace Cluster.Actors.Slots;
 
-/// <summary>The words for slots that all commands, documents and metrics use.</summary>
+/// <summary>The names of slot kinds and states in commands, JSON and metrics.</summary>
 public static class SlotWords
 {
     public static string Of(ReplicationSlotKind kind) => kind switch

@@ -2,7 +2,7 @@ using Cluster.Storage;
 
 namespace Cluster.Actors.Slots;
 
-/// <summary>The log of a store, as the keeper of its slots sees it. Of the store's owner.</summary>
+/// <summary>Adapts a store's log for slot management. Only the store's owner may use it.</summary>
 internal sealed class StoreSlotLog(ShardStore store) : ISlotLog
 {
     public Lsn First => store.FirstLsn;

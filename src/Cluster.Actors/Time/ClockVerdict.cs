@@ -1,14 +1,14 @@
 namespace Cluster.Actors.Time;
 
-/// <summary>What the other nodes' wall clocks say of this node's.</summary>
+/// <summary>How this node's wall clock compares with the other nodes'.</summary>
 public enum ClockVerdict : byte
 {
-    /// <summary>It agrees with a majority, or too few nodes are heard to say otherwise.</summary>
+    /// <summary>It agrees with a majority, or too few nodes are reachable to tell.</summary>
     Trusted = 0,
 
-    /// <summary>A majority of the nodes is heard, but no majority agrees.</summary>
+    /// <summary>A majority is reachable, but no majority agrees.</summary>
     Doubtful = 1,
 
-    /// <summary>A majority agrees on another time. The node hands over what it leads.</summary>
+    /// <summary>A majority agrees on another time. The node transfers its leaderships.</summary>
     Wrong = 2,
 }

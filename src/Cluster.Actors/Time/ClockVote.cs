@@ -32,7 +32,9 @@ internal sealed class ClockVote(long skewMax)
         return count;
     }
 
-    /// <summary>The own wall clock if a majority supports it, else the best measured clock that one supports, else null.</summary>
+    /// <summary>
+    /// The local wall clock if a majority supports it, else the most precisely measured clock with such support, else null.
+    /// </summary>
     public long? Winner(long own)
     {
         if (Supports(own)) return own;

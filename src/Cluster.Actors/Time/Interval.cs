@@ -13,6 +13,6 @@ internal readonly record struct Interval(long Low, long High)
 
     public long Nearest(long value) => Math.Clamp(value, Low, High);
 
-    /// <summary>How far the value is from the measured one at least.</summary>
+    /// <summary>The distance from the value to the interval.</summary>
     public long Distance(long value) => Math.Abs(Nearest(value) - value);
 }

@@ -59,7 +59,7 @@ public sealed class NodeClocks(HybridClock hybrid, long process)
 
     public bool IsWrong => _verdict == ClockVerdict.Wrong;
 
-    /// <summary>The own wall clock less the agreed time of day, µs.</summary>
+    /// <summary>The local wall clock minus the agreed time of day, µs.</summary>
     public long WallError => Volatile.Read(ref _wallError);
 
     /// <summary>The cluster's feature level allows clock records.</summary>
@@ -99,7 +99,7 @@ public sealed class NodeClocks(HybridClock hybrid, long process)
         }
     }
 
-    /// <summary>Takes up what an earlier process saved. Called before anything else.</summary>
+    /// <summary>Restores the state of an earlier process. Must be called first.</summary>
     public void Restore(ClockState saved, Guid boot)
     {
         lock (_lock)
@@ -182,7 +182,7 @@ public sealed class NodeClocks(HybridClock hybrid, long process)
         }
     }
 
-    /// <summary>The peer's wall clock less the own one, µs: the part that no delay explains.</summary>
+    /// <summary>The peer's wall clock minus the local one, beyond what network delay explains, µs.</summary>
     public long SkewOf(Guid node)
     {
         lock (_lock)
@@ -196,7 +196,7 @@ public sealed class NodeClocks(HybridClock hybrid, long process)
 
     private PeerClock PeerOf(Guid node) => _peers.TryGetValue(node, out var peer) ? peer : _peers[node] = new PeerClock();
 
-    /// <summary>The wall clock less the steady clock. Read again if the thread was interrupted between the two.</summary>
+    /// <summary>The wall clock minus the steady clock. It retries if the thread was preempted between the two reads.</summary>
     private Interval OwnWall()
     {
         for (int attempt = 0; ; attempt++)
@@ -260,7 +260,7 @@ public sealed class NodeClocks(HybridClock hybrid, long process)
             if (reading.Leaps.IsNewerThan(leaps)) leaps = reading.Leaps;
             remembered = Math.Max(remembered, reading.Time);
             if (!reading.IsAgreed) continue;
-            // The own wall clock is the better estimate, unless the measurement rules it out.
+            // The local wall clock is the better estimate, unless the measurement rules it out.
             var measured = peer.Time(now);
             hybrid.Set(measured.Distance(own - leaps.Sum) == 0 ? own - leaps.Sum : measured.Middle, leaps);
             _agreed = true;

@@ -13,7 +13,7 @@ internal sealed class PeerClock
     /// <summary>A reading counts for this long.</summary>
     public const long FreshMicros = 10_000_000;
 
-    /// <summary>A longer round trip says too little.</summary>
+    /// <summary>A longer round trip is too imprecise to use.</summary>
     private const long WidthMax = 5_000_000;
 
     /// <summary>The longest delay assumed for a build that sends no readings.</summary>
@@ -22,10 +22,9 @@ internal sealed class PeerClock
     /// <summary>The rates of two steady clocks differ by less than one part in this many.</summary>
     private const long DriftParts = 20;
 
-    /// <summary>Its steady clock less ours, as of <see cref="HeardAt"/>.</summary>
+    /// <summary>The peer's steady clock minus the local one, as of <see cref="HeardAt"/>.</summary>
     private Interval? _steady;
 
-    /// <summary>The newest.</summary>
     public ClockReading? Reading { get; private set; }
 
     public bool IsMeasured => _steady is not null;
@@ -35,14 +34,14 @@ internal sealed class PeerClock
 
     public long HeardAt { get; private set; }
 
-    /// <summary>The best estimate of its wall clock. Only while it is fresh, like all that follows.</summary>
+    /// <summary>The best estimate of the peer's wall clock. Like the members below, valid only while the reading is fresh.</summary>
     public long WallEstimate => (IsOlderBuild ? _steady!.Value.Low : _steady!.Value.Middle) + Reading!.Wall - Reading.Steady;
 
     public Interval Wall(long now) => Steady(now) + (Reading!.Wall - Reading.Steady);
 
     public Interval Time(long now) => Steady(now) + (Reading!.Time - Reading.Steady);
 
-    /// <summary>A reading that waited on its way is as old as when it was taken.</summary>
+    /// <summary>A reading's age counts from when it was taken, not from its arrival.</summary>
     public bool IsFresh(long now) =>
         _steady is { Width: <= WidthMax } steady && now - Math.Min(HeardAt, Reading!.Steady - steady.Low) <= FreshMicros;
 
@@ -58,7 +57,7 @@ internal sealed class PeerClock
         var measured = new Interval(reading.Steady - now, reading.Steady - Math.Min(now, takenAfter));
         var known = _steady ?? measured;
         var both = new Interval(Math.Max(known.Low, measured.Low), Math.Min(known.High, measured.High));
-        // They exclude each other if a steady clock has stood still, as in a paused virtual machine.
+        // The intervals are disjoint if a steady clock stopped, as in a paused virtual machine.
         _steady = both.Width >= 0 ? both : measured;
     }
 

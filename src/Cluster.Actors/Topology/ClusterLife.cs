@@ -4,32 +4,36 @@ using Cluster.Actors.Wire;
 
 namespace Cluster.Actors.Topology;
 
-/// <summary>What is asked of a node, beyond being there. On disk and on the wire: append only.</summary>
+/// <summary>A node's administrative state. The values are on disk and on the wire: append only.</summary>
 public enum NodeDuty : byte
 {
     Serving = 0,
 
-    /// <summary>It is to be empty (`CLUSTER DRAIN`).</summary>
+    /// <summary>Its replicas are being moved away (`CLUSTER DRAIN`).</summary>
     Draining = 1,
 
-    /// <summary>An operator has given it up (`CLUSTER REPLACE`), or a newcomer lives at its address: its replicas are made anew without waiting. It ends when the node is heard again.</summary>
+    /// <summary>
+    /// Set by `CLUSTER REPLACE`, or when a new node takes its address. Its replicas are re-created immediately. Cleared if it returns.
+    /// </summary>
     GivenUp = 2,
 }
 
-/// <summary>A node that does not simply serve. <paramref name="AwaySince"/>: when it fell silent, in cluster time, µs; 0: it is here.</summary>
+/// <summary>
+/// Marks a node that is not serving normally. <paramref name="AwaySince"/> is when it became unreachable (cluster time, µs), or 0.
+/// </summary>
 public sealed record NodeMark(Guid Node, NodeDuty Duty, long AwaySince);
 
 /// <summary>
-/// What has happened to a cluster since its birth, as part of its topology. Null there as long as nothing has; older programs read such a topology.
+/// The part of the topology that records changes since bootstrap. It is null until the first change, so older builds can read the topology.
 /// Invariants:
-/// L1 the births never change: what a shard's log begins with, until it has a configuration record, is the placement of its birth and not today's.
-/// L2 a node that has left is in none of the topology's lists, and its id is never listed again.
+/// L1 The initial voters never change. They, not the current placement, apply until a shard's log has a configuration record.
+/// L2 A removed node is in none of the topology's lists, and its id is never listed again.
 /// </summary>
-/// <param name="MetaBirth">The first voters of the meta shard.</param>
-/// <param name="Births">The first voters of each data shard.</param>
-/// <param name="Marks">At most one per node; none for one that serves and is here.</param>
-/// <param name="Left">Nodes that have left for good.</param>
-/// <param name="Pinned">Shards whose replicas an operator has placed: the planner leaves them there.</param>
+/// <param name="MetaBirth">The initial voters of the meta shard.</param>
+/// <param name="Births">The initial voters of each data shard.</param>
+/// <param name="Marks">At most one per node; none for a reachable, serving node.</param>
+/// <param name="Left">Permanently removed nodes.</param>
+/// <param name="Pinned">Manually placed shards, which the planner does not move.</param>
 public sealed record ClusterLife(
     ImmutableArray<Guid> MetaBirth,
     ImmutableArray<ImmutableArray<Guid>> Births,

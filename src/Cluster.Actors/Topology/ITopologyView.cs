@@ -3,7 +3,7 @@ using Cluster.Actors.Shards;
 
 namespace Cluster.Actors.Topology;
 
-/// <summary>How a node stands, as this node sees it. Advice for people and clients: no quorum depends on it.</summary>
+/// <summary>A node's status as seen from this node. It is informational: no quorum depends on it.</summary>
 public enum NodeStatus
 {
     Joining,
@@ -16,7 +16,7 @@ public enum NodeStatus
 /// <summary>A node with its status. Texts as in the topology: <c>Remote</c> a full Akka address, <c>Resp</c> and <c>Http</c> host:port.</summary>
 public sealed record NodeView(Guid Id, string Name, string Remote, string Resp, string Http, string Region, NodeStatus Status)
 {
-    /// <summary>At which it can run; null: it was not heard lately.</summary>
+    /// <summary>The feature levels that it supports; null if it is unreachable.</summary>
     public FeatureRange? Levels { get; init; }
 }
 
@@ -26,7 +26,9 @@ public sealed record ShardView(int Shard, long Term, Guid? Leader, long CommitLs
 /// <summary>The cluster at one moment, immutable. <c>Shards</c> is ordered by shard number and starts with shard 0.</summary>
 public sealed record TopologyView(long Epoch, ImmutableArray<NodeView> Nodes, ImmutableArray<ShardView> Shards)
 {
-    /// <summary>The cluster's feature level, and the one that every node has to be able to run at: above it while it is being raised.</summary>
+    /// <summary>
+    /// The cluster's feature level. <see cref="RequiredLevel"/>, which every node must support, is higher during a raise.
+    /// </summary>
     public int Level { get; init; }
 
     public int RequiredLevel { get; init; }

@@ -5,16 +5,17 @@ namespace Cluster.Actors.Topology;
 
 // Between the meta shard's actor and the node's topology actor. Local only.
 
-/// <summary>To the meta shard's actor: tell <see cref="Subscriber"/> the newest committed Topology record at once, and each one that commits.</summary>
+/// <summary>
+/// Asks the meta shard's actor to send <see cref="Subscriber"/> the latest committed Topology record and every later one.
+/// </summary>
 public sealed record SubscribeTopology(IActorRef Subscriber);
 
-/// <summary>A Topology record is committed and visible on this node. Told in LSN order.</summary>
+/// <summary>A Topology record is committed and visible on this node. Sent in LSN order.</summary>
 public sealed record TopologyRecordCommitted(Lsn Lsn, ReadOnlyMemory<byte> Payload);
 
 /// <summary>
-/// To the meta shard's actor: append this as a Topology record, if this node leads and the newest Topology record (committed
-/// or not) is the one at <see cref="After"/> (none: there must be none), so that two proposals never overwrite one another unseen. Answered
-/// with <see cref="TopologyProposed"/>.
+/// A compare-and-swap on the topology. The meta shard's leader appends the record only if its last Topology record, committed or not, is at
+/// <see cref="After"/> (none: there must be none). The reply is <see cref="TopologyProposed"/>.
 /// </summary>
 public sealed record ProposeTopology(Lsn After, ReadOnlyMemory<byte> Payload, object Tag);
 

@@ -14,7 +14,7 @@ namespace Cluster.Actors.Topology;
 /// <param name="Region">May be empty.</param>
 public sealed record NodeEntry(Guid Id, string Name, string Remote, string Resp, string Http, string Region)
 {
-    /// <summary>Of a node that was made by a restore and has not run yet: nobody is there. It announces its own when it runs.</summary>
+    /// <summary>The placeholder address of a restored node that has not started yet. It announces the real one when it starts.</summary>
     public const string NoAddress = "akka.tcp://cluster@not-started-yet:1";
 
     /// <summary>The name under which an entry is listed once a newcomer has taken its name.</summary>

@@ -2,10 +2,10 @@ using System.Collections.Immutable;
 
 namespace Cluster.Actors.Topology;
 
-/// <summary>The regions of a topology as numbers, as the replication core wants them.</summary>
+/// <summary>Maps a topology's regions to the numbers that the replication core uses.</summary>
 public static class NodeRegions
 {
-    /// <summary>The core tells no more regions apart; nodes of further ones count as in none.</summary>
+    /// <summary>The core's limit. Nodes in further regions count as having no region.</summary>
     private const int RegionsMax = 64;
 
     /// <summary>Numbers from 0 in the order of the names; nodes that name no region are not listed.</summary>

@@ -3,26 +3,27 @@ using Cluster.Actors.Shards;
 
 namespace Cluster.Actors.Topology;
 
-/// <summary>What a node has and what is asked of it.</summary>
-/// <param name="Away">Since when it has been silent, µs since 1970; 0: it is here.</param>
+/// <summary>A node's load and administrative state.</summary>
+/// <param name="Away">When it became unreachable, µs since 1970; 0 if it is reachable.</param>
 /// <param name="Replicas">
-/// That it has or is to have, the meta shard's included. If none is known, the shards without a leader: it may hold any of them.
+/// Its actual and planned replicas, including the meta shard. If none is known, the number of leaderless shards, since it may hold any of
+/// them.
 /// </param>
-/// <param name="Leaders">Data shards that it leads.</param>
+/// <param name="Leaders">The data shards that it leads.</param>
 public sealed record NodePlacement(Guid Node, NodeDuty Duty, long Away, int Replicas, int Leaders)
 {
-    /// <summary>By this node, lately. Without a majority nobody can record since when a node is away.</summary>
+    /// <summary>Whether it recently reported to this node. Without a majority, <see cref="Away"/> cannot be recorded.</summary>
     public bool IsHeard { get; init; } = true;
 }
 
-/// <summary>How the replicas lie, and how far that is from what is wanted.</summary>
-/// <param name="Moving">Shards whose replicas are not yet where the topology wants them.</param>
-/// <param name="Leaderless">Shards that nobody leads, as far as this node has heard: nothing can move there.</param>
+/// <summary>The current placement and its distance from the desired one.</summary>
+/// <param name="Moving">Shards whose replicas differ from the desired placement.</param>
+/// <param name="Leaderless">Shards without a known leader, which cannot move.</param>
 public sealed record PlacementView(ImmutableArray<NodePlacement> Nodes, int Moving, int Leaderless)
 {
     public static readonly PlacementView Empty = new([], 0, 0);
 
-    /// <param name="isHeard">Whether this node has heard that one lately: who is silent leads nothing, as far as it knows.</param>
+    /// <param name="isHeard">Whether a node is reachable. An unreachable node is assumed to lead nothing.</param>
     public static PlacementView Of(TopologyContent content, ShardMembersMap members, Func<Guid, bool> isHeard)
     {
         int moving = 0;

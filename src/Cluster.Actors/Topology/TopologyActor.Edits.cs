@@ -4,9 +4,9 @@ using Cluster.Actors.Membership;
 
 namespace Cluster.Actors.Topology;
 
-// How the node that leads the meta shard changes the topology: edits wait, are applied one after the other to the newest committed content, and go into the log as one
-// record. Invariant T2 makes that safe: a record names the one that it builds on, so an edit never overwrites what it has not seen. What a lost leadership leaves
-// undecided its asker hears as "try again", and every edit may be repeated.
+// Topology edits on the meta shard's leader. Queued edits are applied in order to the latest committed topology and logged as one record.
+// The record names its predecessor (T2), so no unseen change is overwritten. If leadership is lost, callers get TRYAGAIN. Every edit is
+// idempotent.
 public sealed partial class TopologyActor
 {
     private const long SweepMicros = 1_000_000;
@@ -16,8 +16,8 @@ public sealed partial class TopologyActor
     private bool _proposing;
     private long _sweptAt;
 
-    /// <param name="Change">From a content to the next; null: nothing to do. An error changes nothing.</param>
-    /// <param name="Done">Called once, with an empty text if the topology says it now, committed.</param>
+    /// <param name="Change">Returns the next topology, null for no change, or an error.</param>
+    /// <param name="Done">Called once, with an error or, after the commit, an empty string.</param>
     private sealed record PendingEdit(Func<TopologyContent, (string Error, TopologyContent? Changed)> Change, Action<string> Done);
 
     private void Edit(Func<TopologyContent, (string Error, TopologyContent? Changed)> change, Action<string> done)
@@ -84,7 +84,7 @@ public sealed partial class TopologyActor
         NextRecord();
     }
 
-    /// <summary>Nodes with a replica of the meta shard hear of it from the log; the others would only when somebody asks them how they are.</summary>
+    /// <summary>Pushes the topology to nodes without a meta replica. They would otherwise learn it only at their next contact.</summary>
     private void PushToOthers()
     {
         var members = _node.Members[Shards.ShardId.Meta];

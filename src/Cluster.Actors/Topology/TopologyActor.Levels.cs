@@ -4,21 +4,21 @@ using Cluster.Actors.Membership;
 
 namespace Cluster.Actors.Topology;
 
-// How the cluster is raised to a higher feature level (Levels/DESIGN.md): an order makes the next level required, each node stores that and reports it, and whoever leads the meta shard by then makes it
-// the level.
+// Raising the feature level (Levels/DESIGN.md): a request makes the next level required, each node stores and reports that, and the meta
+// shard's current leader then enables it.
 public sealed partial class TopologyActor
 {
     /// <summary>What the topology on this node's disk requires.</summary>
     private int _storedLevel;
 
-    /// <summary>Of a node that was heard lately.</summary>
+    /// <summary>Null unless the node is reachable.</summary>
     private NodeLevels? LevelsOf(Guid node) => _sweep.IsHere(_node.Members, node, _clock.Now) ? _node.Members.LevelsOf(node) : null;
 
     private void OnStored(TopologyStored message)
     {
         if (message.RequiredLevel <= _storedLevel) return;
         _storedLevel = message.RequiredLevel;
-        // At once: the raise waits for the last node.
+        // Report immediately, because the raise waits for the last node.
         _reportedAt = long.MinValue / 2;
         TellReport(_clock.Now);
         GoOnRaising();
@@ -32,12 +32,12 @@ public sealed partial class TopologyActor
 
     private void GoOnRaising()
     {
-        // What was stored once stays stored: this does not ask who is here.
+        // A stored level is permanent, so reachability does not matter here.
         if (_content.IsBeingRaised && _node.LeadsMeta && !_proposing && LevelRules.Finish(_content, _node.Members.LevelsOf) is not null)
             Edit(content => ("", LevelRules.Finish(content, _node.Members.LevelsOf)), static _ => { });
     }
 
-    /// <summary>The one raise without an order: timestamps stay wrong after a clock incident until leaders may write clock records.</summary>
+    /// <summary>The only automatic raise: after a clock incident, timestamps stay wrong until leaders may write clock records.</summary>
     private void RaiseForClockRecords()
     {
         if (_content.RequiredLevel >= FeatureLevels.ClockRecords || _proposing || _edits.Count > 0 || !_node.Clocks.RecordsNeeded) return;

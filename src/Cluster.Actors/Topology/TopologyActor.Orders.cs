@@ -5,7 +5,7 @@ using Cluster.Actors.Shards;
 
 namespace Cluster.Actors.Topology;
 
-// Orders to the cluster: taken from the clients of this node, carried to whoever leads the meta shard, and repeated until he has answered or the time is over.
+// Forwards this node's administrative requests to the meta shard's leader, and retries until a reply or the timeout.
 public sealed partial class TopologyActor
 {
     private const long RepeatOrderMicros = 1_000_000;
@@ -13,7 +13,7 @@ public sealed partial class TopologyActor
     private readonly Dictionary<long, GivenOrder> _orders = [];
     private Action? _ordersWake;
 
-    /// <summary>Begins at random, so that a late answer to an earlier actor matches no order of this one.</summary>
+    /// <summary>Starts at a random value, so that a late reply to an earlier actor matches no request.</summary>
     private long _nextOrder = Random.Shared.NextInt64(long.MaxValue / 2);
 
     private sealed class GivenOrder(CommandBatch batch, ClusterOrder order, long givenAt)
@@ -26,7 +26,7 @@ public sealed partial class TopologyActor
 
         public long SentAt { get; set; } = long.MinValue / 2;
 
-        /// <summary>What it waits for, if somebody has taken it.</summary>
+        /// <summary>The leader's last retryable reply, if any.</summary>
         public string? Waits { get; set; }
     }
 
@@ -41,7 +41,7 @@ public sealed partial class TopologyActor
     private void EndOrders()
     {
         if (_ordersWake is not null) _node.Shards?.Router.QueueOf(ShardId.Meta).Detach(_ordersWake);
-        // It may have been followed; it is harmless to give it again.
+        // The request may have been applied, but is safe to repeat.
         foreach (var given in _orders.Values) Answer(given.Batch, "TRYAGAIN the node is stopping: give the order at another one");
         _orders.Clear();
     }
@@ -96,7 +96,8 @@ public sealed partial class TopologyActor
     private void OnOrderDone(ClusterOrderDone done)
     {
         if (!_orders.TryGetValue(done.Number, out var given)) return;
-        // Who leads moves, and a raise or a report takes a moment: it is asked again, until the time is over.
+        // Leader changes, raises and missing reports are transient, so retry until the timeout. These texts come from other builds too and
+        // must not change.
         if (done.Error == MetaMoved) return;
         if (done.Error.StartsWith(LevelRules.UnderWay, StringComparison.Ordinal)
             || done.Error.StartsWith(OrderRules.Unconfirmed, StringComparison.Ordinal))

@@ -5,7 +5,7 @@ using Cluster.Actors.Shards;
 
 namespace Cluster.Actors.Topology;
 
-// What the nodes tell each other of the shards that they lead (NodeReport).
+// The exchange of NodeReport messages.
 public sealed partial class TopologyActor
 {
     private const long ReportMicros = 1_000_000;
@@ -38,7 +38,7 @@ public sealed partial class TopologyActor
         if (report.Epoch < _content.Epoch && _node.LeadsMeta && !_node.Members[ShardId.Meta].Voters.Contains(report.Node)) Push(node);
     }
 
-    /// <summary>A node without a replica hears from nobody else whom to forward to.</summary>
+    /// <summary>Reports are the only way for a node without a replica to learn the leader.</summary>
     private void OnMembersChanged(int shard, ShardMembers members)
     {
         if (members.Leader is { } leader && _node.Shards?.Directory[shard].HasLocalReplica == false)

@@ -14,11 +14,13 @@ namespace Cluster.Actors.Topology;
 using AkkaCluster = Akka.Cluster.Cluster;
 
 /// <summary>
-/// The node's view of the cluster: takes contents from the meta shard (or, without a replica of it, from peers), adds how the nodes
-/// stand in the Akka cluster, and publishes immutable snapshots: to the context, to the links and on the event stream. On the node that leads the
-/// meta shard it also turns announcements, orders and the planner's moves into contents. Path: /user/node/topology.
-/// Invariants: T1 a content is taken up only if its epoch is newer. T2 a proposal builds on the newest committed record and
-/// names it, so it fails rather than overwrite what it has not seen. A restart keeps only the published content.
+/// Maintains the node's view of the cluster (/user/node/topology). It takes topologies from the meta shard or from peers, adds the Akka
+/// member status, and publishes immutable snapshots to the context, the links and the event stream. On the meta shard's leader it also
+/// applies announcements, administrative requests and the planner's moves.
+/// Invariants:
+/// T1 A topology is adopted only if its epoch is newer.
+/// T2 A proposal names the latest committed record, so it fails rather than overwrite an unseen change.
+/// A restart keeps only the published topology.
 /// </summary>
 public sealed partial class TopologyActor : ReceiveActor, IWithTimers
 {
@@ -26,7 +28,7 @@ public sealed partial class TopologyActor : ReceiveActor, IWithTimers
 
     private static readonly TimeSpan TickInterval = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>Between two ticks; far above their interval.</summary>
+    /// <summary>A gap this long between ticks means that this process was paused.</summary>
     private const long HeldUpMicros = 1_500_000;
 
     private readonly NodeContext _node;
@@ -36,12 +38,12 @@ public sealed partial class TopologyActor : ReceiveActor, IWithTimers
     private TopologyContent _content;
     private Lsn _recordLsn = Lsn.None;
 
-    /// <summary>The newest record is of before an unsafe recovery, whose topology was agreed upon outside of the log.</summary>
+    /// <summary>The latest record predates an unsafe recovery, whose topology was decided outside the log.</summary>
     private bool _recordIsOutdated;
     private long _version;
     private long _tickedAt;
 
-    /// <summary>By this actor: the shards of a rebuilt ActorSystem have not heard earlier ones.</summary>
+    /// <summary>The last snapshot from this actor. The shards of a rebuilt ActorSystem have not seen earlier ones.</summary>
     private TopologySnapshot? _published;
 
     public TopologyActor(NodeContext node, TopologyContent content, NodePeers peers, IActorRef gate, IActorRef contact)
@@ -104,13 +106,13 @@ public sealed partial class TopologyActor : ReceiveActor, IWithTimers
         TellReport(now);
         RepeatOrders(now);
         StoreLevel();
-        // Who was held up himself must not judge the others' silence: what they said meanwhile lies behind this tick.
+        // After a local pause, do not mark others unreachable: their reports are queued behind this tick.
         bool wasHeldUp = now - _tickedAt > HeldUpMicros;
         _tickedAt = now;
         if (!_node.LeadsMeta || wasHeldUp) _sweep.Rest();
         if (!_node.LeadsMeta) return;
 
-        // The first content of a cluster was agreed upon outside of the log: its first leader records it.
+        // The first topology is agreed outside the log, so the first leader logs it.
         if (_recordLsn == Lsn.None || _recordIsOutdated) Record(_content, []);
         else if (now - _sweptAt >= SweepMicros) Sweep(now);
         RaiseForClockRecords();

@@ -4,13 +4,13 @@ using Cluster.Actors.Topology.Placement;
 
 namespace Cluster.Actors.Topology;
 
-// How a topology changes: each change gives a whole new content with the next epoch, or null if it changes nothing.
+// Each change returns a new topology with the next epoch, or null if nothing changes.
 public sealed partial record TopologyContent
 {
-    /// <summary>Who is to have a replica of the shard, first who is to lead it.</summary>
+    /// <summary>The shard's desired nodes, preferred leader first.</summary>
     public ImmutableArray<Guid> PlacementOf(int shard) => shard == ShardId.Meta ? MetaVoters : Placements[shard];
 
-    /// <summary>Who had one when the cluster was born.</summary>
+    /// <summary>The shard's voters at bootstrap.</summary>
     public ImmutableArray<Guid> BirthOf(int shard) => Life?.BirthOf(shard) ?? PlacementOf(shard);
 
     public NodeMark MarkOf(Guid node) => Life?.MarkOf(node) ?? new NodeMark(node, NodeDuty.Serving, 0);
@@ -20,9 +20,8 @@ public sealed partial record TopologyContent
     public bool IsPinned(int shard) => Life?.Pinned.Contains(shard) == true;
 
     /// <summary>
-    /// The content after a node announced itself. A newcomer takes over the name of another
-    /// entry: the caller has refused the announcement beforehand if that entry is of a live node (M2). One that lives at that entry's address as well
-    /// has come in its place: the data folder was lost or emptied, and what it held is made anew at once.
+    /// Applies a node's announcement. A new node may take another entry's name; the caller has checked that its holder is not live (M2). If
+    /// it also has that entry's address, the old data folder is considered lost, and its replicas are re-created immediately.
     /// </summary>
     public TopologyContent? WithAnnounced(NodeEntry announced)
     {
@@ -69,7 +68,7 @@ public sealed partial record TopologyContent
 
     public TopologyContent? WithReplicas(int replicas) => replicas == Replicas ? null : this with { Epoch = Epoch + 1, Replicas = replicas };
 
-    /// <summary>Without the node, for good. The caller has made sure that it holds nothing.</summary>
+    /// <summary>Permanently removes a node. The caller has checked that it holds no replicas.</summary>
     public TopologyContent? WithoutNode(Guid node)
     {
         if (Find(node) is null) return null;

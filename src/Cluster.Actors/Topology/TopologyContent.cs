@@ -5,24 +5,24 @@ using Cluster.Actors.Wire;
 namespace Cluster.Actors.Topology;
 
 /// <summary>
-/// What the meta shard holds: the payload of a Topology record, whole. Immutable; a change is a new content with the next
-/// epoch. Leadership is not part of it: that is soft state of the shards.
+/// The immutable payload of a Topology record in the meta shard. A change creates a new one with the next epoch. Leadership is soft state
+/// of the shards and is not included.
 /// Invariants:
-/// I1 node ids are unique, and so are names.
-/// I2 every placement and the meta voters name known nodes; a placement has at least one node.
-/// I3 cluster id and shard count never change once committed; the recovery generation only by an unsafe recovery.
-/// I4 the levels never fall, and the required one is never below the other (Levels/DESIGN.md).
+/// I1 Node ids and names are unique.
+/// I2 The placements and the meta voters contain only known nodes. No placement is empty.
+/// I3 The cluster id and shard count never change. Only an unsafe recovery changes the recovery generation.
+/// I4 Levels never fall, and the required level is never below the level in use (Levels/DESIGN.md).
 /// </summary>
 /// <param name="ClusterId">Never empty.</param>
-/// <param name="Epoch">Counts the contents, from 1; a consumer refuses one that is not newer than its own.</param>
-/// <param name="Replicas">The wish; a placement has min(replicas, nodes).</param>
-/// <param name="MetaVoters">Replicas of the meta shard: 1, 3 or 5.</param>
-/// <param name="Placements">By shard number: the nodes that hold a replica, first the preferred leader.</param>
-/// <param name="RecoveryGeneration">How many unsafe recoveries the cluster has been through.</param>
-/// <param name="Recovery">The last of them; empty without one.</param>
-/// <param name="Life">What has happened since the birth; null: nothing but nodes that joined.</param>
-/// <param name="Level">Of <see cref="FeatureLevels"/>: what nodes may write and say.</param>
-/// <param name="RequiredLevel">At which a node has to be able to run; above <paramref name="Level"/> while that is being raised.</param>
+/// <param name="Epoch">The version, from 1. Consumers reject one that is not newer than theirs.</param>
+/// <param name="Replicas">The desired count. A placement has min(replicas, nodes).</param>
+/// <param name="MetaVoters">The meta shard's 1, 3 or 5 replicas.</param>
+/// <param name="Placements">Each shard's nodes, preferred leader first.</param>
+/// <param name="RecoveryGeneration">The number of unsafe recoveries so far.</param>
+/// <param name="Recovery">The id of the last unsafe recovery, or empty.</param>
+/// <param name="Life">Changes since bootstrap; null if nodes have only joined.</param>
+/// <param name="Level">The entry of <see cref="FeatureLevels"/> that nodes may use.</param>
+/// <param name="RequiredLevel">The level that nodes must support. It exceeds <paramref name="Level"/> during a raise.</param>
 public sealed partial record TopologyContent(
     Guid ClusterId,
     long Epoch,
@@ -36,15 +36,15 @@ public sealed partial record TopologyContent(
     int Level = FeatureLevels.First,
     int RequiredLevel = FeatureLevels.First)
 {
-    /// <summary>Without an unsafe recovery and without <see cref="Life"/>; such contents are written as before, so that older nodes read them.</summary>
+    /// <summary>Used when there is no unsafe recovery and no <see cref="Life"/>, so that older nodes can read it.</summary>
     private const byte FirstFormat = 1;
 
     private const byte RecoveredFormat = 2;
 
-    /// <summary>As after a recovery, generation 0 included, and with <see cref="Life"/>.</summary>
+    /// <summary>The recovery fields, even for generation 0, plus <see cref="Life"/>.</summary>
     private const byte LifeFormat = 3;
 
-    /// <summary>With all of that and the levels. Written only where every node reads it: from <see cref="FeatureLevels.NamedInTopology"/> on.</summary>
+    /// <summary>Adds the levels. Written only from <see cref="FeatureLevels.NamedInTopology"/> on, when every node can read it.</summary>
     private const byte LevelFormat = 4;
 
     public int ShardCount => Placements.Length;
@@ -54,18 +54,16 @@ public sealed partial record TopologyContent(
     public bool IsBeingRaised => RequiredLevel > Level;
 
     /// <summary>
-    /// Epochs are compared within one lineage only: what was given up may have counted on. A content that has passed through a build which does not know levels comes without them: it is
-    /// not taken for news where they are known (I4), and gives way to the same content with them.
+    /// Compares epochs within one lineage only, because given-up nodes may have continued counting. A build that predates levels strips
+    /// them from a topology. Such a copy never replaces one with levels (I4), and is replaced by the same epoch with levels.
     /// </summary>
     public bool IsNewerThan(TopologyContent other) =>
         Lineage == other.Lineage && RequiredLevel >= other.RequiredLevel && (Epoch > other.Epoch || (Epoch == other.Epoch && RequiredLevel > other.RequiredLevel));
 
-    /// <summary>The first topology of a cluster: replicas and preferred leaders spread evenly over the nodes, in the order of their ids.</summary>
-    /// <param name="clusterId">New.</param>
-    /// <param name="shards">For ever.</param>
-    /// <param name="replicas">The wish.</param>
-    /// <param name="nodes">All of them.</param>
-    /// <param name="level">At which all of them can run.</param>
+    /// <summary>
+    /// Creates a cluster's first topology, spreading replicas and preferred leaders evenly over the nodes in id order. The shard count is
+    /// permanent. All nodes must support <paramref name="level"/>.
+    /// </summary>
     public static TopologyContent Initial(Guid clusterId, int shards, int replicas, IEnumerable<NodeEntry> nodes, int level = FeatureLevels.First)
     {
         var ordered = nodes.OrderBy(n => n.Id).ToImmutableArray();

@@ -10,13 +10,13 @@ public sealed record TopologySnapshot(long Version, TopologyContent Content, Imm
     /// <summary>The cluster's own count of its topologies; equal on all nodes that hold the same content.</summary>
     public long Epoch => Content.Epoch;
 
-    /// <summary>At which each node can run, in the same order; null where it was not heard lately.</summary>
+    /// <summary>Each node's supported levels, in the same order; null if it is unreachable.</summary>
     public ImmutableArray<FeatureRange?> Levels { get; init; } = [];
 
     /// <summary>Made once for all shards of the node.</summary>
     public IReadOnlyDictionary<Guid, int> Regions { get; } = NodeRegions.Of(Content.Nodes);
 
-    /// <summary>Whether that node was heard lately.</summary>
+    /// <summary>Whether the node has reported recently.</summary>
     public bool Hears(Guid node)
     {
         for (int i = 0; i < Content.Nodes.Length; i++)

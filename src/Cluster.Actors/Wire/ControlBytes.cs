@@ -4,22 +4,23 @@ using System.Runtime.CompilerServices;
 namespace Cluster.Actors.Wire;
 
 /// <summary>
-/// A control message as Hyperion reads it, which believes every length that it finds and nests as deep as it is told. Here a message from a stranger
-/// costs no more memory than its own size allows, and never the process.
+/// Guards Hyperion's input, because Hyperion trusts every length and nests without limit. An untrusted message can use memory only in
+/// proportion to its size, and cannot crash the process.
 /// Invariants:
-/// I1 the lengths of a message together are at most its bytes: each element, and each byte of a text or a name, has a byte of its own.
-/// I2 nothing is read behind the end, and nothing nests deeper than a part of the stack.
-/// A length is what is read as four bytes at once. <see cref="ControlFields"/> hold only one other thing of that size, a text whose length was one byte.
+/// I1 A message's lengths sum to at most its size, since every element and character takes at least one byte.
+/// I2 Nothing is read past the end, and nesting uses only a bounded part of the stack.
+/// Any four-byte read is treated as a length. The only other such read in <see cref="ControlFields"/> is a string with a one-byte length.
 /// </summary>
 internal sealed class ControlBytes(byte[] bytes) : MemoryStream(bytes, 0, bytes.Length, writable: false, publiclyVisible: true)
 {
     private const int LengthBytes = 4;
 
-    // Of Hyperion's marks: an array whose elements bear none, and a type with the names of its fields. We write no such type.
+    // Hyperion's tags for an array of untagged elements and for a type with field names. The latter is never written here.
     private const int PlainArray = 252;
     private const int VersionedType = 251;
 
-    // About a hundred levels; our deepest message takes 6 KiB. What is left of the stack is no measure: each level catches an error of the next and throws its own, with the texts of all.
+    // About 100 levels; the deepest real message needs 6 KiB. The free stack is not a safe limit, because each level catches and rethrows
+    // errors with all inner messages.
     private const int StackBytesMax = 32 * 1024;
 
     private readonly nint _stack = StackPointer();

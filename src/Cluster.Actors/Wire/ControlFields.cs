@@ -1,9 +1,9 @@
 namespace Cluster.Actors.Wire;
 
 /// <summary>
-/// What the serializer below sees of a record: the names of its fields and their values. A value is null, a boolean, a
-/// number (<see cref="long"/>), a text, a <see cref="Guid"/>, again such fields, or an array of Guids or of values. So what an older or
-/// newer version of a record lacks or adds is seen here, and nothing else can be in a message.
+/// A record as the underlying serializer sees it: field names and values. A value is null, a boolean, a <see cref="long"/>, a string, a
+/// <see cref="Guid"/>, nested fields, or an array of Guids or values. This exposes fields that another version adds or lacks, and excludes
+/// all other types.
 /// </summary>
 public sealed class ControlFields(string[] names, object?[] values)
 {

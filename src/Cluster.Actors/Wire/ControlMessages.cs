@@ -6,8 +6,8 @@ using Cluster.Actors.Topology;
 namespace Cluster.Actors.Wire;
 
 /// <summary>
-/// The one table of control messages: name on the wire and type. Append only. A field may be added to a message if it has a
-/// default: older nodes leave it out of what they read, and what older nodes send has the default.
+/// The wire name and type of every control message. Append only. A new field needs a default: older nodes ignore it, and their messages get
+/// the default.
 /// </summary>
 public static class ControlMessages
 {

@@ -7,30 +7,29 @@ using Cluster.Actors.Peers.Security;
 namespace Cluster.Actors.Wire;
 
 /// <summary>
-/// Serializer of all control messages. A manifest is a short name from <see cref="ControlMessages"/>; an unknown name is
-/// refused before anything is read. The fields travel by name through Hyperion, behind a type filter of our own, so that bytes from a
-/// stranger can neither name nor make anything but the few types of <see cref="ControlFields"/>, in no more memory than they have bytes for
-/// (<see cref="ControlBytes"/>). Whatever is wrong is a
-/// <see cref="SerializationException"/> or an <see cref="ArgumentException"/>: that is what remoting logs and drops without giving up
-/// the association.
-/// With a shared secret every message ends with an HMAC over its name and bytes, and '+' behind its name says so. One that is not proven is not
-/// read at all: its receiver gets an <see cref="UnprovenMessage"/> in its place.
+/// Serializes all control messages. The manifest is a name from <see cref="ControlMessages"/>, and unknown names are rejected before
+/// parsing. Fields go by name through Hyperion behind a type filter. Untrusted input can therefore create only the types of
+/// <see cref="ControlFields"/>, in bounded memory (<see cref="ControlBytes"/>).
+/// Every failure is a <see cref="SerializationException"/> or an <see cref="ArgumentException"/>, which remoting logs and drops without
+/// closing the association.
+/// With a shared secret, a message ends with an HMAC of its name and bytes, and its manifest ends with '+'. An unauthenticated message is
+/// not parsed: the receiver gets an <see cref="UnprovenMessage"/> instead.
 /// </summary>
 public sealed class ControlSerializer : SerializerWithStringManifest
 {
     public const int SerializerId = 104;
 
-    /// <summary>Of one message; what remoting carries at most (its maximum-frame-size) is not larger.</summary>
+    /// <summary>The message size limit. Remoting's maximum-frame-size is no larger.</summary>
     public const int BytesMax = 4 * 1024 * 1024;
 
     private const char ProvenMark = '+';
 
-    // Akka's HyperionSerializer writes the same, but reads from bytes only, and so with whatever lengths they announce.
+    // Akka's HyperionSerializer writes the same bytes, but cannot read from a guarded stream and so trusts declared lengths.
     private static readonly Lazy<Hyperion.Serializer> Fields = new(() => new Hyperion.Serializer(Hyperion.SerializerOptions.Default
         .WithTypeFilter(ControlTypeFilter.Instance)
         .WithDisallowUnsafeType(true)
         .WithPreserveObjectReferences(false) // a message is a tree
-        .WithVersionTolerance(false))); // names and values carry their own
+        .WithVersionTolerance(false))); // named fields already provide it
 
     private readonly SharedSecrets _secrets;
 
@@ -101,12 +100,12 @@ public sealed class ControlSerializer : SerializerWithStringManifest
     private static string NameOf(object message) =>
         ControlMessages.NameOf(message.GetType()) ?? throw new ArgumentException($"{message.GetType()} is not a control message of this version");
 
-    /// <summary>A refusal goes to somebody who could not check a proof.</summary>
+    /// <summary>A rejection is unsigned, because its receiver could not verify it.</summary>
     private bool IsProven(object message) => _secrets.AreNeeded && message is not SecretRefused;
 
     private static byte[] Proven(string name, ReadOnlySpan<byte> bytes)
     {
-        // The zero ends the name: no other name and bytes give the same.
+        // A zero terminates the name, so the encoding is unambiguous.
         var all = new byte[2 + Encoding.UTF8.GetByteCount(name) + bytes.Length];
         all[0] = (byte)LinkTranscript.Purpose.ControlMessage;
         int at = 1 + Encoding.UTF8.GetBytes(name, all.AsSpan(1));

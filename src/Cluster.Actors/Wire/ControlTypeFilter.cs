@@ -4,9 +4,8 @@ using Hyperion;
 namespace Cluster.Actors.Wire;
 
 /// <summary>
-/// The only types that a control message may name. The serializer asks in two forms: with the assembly-qualified name when
-/// it writes, and, before it loads a type, with the short one that stands in the message (no version; the core library's
-/// identity is written <c>,%core%</c>). Whole names are compared: a listed type as the argument of another is another name.
+/// The allowlist of types in control messages. The serializer passes assembly-qualified names when writing, and short names before loading
+/// a type (no version; the core library is <c>,%core%</c>). Whole names are compared, so a generic over a listed type is rejected.
 /// </summary>
 internal sealed class ControlTypeFilter : ITypeFilter
 {

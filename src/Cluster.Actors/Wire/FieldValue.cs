@@ -4,10 +4,10 @@ using System.Runtime.Serialization;
 
 namespace Cluster.Actors.Wire;
 
-/// <summary>How the values of one type of field travel in a control message.</summary>
+/// <summary>Encodes one field type of a control message.</summary>
 internal abstract class FieldValue
 {
-    /// <exception cref="NotSupportedException">Fields of that type cannot travel: a mistake in a protocol.</exception>
+    /// <exception cref="NotSupportedException">The type is not supported, which is a bug in the message's definition.</exception>
     public static FieldValue Of(Type type)
     {
         if (type == typeof(bool) || type == typeof(string) || type == typeof(Guid)) return new PlainValue(type);
@@ -33,7 +33,7 @@ internal abstract class FieldValue
         public override object Read(object value) => value.GetType() == type ? value : throw Unexpected(type, value);
     }
 
-    /// <summary>An enum may bring a number that this version has no name for: whoever gets it decides.</summary>
+    /// <summary>An enum value may be unknown to this version. The receiver decides how to handle it.</summary>
     private sealed class NumberValue(Type type) : FieldValue
     {
         private readonly Type _number = type.IsEnum ? Enum.GetUnderlyingType(type) : type;

@@ -4,16 +4,15 @@ using System.Runtime.InteropServices;
 namespace Cluster.Actors.Wire;
 
 /// <summary>
-/// Arrays for what is larger than a frame. Memory that the process touches for the first time costs a hundred times as much as the copying into it (on some virtual machines
-/// 64 MiB a quarter of a second), so it is kept for the next large value; the shared pool keeps what a thread has returned for that thread alone. Nothing is
-/// kept for longer than it rests. Any thread.
+/// A pool of arrays larger than a frame. Touching fresh memory costs 100 times as much as copying into it (250 ms for 64 MiB on some
+/// virtual machines), and the shared pool caches per thread. Idle arrays are released. Thread-safe.
 /// </summary>
 public static class LargeArrays
 {
     /// <summary>Arrays of at least this length belong here; smaller ones to the shared pool.</summary>
     public const int BytesMin = 1 << 20;
 
-    /// <summary>More than a frame holds whole: such bytes have come in an array that is theirs alone, and may be taken over.</summary>
+    /// <summary>Larger than any unsplit frame item. Such a payload arrives in its own array, which the receiver may take over.</summary>
     private const int AloneBytesMin = 1280 << 10;
 
     private const int Step = 1 << 20;
@@ -25,7 +24,7 @@ public static class LargeArrays
     private static readonly Timer Trimming = new(static _ => Trim());
     private static long s_keptBytes;
 
-    /// <summary>At least that long, with any content; of the shared pool if it is small.</summary>
+    /// <summary>Returns an uninitialized array of at least that length. Small ones come from the shared pool.</summary>
     public static byte[] Rent(int bytes)
     {
         // The shared pool rounds up to a power of two. An array of BytesMin from there would be returned here and never used again.
@@ -46,7 +45,7 @@ public static class LargeArrays
         return GC.AllocateUninitializedArray<byte>((int)Math.Min(Array.MaxLength, ((long)bytes + Step - 1) / Step * Step));
     }
 
-    /// <summary>The array must be the caller's alone; it need not come from here.</summary>
+    /// <summary>The caller must own the array exclusively. It need not come from this pool.</summary>
     public static void Return(byte[] array)
     {
         if (array.Length < BytesMin)
@@ -65,7 +64,7 @@ public static class LargeArrays
         }
     }
 
-    /// <summary>Whether the bytes of a message that was received are alone in their array: whoever is given them may keep it, and return it here.</summary>
+    /// <summary>Whether a received payload has its array to itself, so that the receiver may keep it and return it here.</summary>
     public static bool AreAlone(ReadOnlyMemory<byte> received, out ArraySegment<byte> segment) =>
         MemoryMarshal.TryGetArray(received, out segment) && received.Length >= AloneBytesMin;
 

@@ -6,13 +6,12 @@ using Akka.Serialization;
 namespace Cluster.Actors.Wire;
 
 /// <summary>
-/// Stands in the place of Akka's default serializer, which makes an object of any type that a message names. Whoever reaches the port of remoting could hand
-/// shards a leader's messages with it, past the links and their proofs. Nodes exchange frames and control messages only, so nothing else is written or read.
+/// Replaces Akka's default serializer, which instantiates any type that a message names. With it, anyone who reached the remoting port
+/// could send leader messages to shards and bypass link authentication. Nodes exchange only frames and control messages.
 /// </summary>
 public sealed class NoSerializer : Serializer
 {
-    /// <param name="system">It belongs to.</param>
-    /// <param name="settings">Those of the serializer whose name and place it takes: with them Akka looks for this constructor and no other.</param>
+    /// <param name="settings">The settings of the replaced serializer. Because they exist, Akka requires this constructor.</param>
     public NoSerializer(ExtendedActorSystem system, Config settings) : base(system) => _ = settings;
 
     public override int Identifier => 103;

@@ -5,13 +5,12 @@ using System.Runtime.Serialization;
 namespace Cluster.Actors.Wire;
 
 /// <summary>
-/// A record as control messages carry it: the parameters of its constructor by name. A field that the sender does not know
-/// takes the default of its parameter, and is an error without one; a field that this version does not know is left out. What
-/// is not nullable is never null, whatever the bytes say.
+/// Maps a record to named fields by its constructor parameters. A missing field takes the parameter's default, or is an error if there is
+/// none. Unknown fields are ignored. Null is rejected for non-nullable fields.
 /// </summary>
 internal sealed class RecordShape
 {
-    /// <summary>Of the fields of one record, in a message from any version.</summary>
+    /// <summary>The limit per record, for all versions.</summary>
     private const int FieldsMax = 64;
 
     private static readonly ConcurrentDictionary<Type, RecordShape> Shapes = new();

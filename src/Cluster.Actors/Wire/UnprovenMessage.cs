@@ -1,6 +1,6 @@
 namespace Cluster.Actors.Wire;
 
-/// <summary>Why a control message proves nothing. The numbers are on the wire.</summary>
+/// <summary>Why a control message failed authentication. The values are part of the wire format.</summary>
 public enum SecretProblem : byte
 {
     TheyDiffer = 0,
@@ -8,10 +8,8 @@ public enum SecretProblem : byte
     ReceiverHasNone = 2,
 }
 
-/// <summary>What a receiver gets in the place of a control message that was not proven with a shared secret of this cluster. Nothing of the message is in it. Local.</summary>
+/// <summary>Delivered instead of a control message that failed authentication. It contains nothing from that message. Local.</summary>
 public sealed record UnprovenMessage(SecretProblem Problem);
 
-/// <summary>
-/// The answer to it, the only message that travels without a proof: for the console of somebody who has forgotten the secret. It changes nothing at the receiver but a line of its log.
-/// </summary>
+/// <summary>The reply to an unauthenticated message, and the only unsigned one. Its only effect is a log line about the secret.</summary>
 public sealed record SecretRefused(SecretProblem Problem) : IControlMessage;

@@ -8,6 +8,6 @@ namespace Cluster.Actors.Wire;
 /// </summary>
 public sealed class WireFormatException(string message) : SerializationException(message)
 {
-    /// <summary>It has another shape because later builds have given it one.</summary>
+    /// <summary>The format is that of a newer build.</summary>
     public bool IsOfNewerBuild { get; init; }
 }

@@ -5,9 +5,8 @@ using System.Text;
 namespace Cluster.Actors.Wire;
 
 /// <summary>
-/// Reads what <see cref="WireWriter"/> wrote. Every length is held against what is left before anything is allocated or
-/// sliced, so a damaged message costs one <see cref="WireFormatException"/> and nothing else. Byte ranges are slices of the
-/// message's own array: no copy.
+/// Reads what <see cref="WireWriter"/> wrote. Every length is checked before allocating or slicing, so damaged input only causes a
+/// <see cref="WireFormatException"/>. Byte ranges are slices of the input, not copies.
 /// </summary>
 public ref struct WireReader(ReadOnlyMemory<byte> source)
 {
@@ -63,7 +62,7 @@ public ref struct WireReader(ReadOnlyMemory<byte> source)
         return values.MoveToImmutable();
     }
 
-    /// <summary>The number of elements that follow, refused if elements of at least that many bytes cannot be there.</summary>
+    /// <summary>Reads an element count and rejects it if the remaining bytes cannot hold that many elements.</summary>
     public int Count(int elementBytesMin)
     {
         int count = I32();

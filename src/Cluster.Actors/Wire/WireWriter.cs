@@ -80,7 +80,6 @@ public sealed class WireWriter : IBufferWriter<byte>, IDisposable
 
     public void PatchU8(int at, byte value) => _buffer[at] = value;
 
-    /// <summary>Takes back everything written from <paramref name="length"/> on.</summary>
     public void Truncate(int length) => _length = Math.Min(_length, length);
 
     public void Advance(int count) => _length += count;

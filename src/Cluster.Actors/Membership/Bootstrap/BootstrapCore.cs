@@ -5,21 +5,21 @@ using Cluster.Actors.Wire;
 namespace Cluster.Actors.Membership;
 
 /// <summary>
-/// How nodes without a cluster agree on their first topology, once and for ever. Pure but for the store: no network, no clock.
-/// When exactly <c>expect</c> of them see the same set, the lowest id proposes; each stores and confirms; the proposer commits
-/// when all have confirmed; the others learn it from whoever has committed.
+/// The protocol by which new nodes agree on their first topology, exactly once. Pure except for the store. When exactly <c>expect</c> nodes
+/// see the same set, the lowest id proposes. Each node stores and confirms the proposal. The proposer commits when all have confirmed, and
+/// the others learn it from any node that has committed.
 /// Invariants:
-/// B1 A confirmation leaves only after the proposal is stored; "not committed" only after the refusal is stored.
-/// B2 Only its proposer turns a proposal into a topology, and only with the confirmations of all nodes it names.
-/// B3 A node holds at most one proposal; it takes another only when every member of the first has refused that one.
-/// B4 Whoever has refused a proposal never confirms or commits it. So two proposals that share a node never both commit.
-/// B5 A node's own refusal says nothing about the others: it may have confirmed before, and the proposer may have committed.
-/// B6 A node that has heard a member of a cluster makes no new proposal: it joins.
-/// A crash leaves either the state before or after a save; every message is repeated by <see cref="Tick"/> until it is moot.
+/// B1 A confirmation or refusal is sent only after it is stored.
+/// B2 Only the proposer commits a proposal, and only with confirmations from all its members.
+/// B3 A node holds at most one proposal. It accepts another only after every member of the first has refused the first.
+/// B4 A node that refused a proposal never confirms or commits it. So two proposals that share a node never both commit.
+/// B5 A node's own refusal proves nothing about the others: it may have confirmed earlier, and the proposer may have committed.
+/// B6 A node that has heard from a member of a cluster joins it and makes no new proposal.
+/// A crash leaves the state from before or after a save. <see cref="Tick"/> resends every message until it is obsolete.
 /// </summary>
 public sealed class BootstrapCore
 {
-    /// <summary>How long after its last word a node still counts as seen, µs.</summary>
+    /// <summary>How long a node counts as seen after its last message.</summary>
     public const long SeenMicros = 2_000_000;
 
     private readonly NodeEntry _self;
@@ -39,13 +39,13 @@ public sealed class BootstrapCore
     private Proposal? _abandoning;
     private BootstrapState _state;
 
-    /// <param name="self">As the others will know it.</param>
-    /// <param name="expect">bootstrap-expect; 0 = never propose, only join.</param>
-    /// <param name="shards">Of a cluster that is born.</param>
-    /// <param name="replicas">The same.</param>
-    /// <param name="store">What must not be forgotten.</param>
-    /// <param name="newId">Never gives one twice.</param>
-    /// <param name="levels">At which this node can run.</param>
+    /// <param name="self">This node's topology entry.</param>
+    /// <param name="expect">bootstrap-expect. With 0 the node only joins.</param>
+    /// <param name="shards">The shard count of a new cluster.</param>
+    /// <param name="replicas">The replica count of a new cluster.</param>
+    /// <param name="store">The durable state.</param>
+    /// <param name="newId">Generates unique ids.</param>
+    /// <param name="levels">The feature levels that this node supports.</param>
     public BootstrapCore(NodeEntry self, int expect, int shards, int replicas, IBootstrapStore store, Func<Guid> newId, FeatureRange levels)
     {
         _self = self;
@@ -65,10 +65,10 @@ public sealed class BootstrapCore
     /// <summary>Messages to send now, by full Akka address of the node. The caller takes and clears them.</summary>
     public List<(string Remote, IControlMessage Message)> Outbox { get; } = [];
 
-    /// <summary>For the console: whom and what the node is waiting for. Empty when it waits for nothing.</summary>
+    /// <summary>What the node is waiting for, as text for the operator. Empty if it is not waiting.</summary>
     public string Waiting { get; private set; } = "";
 
-    /// <summary>Ids of the possible founders heard lately, this one included, in order.</summary>
+    /// <summary>The sorted ids of recently seen possible founders, including this node.</summary>
     public ImmutableArray<Guid> Sees(long now)
     {
         var seen = ImmutableArray.CreateBuilder<Guid>();
@@ -88,7 +88,7 @@ public sealed class BootstrapCore
         // A node commits once: as a member of another cluster it never confirms or commits this proposal.
         if (_abandoning is { } dying && dying.Content.ClusterId != info.ClusterId) On(new ProposalRefused(dying.Id, info.Node.Id));
 
-        // It has a cluster, we have none. The announcement brings the topology.
+        // The peer has a cluster and this node has none. The reply to the announcement carries the topology.
         if (MayJoin(info.ClusterId))
             Outbox.Add((info.Node.Remote, new Announce(_self, info.ClusterId, Forwarded: false, _levels)));
         else
@@ -96,7 +96,7 @@ public sealed class BootstrapCore
     }
 
     /// <param name="now">Monotonic µs.</param>
-    /// <param name="silentSeed">A seed node whose answer is still awaited: nothing new is proposed.</param>
+    /// <param name="silentSeed">A seed node that has not replied yet. It blocks new proposals.</param>
     public void Tick(long now, string? silentSeed = null)
     {
         if (_state.Committed is not null)
@@ -141,7 +141,7 @@ public sealed class BootstrapCore
         if (_state.Committed is { } committed) Reply(sender, new TopologyCommitted(committed));
         else if (_state.Refused.Contains(proposal.Id)) Reply(sender, new ProposalRefused(proposal.Id, _self.Id));
         else if (!proposal.Names(_self.Id) || proposal.Content.Nodes.Length != _expect) return;
-        // This node was started with another build since the proposer has heard of it: it may propose again.
+        // This node restarted with another build after the proposer saw it. Refusing lets the proposer try again.
         else if (!_levels.Contains(proposal.Content.RequiredLevel)) On(new AbandonProposal(proposal.Id), sender);
         else if (_state.Stored?.Id == proposal.Id) Reply(sender, new ProposalConfirmed(proposal.Id, _self.Id));
         else if (_state.Stored is { } held && !message.Dead.Contains(held.Id)) Reply(sender, new ProposalConflict(proposal.Id, _self.Id, held));
@@ -172,7 +172,7 @@ public sealed class BootstrapCore
         if (_state.Committed is { } committed)
         {
             if (_state.Refused.Contains(message.Proposal)) Reply(sender, new ProposalRefused(message.Proposal, _self.Id));
-            // Ours may be the very proposal, or another: the asker sees the cluster id and joins it or goes on.
+            // The committed topology may or may not be this proposal. The sender decides by the cluster id whether to join.
             Reply(sender, new TopologyCommitted(committed));
             return;
         }
@@ -208,16 +208,18 @@ public sealed class BootstrapCore
         Save(_state with { Stored = null, Committed = content });
     }
 
-    /// <summary>A newer topology of the same cluster, from the meta shard: kept for the next cold start.</summary>
+    /// <summary>Stores a newer topology of the same cluster for the next cold start.</summary>
     public void Keep(TopologyContent newer)
     {
         if (_state.Committed is { } own && newer.IsNewerThan(own)) Save(_state with { Committed = newer });
     }
 
-    /// <summary>The others of its cluster have given this node up. Durable when this returns: it holds also where nobody is left to say it.</summary>
+    /// <summary>
+    /// Durably records that an unsafe recovery gave up this node, so that it stays fenced even when no peer is reachable.
+    /// </summary>
     public void GivenUpBy(ClusterLineage newer) => Save(_state with { SupersededBy = newer });
 
-    /// <summary>A node that only joins holds up nobody. A sole founder yields only to another sole founder.</summary>
+    /// <summary>A join-only node never delays a bootstrap. A sole founder yields only to another sole founder.</summary>
     private bool IsFounder(ContactInfo info) => info.ClusterId == Guid.Empty && (_expect == 1 ? info.Expect == 1 : info.Expect > 0);
 
     /// <summary>The cluster is that of the proposal held here, or the proposer has refused that proposal (B2, B5).</summary>
@@ -226,7 +228,7 @@ public sealed class BootstrapCore
         || held.Content.ClusterId == cluster
         || (_abandoning?.Id == held.Id && _abandonedBy.Contains(held.Proposer));
 
-    /// <summary>A new cluster begins at the highest level that all of its nodes can run at; null: there is none.</summary>
+    /// <summary>The highest feature level that all the nodes support, or null. A new cluster starts at it.</summary>
     private int? CommonLevel(ImmutableArray<Guid> nodes)
     {
         int lowest = _levels.Lowest;
@@ -267,7 +269,7 @@ public sealed class BootstrapCore
         {
             if (_confirmed.Contains(node.Id)) continue;
             missing.Add(node.Name);
-            // The node may have moved since: its own word beats the proposal's.
+            // The node may have moved, so prefer the address that it reported itself.
             Reply(FindRemote(node.Id) ?? node.Remote, new Propose(proposal, [.. _dead]));
         }
 

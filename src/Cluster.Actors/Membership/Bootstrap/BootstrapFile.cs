@@ -8,9 +8,9 @@ using Cluster.Storage.State;
 namespace Cluster.Actors.Membership;
 
 /// <summary>
-/// bootstrap.state in the data folder: what a node must not forget about the birth of its cluster, and its newest topology.
-/// Layout, little-endian: u32 magic 'CLBS', u16 version, u16 0, u32 CRC32C of the rest, u32 length, body (docs/formats/bootstrap-state.md).
-/// Replaced whole: temp, sync, rename, folder sync; a crash leaves the old or the new one. An unreadable file stops the node.
+/// The bootstrap.state file: a node's bootstrap state and latest topology (docs/formats/bootstrap-state.md).
+/// Layout, little-endian: u32 magic 'CLBS', u16 version, u16 0, u32 CRC32C of the rest, u32 length, body.
+/// It is replaced atomically (write, sync, rename, sync the folder). An unreadable file stops the node.
 /// </summary>
 public sealed class BootstrapFile(IFileLayer files, string folder) : IBootstrapStore
 {
@@ -41,7 +41,7 @@ public sealed class BootstrapFile(IFileLayer files, string folder) : IBootstrapS
         if (length != bytes.Length - HeaderBytes) throw new StateFileException(_path, $"expected {length} bytes behind the header, found {bytes.Length - HeaderBytes}");
         if (BinaryPrimitives.ReadUInt16LittleEndian(header[6..]) != 0 || BinaryPrimitives.ReadUInt32LittleEndian(header[8..]) != Checksum(bytes))
             throw new StateFileException(_path, "its checksum is wrong");
-        // Behind the checksum: what is damaged is no news of later builds.
+        // Checked after the checksum, so that damage is not mistaken for a newer format.
         if (version > BootstrapState.NewestFormat) throw new NewerBuildException(_path, $"expected format version 1 to {BootstrapState.NewestFormat}, found {version}");
         try
         {
@@ -65,6 +65,6 @@ public sealed class BootstrapFile(IFileLayer files, string folder) : IBootstrapS
         StateFile.Replace(files, _path, bytes);
     }
 
-    /// <summary>Over the length field and the body.</summary>
+    /// <summary>Covers the length field and the body.</summary>
     private static uint Checksum(ReadOnlySpan<byte> file) => Crc32C.Compute(file[12..]);
 }

@@ -4,18 +4,15 @@ using Cluster.Actors.Wire;
 
 namespace Cluster.Actors.Membership;
 
-/// <summary>
-/// What a node must not forget about the birth of its cluster. Stored whole and atomically before anything that depends on
-/// it is said.
-/// </summary>
-/// <param name="Stored">The proposal that this node has confirmed and that is not known to be committed or dead.</param>
-/// <param name="Refused">Proposals that this node has promised never to confirm or commit.</param>
-/// <param name="Committed">The newest topology; its cluster id and its recovery generation are the node's.</param>
+/// <summary>A node's durable bootstrap state. It is stored atomically before any message that depends on it is sent.</summary>
+/// <param name="Stored">The proposal that this node confirmed and that is not known to be committed or dead.</param>
+/// <param name="Refused">Proposals that this node promised never to confirm or commit.</param>
+/// <param name="Committed">The latest topology. It defines the node's cluster id and recovery generation.</param>
 /// <param name="SupersededBy">
-/// A lineage of the same cluster that this node is not part of. The node never runs again with this folder, also when nobody of the others is there to
-/// tell it so, unless it was to be part of that recovery and does its own part after all.
+/// A newer lineage that excludes this node. The node never runs on this folder again, even with no peer reachable, unless it is a survivor
+/// of that recovery and completes its part.
 /// </param>
-/// <param name="Recovering">An unsafe recovery that has begun and not ended: its outcome. Until it is <see cref="Committed"/> the node does not run.</param>
+/// <param name="Recovering">The outcome of an unfinished unsafe recovery. The node cannot run until it is <see cref="Committed"/>.</param>
 public sealed record BootstrapState(
     Proposal? Stored,
     ImmutableArray<Guid> Refused,
@@ -23,7 +20,7 @@ public sealed record BootstrapState(
     ClusterLineage? SupersededBy = null,
     TopologyContent? Recovering = null)
 {
-    /// <summary>Written while the fields of the next are empty, so that older programs read it.</summary>
+    /// <summary>Used while the fields of the next format are empty, so that older builds can read the file.</summary>
     private const ushort FirstFormat = 1;
 
     public const ushort NewestFormat = 2;
@@ -32,15 +29,15 @@ public sealed record BootstrapState(
 
     public ushort Format => SupersededBy is null && Recovering is null ? FirstFormat : NewestFormat;
 
-    /// <summary>Why a node with this state must not run, and what to do; null if it may.</summary>
-    /// <param name="folder">Where it lies.</param>
-    /// <param name="ownCluster">The cluster that node.state names, if it names one.</param>
-    /// <param name="levels">At which the program can run that is to run with it.</param>
+    /// <summary>Why a node must not run with this state, and what to do; null if it may.</summary>
+    /// <param name="folder">The data folder.</param>
+    /// <param name="ownCluster">The cluster id in node.state, if any.</param>
+    /// <param name="levels">The feature levels that the build supports.</param>
     public string? Refusal(string folder, Guid? ownCluster, FeatureRange levels)
     {
         if (SupersededBy is { } newer) return GivenUpText(Committed?.Lineage, newer, folder);
         if (Recovering is not null) return $"an unsafe recovery of {folder} was interrupted: finish it with the same `cluster unsafe-recover` command before this node runs";
-        // The topology is durable before the cluster's id is (NodeStorage.BelongTo): without it nobody could say of which recovery generation the shards are.
+        // The topology is durable before the cluster id (NodeStorage.BelongTo). Without it the shards' recovery generation is unknown.
         if (ownCluster is not null && Committed is null)
             return $"{folder} belongs to cluster {ownCluster}, but its {BootstrapFile.FileName} is missing: restore it, or move the folder away and start with an empty one, as a new node";
         return Committed is null ? null : levels.Refusal("this node", Committed.RequiredLevel);
@@ -81,7 +78,7 @@ public sealed record BootstrapState(
     }
 }
 
-/// <summary>Durable home of the state. Save returns when the new state will survive a power failure; it throws otherwise.</summary>
+/// <summary>Durable storage for the state. Save returns once the state would survive a power failure, or throws.</summary>
 public interface IBootstrapStore
 {
     BootstrapState Load();

@@ -5,8 +5,8 @@ using Cluster.Actors.Topology;
 
 namespace Cluster.Actors.Membership;
 
-// Nodes that are not where the topology says. Each node passes on the new addresses that it knows, so one right seed node is enough.
-// An address that was passed on is only probed: links follow what a node says of itself.
+// Tracks nodes whose address differs from the topology. Nodes pass on the new addresses they know, so one correct seed node is enough. A
+// second-hand address is only probed: links use only the address that a node reports itself.
 public sealed partial class ContactActor
 {
     private void FollowAddress(ContactInfo info, long now)

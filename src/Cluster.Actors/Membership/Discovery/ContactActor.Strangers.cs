@@ -3,13 +3,15 @@ using Cluster.Actors.Wire;
 
 namespace Cluster.Actors.Membership;
 
-/// <summary>Who does not belong here, or has the better right to what this node takes itself for. Each of them costs one line of the log.</summary>
+/// <summary>
+/// Conflicts with other nodes: a foreign cluster or lineage, a different secret, or a duplicate identity. Each is logged once.
+/// </summary>
 public sealed partial class ContactActor
 {
     private const int QuarrelsMax = 256;
     private const long QuarrelsMicros = 600_000_000;
 
-    /// <summary>What was said about whom.</summary>
+    /// <summary>The conflicts already logged.</summary>
     private readonly HashSet<string> _quarrels = new(StringComparer.Ordinal);
     private long _quarrelsSince;
 
@@ -19,7 +21,7 @@ public sealed partial class ContactActor
         Refuse($"node {info.Node.Id} already runs at {info.Node.Remote} (name {info.Node.Name}): this data folder is a copy of its folder; a new node starts with an empty one");
     }
 
-    /// <summary>Nothing that it says is acted on, but that it is there.</summary>
+    /// <summary>Handles a node of another lineage. Only its existence is acted on.</summary>
     private void OnStranger(ContactInfo info, ClusterLineage theirs, Kinship kinship, long now)
     {
         var own = Topology!.Lineage;
@@ -52,7 +54,7 @@ public sealed partial class ContactActor
 
     private void OnSecretRefused(SecretRefused message) => SecretQuarrel(message.Problem, ownIsSender: true);
 
-    /// <summary>Both sides hear of it, each perhaps twice: one line each.</summary>
+    /// <summary>Both sides detect the mismatch, possibly twice. Each logs it once.</summary>
     private void SecretQuarrel(SecretProblem problem, bool ownIsSender)
     {
         var other = Sender.Path.Address;
@@ -66,12 +68,12 @@ public sealed partial class ContactActor
         Quarrel($"nothing is exchanged with {other}: {cause}; set the same cluster.secret on both", key: $"secret {other}");
     }
 
-    /// <param name="key">What the line is about, if it can be said in several ways.</param>
+    /// <param name="key">Identifies the conflict if its text can vary.</param>
     private void Quarrel(string line, string? key = null)
     {
         if (_quarrels.Count >= QuarrelsMax)
         {
-            // Strangers can make up as many names as they like.
+            // Bound the set: foreign nodes can invent any number of names.
             if (Now - _quarrelsSince < QuarrelsMicros) return;
             _quarrels.Clear();
         }
@@ -80,7 +82,9 @@ public sealed partial class ContactActor
         if (_quarrels.Add(key ?? line)) _log.Error("{0}", line);
     }
 
-    /// <summary>Of two that cannot both be, the later start gives way, and a start to what has been established.</summary>
+    /// <summary>
+    /// Whether the other process wins a conflict. An established node beats a starting one. Otherwise the earlier start wins.
+    /// </summary>
     private bool IsElder(ContactInfo other) => (other.Established, _phase == Phase.Settled) switch
     {
         (true, false) => true,

@@ -12,14 +12,13 @@ using Akka.Cluster;
 using AkkaCluster = Akka.Cluster.Cluster;
 
 /// <summary>
-/// How a node finds its cluster: exchanges <see cref="ContactInfo"/> with the seed nodes and with every node of its topology,
-/// drives <see cref="BootstrapCore"/> until there is a topology, then <see cref="JoinCore"/> until the node is in the Akka cluster
-/// of the others, and keeps watch over both. Path: /user/node/bootstrap. Runs on the blocking dispatcher: the core's saves sync.
-///
-/// state    | what happens                                            | leaves when
-/// Asking   | contacts only: is the identity free, is it our cluster? | everybody answered, or the identity wait is over
-/// Forming  | + bootstrap core                                        | a topology is committed (at once if one is on disk)
-/// Settled  | + Akka join, announcements, newer topologies            | never
+/// Discovers the node's cluster. It exchanges <see cref="ContactInfo"/> with the seed nodes and all nodes of the topology. It drives
+/// <see cref="BootstrapCore"/> until there is a topology, then <see cref="JoinCore"/> to join and stay in the Akka cluster. Its path is
+/// /user/node/bootstrap. It runs on the blocking dispatcher, because the core syncs its state.
+/// Phases:
+/// Asking: checks that the identity is free and the cluster is the right one. Ends when all have replied or the wait expires.
+/// Forming: also runs the bootstrap. Ends when a topology is committed, or immediately if one is on disk.
+/// Settled: also handles the Akka join, announcements and newer topologies. Never ends.
 /// </summary>
 public sealed partial class ContactActor : ReceiveActor, IWithTimers
 {
@@ -30,7 +29,7 @@ public sealed partial class ContactActor : ReceiveActor, IWithTimers
     private const long RejoinMicros = 10_000_000;
     private const long AnnounceEveryMicros = 1_000_000;
 
-    /// <summary>A node not heard of for this long does not keep its name from a newcomer.</summary>
+    /// <summary>A new node may take the name of a node that has been unreachable for this long.</summary>
     private const long NameHeldMicros = 4_000_000;
 
     private static readonly TimeSpan TickInterval = TimeSpan.FromMilliseconds(100);
@@ -145,7 +144,7 @@ public sealed partial class ContactActor : ReceiveActor, IWithTimers
             return;
         }
 
-        // Also before this node belongs to that cluster: it is about to join it.
+        // Checked even before this node belongs to that cluster, because it is about to join.
         if (info.Lineage is not null && _settings.Levels.RefusalOfOlder("this node", info.RequiredLevel) is { } tooOld)
         {
             Refuse(tooOld);
@@ -217,7 +216,7 @@ public sealed partial class ContactActor : ReceiveActor, IWithTimers
     private void OnAbandon(AbandonProposal message)
     {
         _bootstrap.On(message, "");
-        // The asker is known by its actor only.
+        // Only the sender's actor is known, not its node.
         foreach (var (_, answer) in _bootstrap.Outbox) Sender.Tell(answer, Self);
         _bootstrap.Outbox.Clear();
     }
@@ -279,16 +278,14 @@ public sealed partial class ContactActor : ReceiveActor, IWithTimers
         if (Topology is { } topology) Sender.Tell(new TopologyCommitted(topology), Self);
     }
 
-    /// <summary>The node's topology actor has taken up a newer content: it is kept for the next start.</summary>
+    /// <summary>Stores the topology actor's newer topology for the next start.</summary>
     private void OnTopologyChanged(TopologyChanged message)
     {
         _bootstrap.Keep(message.Content);
         Sender.Tell(new TopologyStored(Topology!.RequiredLevel), Self);
     }
 
-    /// <summary>
-    /// Names are settled where they are decided: at the leader of the meta shard, by whether their holder has been heard of lately.
-    /// </summary>
+    /// <summary>The meta shard's leader resolves name conflicts, by whether the current holder is reachable.</summary>
     private void OnAnnounce(Announce message)
     {
         if (_phase != Phase.Settled || message.ClusterId != Topology!.ClusterId) return;
@@ -379,7 +376,7 @@ public sealed partial class ContactActor : ReceiveActor, IWithTimers
         }
     }
 
-    /// <summary>The topology shows other addresses or another name for this node than it has now.</summary>
+    /// <summary>Announces this node if its name or addresses differ from the topology.</summary>
     private void AnnounceIfMoved(long now)
     {
         if (Topology!.Find(_settings.Self.Id) == _settings.Self || now - _announcedAt < AnnounceEveryMicros) return;

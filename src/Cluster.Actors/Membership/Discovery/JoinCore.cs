@@ -3,7 +3,7 @@ using Cluster.Actors.Topology;
 
 namespace Cluster.Actors.Membership;
 
-/// <summary>What to do now to be in the Akka cluster.</summary>
+/// <summary>The next step toward joining the Akka cluster.</summary>
 public enum JoinStep
 {
     Wait,
@@ -14,37 +14,36 @@ public enum JoinStep
     /// <summary>Ask <see cref="JoinDecision.Ask"/> for the right to form it.</summary>
     AskForGrants,
 
-    /// <summary>Form it by joining oneself.</summary>
+    /// <summary>Form the Akka cluster by joining this node's own address.</summary>
     Form,
 
-    /// <summary>A larger Akka cluster of the same nodes is there: leave the own by building a new ActorSystem.</summary>
+    /// <summary>A larger Akka cluster of these nodes exists. Leave the current one by building a new ActorSystem.</summary>
     Rebuild,
 }
 
 public readonly record struct JoinDecision(JoinStep Step, string Address, ImmutableArray<string> Ask);
 
 /// <summary>
-/// How the nodes of one cluster find into one Akka cluster, without a fixed first seed. Pure: time and what was heard come in,
-/// a decision goes out. Membership is advice (no shard depends on it), so being late or wrong here costs status, not data.
+/// Decides how the nodes converge on one Akka cluster without a fixed first seed. Pure. Akka membership is advisory: no shard depends on
+/// it, so a mistake here affects status, not data.
 /// Invariants:
-/// J1 A node forms an Akka cluster only with grants of a majority of the nodes that it knows, itself included.
+/// J1 A node forms an Akka cluster only with grants from a majority of the nodes it knows, including itself.
 /// J2 A node grants one candidate per <see cref="GrantMicros"/>, and none while it is in, or knows of, a formed cluster.
-/// Nothing is durable: a process that forgets its grant could at worst help a second cluster into being, which the
-/// <see cref="JoinStep.Rebuild"/> rule merges.
+/// Nothing is durable. A forgotten grant can at worst create a second cluster, which <see cref="JoinStep.Rebuild"/> resolves.
 /// </summary>
 public sealed class JoinCore(NodeEntry self)
 {
     public const long GrantMicros = 30_000_000;
 
-    /// <summary>A grant is worth something to the candidate for a shorter time than the giver keeps it.</summary>
+    /// <summary>The candidate's use of a grant expires before the granter's promise does.</summary>
     private const long GrantUseMicros = 10_000_000;
 
     private const long FreshMicros = 2_000_000;
 
-    /// <summary>For how long a larger cluster must be seen before the own is given up.</summary>
+    /// <summary>How long a larger cluster must be seen before this node leaves its own.</summary>
     private const long ElsewhereMicros = 5_000_000;
 
-    /// <summary>For how long a welcomed node must be unknown to a formed cluster before it tries afresh.</summary>
+    /// <summary>How long a welcomed node may stay unknown to a formed cluster before it starts over.</summary>
     private const long StrandedMicros = 8_000_000;
 
     private readonly Dictionary<Guid, (ContactInfo Info, long At)> _contacts = [];
@@ -119,8 +118,8 @@ public sealed class JoinCore(NodeEntry self)
     }
 
     /// <summary>
-    /// The member that welcomed this node died before it told anybody: the others do not know this node and ignore what it says, and
-    /// a system that was welcomed cannot join again.
+    /// Whether the member that welcomed this node died before gossiping it. The others then ignore this node, and a welcomed system cannot
+    /// join again.
     /// </summary>
     private bool IsStranded(TopologyContent topology, bool welcomed, long now)
     {
@@ -145,10 +144,10 @@ public sealed class JoinCore(NodeEntry self)
     private bool Grants(Guid candidate, long now) => _grantedTo == candidate || now - _grantedAt > GrantMicros;
 
     /// <summary>
-    /// Akka clusters do not merge, and a member list proves nothing: a node that stopped between letting others in and telling them
-    /// lists them for ever, while they have long formed a cluster without it. So a member counts only where it agrees, the
-    /// smaller cluster gives itself up, and of two equal ones that without the lowest address. Lists are of addresses that the topology knows: a node
-    /// that is new or has moved is in nobody's, and judges nothing before the topology has it.
+    /// Whether this node should leave its Akka cluster for another, since Akka clusters do not merge. A member list alone proves nothing: a
+    /// node that stopped while admitting others lists them forever. So a member counts only if it agrees. The smaller cluster yields; in a
+    /// tie, the one without the lowest address. Lists contain only addresses in the topology, so a new or moved node decides nothing until
+    /// it is listed.
     /// </summary>
     private bool IsElsewhere(TopologyContent topology, ImmutableArray<Guid> joined, long now)
     {
@@ -171,8 +170,8 @@ public sealed class JoinCore(NodeEntry self)
     }
 
     /// <summary>
-    /// Of the Akka cluster that <paramref name="node"/> is in: how many nodes it has, without those that say that they are in another, and the lowest
-    /// address of those that say that they are in this one.
+    /// The size of the Akka cluster of <paramref name="node"/>, excluding nodes that report another one, and the lowest address among those
+    /// that report this one.
     /// </summary>
     private (int Members, string Lowest) SizeOf(TopologyContent topology, NodeEntry node, ImmutableArray<Guid> joined, long now)
     {
@@ -191,7 +190,10 @@ public sealed class JoinCore(NodeEntry self)
         return (size, lowest ?? "");
     }
 
-    /// <summary>Whom that node lists, itself included. Empty if it is in no Akka cluster, is silent, or has another topology or address.</summary>
+    /// <summary>
+    /// The members that the node reports, including itself. Empty if it has no Akka cluster, is unreachable, or has another topology or
+    /// address.
+    /// </summary>
     private ImmutableArray<Guid> MembersOf(TopologyContent topology, NodeEntry node, ImmutableArray<Guid> joined, long now)
     {
         if (node.Id == self.Id) return joined;

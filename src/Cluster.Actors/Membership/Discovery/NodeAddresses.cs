@@ -4,12 +4,12 @@ using Cluster.Actors.Topology;
 namespace Cluster.Actors.Membership;
 
 /// <summary>
-/// Where the nodes of the topology really are. Only the meta shard can correct the topology, and it needs links for that.
-/// So a node's own word counts until the topology lists another address for it. Nothing is stored. One writer, any reader.
+/// The nodes' actual addresses. Only the meta shard can correct the topology, and it needs links for that. So a self-reported address
+/// applies until the topology lists a new one. Not persisted. One writer, any reader.
 /// </summary>
 internal sealed class NodeAddresses
 {
-    /// <summary>A node keeps its address for this long after its last word. A process on a copy of its folder cannot take it.</summary>
+    /// <summary>A node keeps its address this long after its last message, so a process on a copy of its folder cannot take over.</summary>
     public const long HeldMicros = 3_000_000;
 
     private readonly ConcurrentDictionary<Guid, Sighting> _sightings = [];

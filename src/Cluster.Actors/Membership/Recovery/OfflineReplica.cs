@@ -6,7 +6,9 @@ using Cluster.Storage.State;
 
 namespace Cluster.Actors.Membership.Recovery;
 
-/// <summary>One shard's replica on a node that does not run, opened for an unsafe recovery. Opening recovers the log as any start of the node does; blocks on the disk.</summary>
+/// <summary>
+/// A stopped node's replica, opened for an unsafe recovery. Opening it recovers the log as a normal start does. Blocks on I/O.
+/// </summary>
 public sealed class OfflineReplica : ILogListener, IDisposable
 {
     private readonly NodeStateFile _node;
@@ -34,13 +36,15 @@ public sealed class OfflineReplica : ILogListener, IDisposable
         });
     }
 
-    /// <summary>Null if there is nothing to go on with: never created here, its folder is gone, or its history has parted from the leader's.</summary>
+    /// <summary>
+    /// Returns null if the replica is unusable: it was never created, its folder is missing, or it diverged from the leader.
+    /// </summary>
     public static OfflineReplica? Open(NodeStateFile node, int shard, string folder, StorageEnvironment environment) =>
         node.Find(shard) is null || !environment.Files.FolderExists(folder) || DivergenceMark.Read(environment.Files, folder) is not null
             ? null
             : new OfflineReplica(node, shard, folder, environment, create: false);
 
-    /// <summary>For a shard of which nobody has a replica to go on with. What is here of it, of a history that has parted, is set aside.</summary>
+    /// <summary>Creates an empty replica of a shard that no survivor has. A diverged local replica is set aside.</summary>
     public static OfflineReplica Begin(NodeStateFile node, int shard, string folder, StorageEnvironment environment)
     {
         if (environment.Files.FolderExists(folder) && DivergenceMark.Read(environment.Files, folder) is not null) SnapshotInstall.SetAside(environment, folder);
@@ -57,8 +61,8 @@ public sealed class OfflineReplica : ILogListener, IDisposable
     }
 
     /// <summary>
-    /// The replica goes on alone, once its node runs again. Durable when this returns. A crash before leaves it as it was, or with a higher term and an incarnation that no
-    /// configuration names: then it has to be done again, and the node must not run before (<see cref="BootstrapState.Recovering"/>).
+    /// Durably makes this replica the only voter. A crash leaves it unchanged, or with a higher term and an incarnation that no
+    /// configuration names. The step must then be repeated before the node runs (<see cref="BootstrapState.Recovering"/>).
     /// </summary>
     public void GoOnAlone(IReadOnlyList<Guid> firstVoters, long now)
     {
@@ -72,7 +76,7 @@ public sealed class OfflineReplica : ILogListener, IDisposable
             _store.AppendConfiguration(sole.State.Term, Math.Max(now, _store.Recovery.LastTimestamp + 1), payload);
         }
 
-        // What was lost before is lost; there is nobody left who could give a new incarnation for it.
+        // Accept any earlier loss: no leader is left to assign a new incarnation.
         if (_store.Recovery.MayHaveLostAcknowledged) Wait(_store.Log.ClearDoubt);
         Close();
     }

@@ -4,37 +4,39 @@ using Cluster.Actors.Topology;
 
 namespace Cluster.Actors.Membership.Recovery;
 
-/// <summary>What becomes of a shard.</summary>
+/// <summary>The effect of an unsafe recovery on a shard.</summary>
 public enum ShardFate
 {
-    /// <summary>The survivors are a majority of its voters: it loses nothing, and goes on as after any failure.</summary>
+    /// <summary>The survivors are a majority of its voters, so nothing is lost.</summary>
     KeepsQuorum,
 
-    /// <summary>One survivor's replica goes on alone. What only the others had is lost.</summary>
+    /// <summary>One survivor's replica continues alone. Records that only the lost nodes had are gone.</summary>
     GoesOn,
 
-    /// <summary>No survivor has a replica: it begins again, empty.</summary>
+    /// <summary>No survivor has a replica. The shard restarts empty.</summary>
     Lost,
 }
 
-/// <param name="Holder">For <see cref="ShardFate.KeepsQuorum"/> the first of the voters that are left.</param>
-/// <param name="Replica">What the holder has of it; null if it is lost.</param>
+/// <param name="Holder">For <see cref="ShardFate.KeepsQuorum"/>, the first surviving voter.</param>
+/// <param name="Replica">The holder's replica; null if the shard is lost.</param>
 public sealed record ShardOutcome(int Shard, ShardFate Fate, Guid Holder, HeldShard? Replica);
 
 /// <summary>
-/// An unsafe recovery: which nodes go on, and each shard with which replica. Pure and deterministic: every survivor makes the same plan from the same reports, and
-/// carries out its own part.
-/// Invariants: R1 a shard whose survivors can elect is never touched. R2 of several replicas the one with the newest (last term, last LSN) goes on: it has
-/// every committed record that any of them has. R3 each node of the topology is a survivor or given up, by name.
+/// The plan of an unsafe recovery: the survivors, and the replica that each shard continues from. Pure and deterministic: every survivor
+/// derives the same plan from the same reports and executes its own part.
+/// Invariants:
+/// R1 A shard whose survivors can elect a leader is never touched.
+/// R2 The replica with the highest (last term, last LSN) continues. It has every committed record that any survivor has.
+/// R3 Every node of the topology is either a survivor or explicitly given up.
 /// </summary>
 public sealed record RecoveryPlan(TopologyContent Content, ImmutableArray<ShardOutcome> Shards)
 {
-    /// <summary>Epochs that the given-up side may count through: whoever compares epochs alone never sees one twice.</summary>
+    /// <summary>Skips the epochs that the given-up side may still use, so that no epoch appears twice.</summary>
     private const long EpochStep = 1_000_000;
 
-    /// <param name="reports">Of all survivors.</param>
-    /// <param name="givenUp">Names or ids.</param>
-    /// <exception cref="RecoveryRefusedException">With what to do instead.</exception>
+    /// <param name="reports">The reports of all survivors.</param>
+    /// <param name="givenUp">Node names or ids.</param>
+    /// <exception cref="RecoveryRefusedException">The message says what to do instead.</exception>
     public static RecoveryPlan Make(IReadOnlyList<SurvivorReport> reports, IReadOnlyList<string> givenUp)
     {
         var topology = NewestOf(reports);
@@ -64,7 +66,7 @@ public sealed record RecoveryPlan(TopologyContent Content, ImmutableArray<ShardO
             Placements = remaining,
             RecoveryGeneration = lineage.Generation,
             Recovery = lineage.Recovery,
-            // The shards begin anew with those that are left, unless their logs say otherwise.
+            // The survivors become the shards' initial voters, unless a log has a configuration record.
             Life = topology.Life is null ? null : new ClusterLife(metaVoters, remaining, [], [.. topology.Life.Left, .. topology.Nodes.Where(node => !survivors.Contains(node.Id)).Select(node => node.Id)], []),
         };
         return new RecoveryPlan(content, outcomes.MoveToImmutable());
@@ -117,7 +119,7 @@ public sealed record RecoveryPlan(TopologyContent Content, ImmutableArray<ShardO
     {
         foreach (var node in topology.Nodes)
             if (node.Name == name || (Guid.TryParse(name, out var id) && id == node.Id)) return node;
-        // Whoever repeats a command whose last words he has not seen must learn that it was done.
+        // An operator who missed the output and repeats the command must learn that it succeeded.
         string done = topology.RecoveryGeneration == 0 ? "" : $". An unsafe recovery has ended here (generation {topology.RecoveryGeneration}): if it gave up {name}, nothing is left to do but to start the node";
         throw new RecoveryRefusedException($"there is no node {name}; the cluster's nodes are {string.Join(", ", topology.Nodes.Select(node => node.Name))}{done}");
     }

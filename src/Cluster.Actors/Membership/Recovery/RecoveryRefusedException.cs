@@ -1,4 +1,4 @@
 namespace Cluster.Actors.Membership.Recovery;
 
-/// <summary>An unsafe recovery would be wrong, or nobody could say what it would do. One line with what to do instead; nothing was changed.</summary>
+/// <summary>The unsafe recovery is invalid or ambiguous, and nothing was changed. The one-line message says what to do instead.</summary>
 public sealed class RecoveryRefusedException(string message) : Exception(message);

@@ -5,15 +5,15 @@ using Cluster.Actors.Wire;
 
 namespace Cluster.Actors.Membership.Recovery;
 
-/// <summary>A replica that a survivor has.</summary>
-/// <param name="Timestamp">Of the newest record, µs since 1970.</param>
-/// <param name="Counts">False if it may lack what it had acknowledged: it is no part of a quorum.</param>
-/// <param name="Voters">Of the newest configuration in its log.</param>
+/// <summary>A survivor's replica.</summary>
+/// <param name="Timestamp">The time of its last record, µs since 1970.</param>
+/// <param name="Counts">False if it may lack acknowledged records and so cannot be part of a quorum.</param>
+/// <param name="Voters">The voters of the last configuration in its log.</param>
 public sealed record HeldShard(int Shard, long LastTerm, long LastLsn, long CommitLsn, long Timestamp, bool Counts, ImmutableArray<Guid> Voters);
 
 /// <summary>
-/// What a stopped node has, for an unsafe recovery with several survivors: each writes one, and each plans from all of them. The bytes follow from the data folder alone, so
-/// that a node which has run in between is noticed. Layout: docs/formats/recovery-report.md.
+/// A stopped node's inventory for an unsafe recovery (docs/formats/recovery-report.md). Each survivor writes one and plans from all. The
+/// bytes depend only on the data folder, which reveals a node that has run since.
 /// </summary>
 public sealed record SurvivorReport(Guid Node, TopologyContent Topology, ImmutableArray<HeldShard> Shards)
 {
@@ -62,7 +62,9 @@ public sealed record SurvivorReport(Guid Node, TopologyContent Topology, Immutab
         return new SurvivorReport(node, topology, shards.MoveToImmutable());
     }
 
-    /// <summary>The same on every survivor that plans from the same reports, and on no other: recoveries that were made apart never pass for one (L2).</summary>
+    /// <summary>
+    /// The recovery id: equal exactly for survivors that use the same reports, so independent recoveries never match (L2).
+    /// </summary>
     public static Guid RecoveryOf(IEnumerable<SurvivorReport> reports)
     {
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);

@@ -2,20 +2,18 @@ using Cluster.Actors.Wire;
 
 namespace Cluster.Actors.Peers.Parking;
 
-/// <summary>A change of the list that a heartbeat vouches for. Term 0: no longer.</summary>
+/// <summary>A change to the list that a heartbeat vouches for. Term 0 removes the shard.</summary>
 internal readonly record struct VouchChange(int Shard, long Term);
 
-/// <summary>
-/// What one node says to another for all shards that are parked on both, in one item of a peer frame (docs/formats/peer-frame.md).
-/// </summary>
-/// <param name="Process">The sender's process, random per start.</param>
-/// <param name="Stamp">When it was sent, µs of the sender's monotonic clock; strictly growing.</param>
-/// <param name="Echo">Stamp of the receiver's newest heartbeat whose list the sender knew whole; 0: none.</param>
-/// <param name="Hash">Of the list that the sender vouches for, the changes included.</param>
-/// <param name="Count">Its entries.</param>
-/// <param name="Whole"><see cref="Changes"/> are the whole list.</param>
-/// <param name="WantsWhole">The receiver's list is not known here: it is asked for the whole one.</param>
-/// <param name="Changes">Since the heartbeat before.</param>
+/// <summary>One heartbeat for all shards parked on both nodes, sent as a peer frame item (docs/formats/peer-frame.md).</summary>
+/// <param name="Process">The sender's process id, random per start.</param>
+/// <param name="Stamp">The send time in the sender's monotonic µs; strictly increasing.</param>
+/// <param name="Echo">The stamp of the receiver's last heartbeat whose full list the sender knew, or 0.</param>
+/// <param name="Hash">The hash of the sender's list after the changes.</param>
+/// <param name="Count">The number of entries in that list.</param>
+/// <param name="Whole"><see cref="Changes"/> is the full list.</param>
+/// <param name="WantsWhole">Requests the receiver's full list.</param>
+/// <param name="Changes">The changes since the previous heartbeat.</param>
 internal sealed record NodeHeartbeat(long Process, long Stamp, long Echo, ulong Hash, int Count, bool Whole, bool WantsWhole, VouchChange[] Changes)
 {
     private const int ChangeBytes = 4 + 8;

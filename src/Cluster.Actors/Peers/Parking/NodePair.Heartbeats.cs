@@ -1,9 +1,9 @@
 namespace Cluster.Actors.Peers.Parking;
 
-// The link's side: writing heartbeats, taking them, noticing that something is wrong.
+// The link's side: sending and receiving heartbeats, and detecting missing ones.
 internal sealed partial class NodePair
 {
-    /// <summary>Something is parked here or there, or has to be told: heartbeats are needed.</summary>
+    /// <summary>Whether heartbeats are needed: either side has parked shards, or an update is pending.</summary>
     public bool Speaks
     {
         get
@@ -35,8 +35,8 @@ internal sealed partial class NodePair
     }
 
     /// <summary>
-    /// False if the sender's list is not known whole: it counts for nothing, and the list is asked for. Shards for which the peer vouches from now on
-    /// are added to <paramref name="vouched"/>.
+    /// Processes a heartbeat and adds newly vouched shards to <paramref name="vouched"/>. If the sender's full list is unknown, it ignores
+    /// the heartbeat, requests the list and returns false.
     /// </summary>
     public bool Take(NodeHeartbeat heartbeat, long now, List<VouchChange> vouched)
     {
@@ -67,7 +67,7 @@ internal sealed partial class NodePair
         }
     }
 
-    /// <summary>Another process there, or another stream: its list is not known, and it does not know ours.</summary>
+    /// <summary>Called for a new peer process or stream. Neither side knows the other's list any more.</summary>
     public void Reset(long now)
     {
         lock (_lock)
@@ -82,8 +82,8 @@ internal sealed partial class NodePair
     }
 
     /// <summary>
-    /// Adds the shards that had better go on by themselves: all if no heartbeat has counted for <paramref name="patience"/>, else those for which
-    /// the peer has not vouched for as long.
+    /// Adds the shards to unpark: all if no valid heartbeat arrived within <paramref name="patience"/>, otherwise those that the peer has
+    /// not vouched for in that time.
     /// </summary>
     public void Doubtful(long now, long patience, List<int> shards)
     {
@@ -112,7 +112,7 @@ internal sealed partial class NodePair
     {
         if (_parked.TryGetValue(shard, out var parked) && !parked.Withdrawn)
         {
-            // The credits of the time until now; a change of term ends them all the same (Kept is of the own term).
+            // Keep the credits earned so far. They apply only to the local term, so a term change still voids them.
             parked.Kept = Credits(shard, parked);
             bool matched = term == parked.Term;
             if (matched && parked.UnmatchedSince != 0) _unmatched--;

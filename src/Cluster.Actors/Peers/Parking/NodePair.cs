@@ -1,22 +1,20 @@
 namespace Cluster.Actors.Peers.Parking;
 
-/// <summary>What a parked replica may make of the heartbeats between its node and another. 0: nothing.</summary>
-/// <param name="HeardAt">When the last heartbeat came that vouched for the shard in the same term, µs of the own clock.</param>
-/// <param name="EchoedAt">When the newest own heartbeat was sent that vouched for it here and was returned by one that vouched for it there.</param>
+/// <summary>The contact that node heartbeats prove for a parked replica, in local µs; 0 means none.</summary>
+/// <param name="HeardAt">The arrival of the last heartbeat that vouched for the shard in the same term.</param>
+/// <param name="EchoedAt">The send time of the last local heartbeat that vouched for the shard and was echoed by one that also did.</param>
 public readonly record struct ParkedContact(long HeardAt, long EchoedAt);
 
 /// <summary>
-/// This node and another, as to parked shards. Both sides list the (shard, term) pairs whose replicas they hold parked; a heartbeat carries
-/// the hash of the sender's list and what has changed in it since the one before, so that the receiver keeps a copy.
-/// Any thread: shards vouch and leave, the link writes and takes heartbeats. No clock inside (µs are given).
-///
+/// The parked shards shared with one peer. Each side lists the (shard, term) pairs that it has parked. A heartbeat carries the list's hash
+/// and changes, so the receiver keeps a copy. Thread-safe. Callers pass the time in µs.
 /// Invariants:
-/// N1 A shard that leaves has left before the next heartbeat is written: after <see cref="Leave"/> nothing that is sent vouches for it.
-/// N2 A heartbeat counts as heard only if its hash is that of the copy: a lost one never lets an outdated list count.
-/// N3 For a shard it counts as heard only if the copy has the shard in the own term since that heartbeat or an earlier one.
-/// N4 A returned stamp counts for a shard only if the heartbeat of that stamp vouched for it, and the one that returned it as well. So the peer's replica
-///    has promised, after we sent the stamp, what it would have promised its leader's own message (P1, P2 of ReplicaCore.Parking).
-/// Nothing of it survives a crash; a new process begins with empty lists.
+/// N1 After <see cref="Leave"/> returns, no heartbeat written vouches for the shard.
+/// N2 A heartbeat counts only if its hash matches the copy, so a lost heartbeat never validates an outdated list.
+/// N3 It counts for a shard only if the copy has had the shard in the local term since that heartbeat or earlier.
+/// N4 An echoed stamp counts for a shard only if both the original and the echoing heartbeat vouched for it. So after the stamp was sent,
+/// the peer's replica made the same promise as for a message from its leader (P1, P2 of ReplicaCore.Parking).
+/// Nothing is persisted. A new process starts with empty lists.
 /// </summary>
 internal sealed partial class NodePair(Action news)
 {
@@ -50,10 +48,10 @@ internal sealed partial class NodePair(Action news)
         /// <summary>Stamp of the first heartbeat that vouched for it; 0: none yet.</summary>
         public long FirstStamp;
 
-        /// <summary>Since when the peer does not vouch for it; 0: it does.</summary>
+        /// <summary>When the peer stopped vouching for the shard; 0 while it vouches.</summary>
         public long UnmatchedSince;
 
-        /// <summary>Credits of a time at which the peer vouched for it and no longer does.</summary>
+        /// <summary>Credits from an earlier period in which the peer vouched for the shard.</summary>
         public ParkedContact Kept;
 
         /// <summary>The list no longer has it, but its replica has not taken its credits yet.</summary>
@@ -91,7 +89,7 @@ internal sealed partial class NodePair(Action news)
         return true;
     }
 
-    /// <summary>The replica is about to go on by itself. What the heartbeats have told of its peer, up to this moment (N1).</summary>
+    /// <summary>Unparks the replica and returns the contact that heartbeats have proven so far (N1).</summary>
     public ParkedContact Leave(int shard)
     {
         lock (_lock)
@@ -104,8 +102,8 @@ internal sealed partial class NodePair(Action news)
     }
 
     /// <summary>
-    /// Something came for the shard's actor: from now on its replica is vouched for again only once it has dealt with that and parked anew. An
-    /// actor that is stuck is so found out by its peers.
+    /// Stops vouching for a shard that has received a message, until its actor handles it and parks again. This lets peers detect a stuck
+    /// actor.
     /// </summary>
     public void Withdraw(int shard)
     {

@@ -3,7 +3,7 @@ using Cluster.Actors.Shards;
 
 namespace Cluster.Actors.Peers.Parking;
 
-/// <summary>The parked shards of this node towards all others: one <see cref="NodePair"/> per node that it has had a link to. Any thread.</summary>
+/// <summary>This node's parked shards: one <see cref="NodePair"/> for each node that it has linked to. Thread-safe.</summary>
 internal sealed class NodeParking(TimeProvider time) : IShardParking
 {
     /// <summary>As many shards as a cluster may have.</summary>
@@ -12,15 +12,17 @@ internal sealed class NodeParking(TimeProvider time) : IShardParking
     private readonly ConcurrentDictionary<Guid, NodePair> _pairs = new();
     private readonly MonotonicClock _clock = new(time);
 
-    /// <summary>By shard + 1 (the meta shard is -1): somebody may vouch for it. Only spares <see cref="Disturb"/> the locks.</summary>
+    /// <summary>
+    /// Whether a pair may be vouching for a shard, indexed by shard + 1. It only lets <see cref="Disturb"/> skip the locks.
+    /// </summary>
     private readonly bool[] _parked = new bool[1 + ShardsMax];
 
     public long Now => _clock.Now;
 
-    /// <summary><paramref name="news"/> is called when something should be said soon; it only passes a message on.</summary>
+    /// <summary><paramref name="news"/> is called when a heartbeat should be sent soon. It must only post a message.</summary>
     public NodePair Open(Guid node, Action news)
     {
-        // The pair outlives its link: a shard that the closing has woken still has to take what the heartbeats have told.
+        // The pair outlives its link: a shard woken by the close still needs its credits.
         var pair = _pairs.GetOrAdd(node, static (_, first) => new NodePair(first), news);
         pair.Open(news);
         return pair;

@@ -33,7 +33,7 @@ internal sealed class VouchedList
         Hash = 0;
     }
 
-    /// <summary>Well spread bits (SplitMix64): the sum of two other pairs is this one only by an accident of 1 in 2^64.</summary>
+    /// <summary>SplitMix64. Different lists have the same sum with a probability of 1 in 2^64.</summary>
     private static ulong Mix(int shard, long term)
     {
         ulong x = unchecked(((ulong)(uint)shard + 1) * 0x9E3779B97F4A7C15 + (ulong)term * 0xD1B54A32D192ED03);

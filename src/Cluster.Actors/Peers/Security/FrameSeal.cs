@@ -5,13 +5,13 @@ using Purpose = Cluster.Actors.Peers.Security.LinkTranscript.Purpose;
 namespace Cluster.Actors.Peers.Security;
 
 /// <summary>
-/// Keeps strangers out of a link that stands: remoting believes whoever names himself the sender, so after the handshake every frame
-/// ends with a seal that only the two ends can make. AES-GCM over the frame's bytes without encrypting them (that is TLS's part), with keys that follow from the handshake, one per direction.
-/// Invariants: a key seals each number once; a frame whose number is not above the last one opened is a repetition and is not opened. Of the link's actor.
+/// Authenticates the frames of an established link, because remoting trusts any claimed sender. Each frame ends with an AES-GCM tag, under
+/// a per-direction key derived from the handshake. Encryption is left to TLS. Owned by the link's actor.
+/// Invariants: a key seals each number once. A frame whose number is not above the last accepted one is a replay and is rejected.
 /// </summary>
 internal sealed class FrameSeal : IDisposable
 {
-    /// <summary>i64 session, i64 number, 16 tag; behind the items.</summary>
+    /// <summary>i64 session, i64 number and a 16-byte tag, after the items.</summary>
     public const int TrailerBytes = 8 + 8 + TagBytes;
 
     private const int TagBytes = 16;
@@ -23,7 +23,7 @@ internal sealed class FrameSeal : IDisposable
     private long _sealed;
     private long _opened;
 
-    /// <param name="secret">Under which the handshake was proven.</param>
+    /// <param name="secret">The secret that authenticated the handshake.</param>
     public FrameSeal(byte[] secret, LinkTranscript transcript, bool isAsker)
     {
         _session = BinaryPrimitives.ReadInt64LittleEndian(HMACSHA256.HashData(secret, transcript.For(Purpose.Session)));
@@ -47,7 +47,7 @@ internal sealed class FrameSeal : IDisposable
         _out.Encrypt(nonce, default, default, trailer[16..], frame[..^TagBytes]);
     }
 
-    /// <summary>Whether the peer has made this frame, and for the first time.</summary>
+    /// <summary>Whether the frame is authentic and not a replay.</summary>
     public bool TryOpen(ReadOnlySpan<byte> frame)
     {
         var trailer = frame[^TrailerBytes..];

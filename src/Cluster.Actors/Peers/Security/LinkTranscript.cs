@@ -5,22 +5,20 @@ using Cluster.Actors.Membership;
 namespace Cluster.Actors.Peers.Security;
 
 /// <summary>
-/// All that the two ends of a link have to agree on, in one fixed order. Each proves that it knows a shared secret by an HMAC over it:
-/// <code>
-/// asker → answerer   Hello           its nonce
-/// answerer → asker   HelloChallenge  its nonce
-/// asker → answerer   HelloProof      HMAC(secret, "asker" + transcript)
-/// answerer → asker   HelloAccepted   HMAC(secret, "answerer" + transcript), under the same secret
-/// </code>
-/// The asker proves first: who only knocks at a port learns nothing that secrets could be tried on. Both nonces are in it, so nothing old is of use; the roles and both nodes are in
-/// it, so nothing can be returned to its sender or passed on to a third.
+/// The handshake values that both ends must agree on, in a fixed order. Each end proves a shared secret with an HMAC over them:
+/// 1. The asker sends Hello with its nonce.
+/// 2. The answerer sends HelloChallenge with its nonce.
+/// 3. The asker sends HelloProof: HMAC(secret, "asker" + transcript).
+/// 4. The answerer sends HelloAccepted: HMAC(the same secret, "answerer" + transcript).
+/// The asker proves first, so merely connecting yields nothing to guess secrets against. The nonces prevent replay. The roles and node ids
+/// prevent reflection and relaying.
 /// </summary>
 public sealed record LinkTranscript(
     int Version, ClusterLineage Lineage, Guid Asker, long AskerProcess, Guid AskerNonce, Guid Answerer, long AnswererProcess, Guid AnswererNonce)
 {
     private const int Bytes = 1 + 4 + 16 + 8 + 16 + 2 * (16 + 8 + 16);
 
-    /// <summary>What an HMAC is made for; the first byte under it. One purpose's is of no use for another.</summary>
+    /// <summary>Domain separation: the first byte of each HMAC input, so that an HMAC is valid for one purpose only.</summary>
     public enum Purpose : byte
     {
         AskerProof = 1,
@@ -31,7 +29,7 @@ public sealed record LinkTranscript(
         ControlMessage = 6,
     }
 
-    /// <summary>Not to be guessed.</summary>
+    /// <summary>Cryptographically random.</summary>
     public static Guid NewNonce() => new(RandomNumberGenerator.GetBytes(16));
 
     public byte[] For(Purpose purpose)

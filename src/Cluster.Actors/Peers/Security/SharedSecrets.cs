@@ -5,19 +5,19 @@ using Akka.Actor.Setup;
 namespace Cluster.Actors.Peers.Security;
 
 /// <summary>
-/// What the nodes of a cluster have in common and nobody else knows. The first is used to prove, all are accepted, so that a new one can go round
-/// while nodes still use the old. Replaced while the node runs. Any thread.
+/// The cluster's shared secrets. The first signs and all are accepted, which allows a rolling rotation. They can be replaced at run time.
+/// Thread-safe.
 /// </summary>
 public sealed class SharedSecrets
 {
-    /// <summary>Whoever sees a proof can try words until one fits: a secret has to be longer than words are.</summary>
+    /// <summary>An observed proof allows a dictionary attack, so a secret must be long.</summary>
     public const int LengthMin = 16;
 
     public const int ProofBytes = HMACSHA256.HashSizeInBytes;
 
     private volatile byte[][] _keys = [];
 
-    /// <summary>None: nothing is proven, nothing asked for.</summary>
+    /// <summary>No secrets: authentication is off.</summary>
     public SharedSecrets()
     {
     }
@@ -36,7 +36,7 @@ public sealed class SharedSecrets
         return [.. content.SelectMany(line => line.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries))];
     }
 
-    /// <summary>Whether the other side has to prove itself.</summary>
+    /// <summary>Whether authentication is required.</summary>
     public bool AreNeeded => _keys.Length > 0;
 
     /// <param name="text">Secrets as <see cref="WordsOf"/> splits them. One line of short words is one secret, a passphrase.</param>
@@ -57,7 +57,7 @@ public sealed class SharedSecrets
 
     public static byte[] Prove(byte[] secret, ReadOnlySpan<byte> message) => HMACSHA256.HashData(secret, message);
 
-    /// <summary>Finds the secret under which the proof holds; null if there is none. Takes as long for a wrong proof whatever is wrong with it.</summary>
+    /// <summary>Returns the secret that matches the proof, or null. The comparison takes constant time.</summary>
     public byte[]? Verify(ReadOnlySpan<byte> message, ReadOnlySpan<byte> proof)
     {
         byte[]? found = null;
@@ -71,10 +71,10 @@ public sealed class SharedSecrets
         return found;
     }
 
-    /// <summary>Whether this is one of the secrets itself, as a caller of HTTP shows it.</summary>
+    /// <summary>Whether the bytes equal one of the secrets, as an HTTP caller sends it.</summary>
     public bool Contain(ReadOnlySpan<byte> shown)
     {
-        // Of hashes, so that not even the length of a secret shows.
+        // Compare hashes, so that timing does not even reveal a secret's length.
         Span<byte> one = stackalloc byte[SHA256.HashSizeInBytes];
         Span<byte> other = stackalloc byte[SHA256.HashSizeInBytes];
         SHA256.HashData(shown, one);

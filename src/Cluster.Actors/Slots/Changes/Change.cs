@@ -11,10 +11,13 @@ public enum ChangeKind : byte
     Flush = 2,
 }
 
-/// <summary>One committed change of one key. Several of one record are one atomic unit: who has handled the one that <see cref="EndsRecord"/> may confirm its LSN.</summary>
-/// <param name="Lsn">Of the record.</param>
-/// <param name="Time">µs of the hybrid clock, when the leader took it.</param>
-/// <param name="Key">Valid until the next change is asked for; likewise the value.</param>
-/// <param name="ExpiresAt">µs since 1970; 0: never.</param>
+/// <summary>
+/// One committed change of one key. The changes of a record are atomic: a consumer may acknowledge the LSN after handling the one with
+/// <see cref="EndsRecord"/>.
+/// </summary>
+/// <param name="Lsn">The record's LSN.</param>
+/// <param name="Time">The leader's hybrid clock at the append, µs.</param>
+/// <param name="Key">Like the value, valid until the next change is read.</param>
+/// <param name="ExpiresAt">µs since 1970; 0 means never.</param>
 public readonly record struct Change(
     int Shard, Lsn Lsn, Term Term, long Time, ChangeKind Kind, ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte> Value, long ExpiresAt, bool EndsRecord);

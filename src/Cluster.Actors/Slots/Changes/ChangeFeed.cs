@@ -6,22 +6,22 @@ using Cluster.Storage;
 namespace Cluster.Actors.Slots.Changes;
 
 /// <summary>
-/// Committed changes of a shard for a reader on this node, from a replication slot on. In LSN order, each at least once: who comes back begins where his slot is, on any node with a replica of the
-/// shard, whoever leads. Nothing is read ahead of him but one piece of the log, so a slow reader costs the log that his slot holds and one piece.
-/// Only a few readers hold a large piece at a time; the others wait for their turn.
+/// Streams a shard's committed changes from a replication slot, in LSN order and at least once. A consumer can resume at its slot on any
+/// node with a replica. Only one chunk is read ahead, so a slow consumer costs that chunk and the log its slot retains. Only a few
+/// consumers may hold a large chunk at a time.
 /// </summary>
 public sealed class ChangeFeed(NodeContext node, SlotClient slots)
 {
-    /// <summary>Of one piece; a larger record comes whole.</summary>
+    /// <summary>The chunk size. A larger record is returned whole.</summary>
     private const int PieceBytes = 256 << 10;
 
     private const int SmallPieceBytesMax = 512 << 10;
     private const int LargePiecesMax = 3;
 
-    /// <summary>After this long without a change a reader is told that there is none.</summary>
+    /// <summary>After this long without a change, the consumer gets an empty chunk.</summary>
     private static readonly TimeSpan Quiet = TimeSpan.FromSeconds(5);
 
-    /// <summary>A reader who is here counts as one who uses his slot, also if he confirms nothing.</summary>
+    /// <summary>A connected consumer keeps its slot active at this interval, even if it acknowledges nothing.</summary>
     private static readonly TimeSpan SignOfLife = TimeSpan.FromSeconds(30);
 
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
@@ -32,7 +32,10 @@ public sealed class ChangeFeed(NodeContext node, SlotClient slots)
     /// <summary>Whether another reader waits until this piece is given back.</summary>
     public bool IsWaitedFor(CommittedRecords piece) => piece.Length > SmallPieceBytesMax && Volatile.Read(ref _waiting) > 0;
 
-    /// <summary>Changes from the slot's place on, or behind <paramref name="after"/> if that is further. Ends by cancellation or with a <see cref="ChangeFeedException"/>.</summary>
+    /// <summary>
+    /// Streams changes after the slot's position or <paramref name="after"/>, whichever is later. Ends by cancellation or with a
+    /// <see cref="ChangeFeedException"/>.
+    /// </summary>
     public async IAsyncEnumerable<Change> ReadAsync(int shard, string slot, Lsn after = default, [EnumeratorCancellation] CancellationToken cancellation = default)
     {
         await foreach (var records in ReadPiecesAsync(shard, slot, after, cancellation).ConfigureAwait(false))
@@ -42,12 +45,14 @@ public sealed class ChangeFeed(NodeContext node, SlotClient slots)
         }
     }
 
-    /// <summary>The same in pieces, each valid until the next is asked for; an empty one says that everything up to its Last has been told.</summary>
+    /// <summary>
+    /// Streams chunks, each valid until the next is read. An empty chunk means that everything through its Last was delivered.
+    /// </summary>
     public async IAsyncEnumerable<CommittedRecords> ReadPiecesAsync(int shard, string slot, Lsn after, [EnumeratorCancellation] CancellationToken cancellation)
     {
         after = Lsn.Max(after, await PlaceOf(shard, slot, cancellation).ConfigureAwait(false));
         long seenAt = node.Time.GetTimestamp();
-        // The first answer comes at once, so that a reader of a quiet shard knows that he is heard.
+        // The first read does not wait, so the consumer of an idle shard gets an immediate response.
         for (var wait = TimeSpan.Zero; ; wait = Quiet)
         {
             using var records = await ReadPieceAsync(shard, new ReadRecords(after, PieceBytes, wait), cancellation).ConfigureAwait(false);
@@ -71,11 +76,11 @@ public sealed class ChangeFeed(NodeContext node, SlotClient slots)
         }
     }
 
-    /// <summary>Everything up to there is handled: it is not told again, and its log may go. Null, or why it could not be confirmed; it may be repeated.</summary>
+    /// <summary>Acknowledges all changes through the LSN and releases their log. Returns an error or null. Idempotent.</summary>
     public async Task<string?> ConfirmAsync(int shard, string slot, Lsn through) =>
         (await slots.Ask(shard, slot, SlotCommand.Advance(through.Value, now: false)).ConfigureAwait(false)).Error;
 
-    /// <summary>A large piece comes with a turn, which the caller releases.</summary>
+    /// <summary>A large chunk holds a semaphore permit, which the caller releases.</summary>
     private async Task<CommittedRecords> ReadPieceAsync(int shard, ReadRecords request, CancellationToken cancellation)
     {
         var records = await Ask<CommittedRecords>(shard, request, cancellation).ConfigureAwait(false);

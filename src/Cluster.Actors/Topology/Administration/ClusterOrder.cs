@@ -4,49 +4,47 @@ using Cluster.Actors.Wire;
 
 namespace Cluster.Actors.Topology;
 
-/// <summary>What an operator asks of the cluster. On the wire: append only.</summary>
+/// <summary>An administrative operation. The values are on the wire: append only.</summary>
 public enum ClusterVerb : byte
 {
     None = 0,
 
-    /// <summary>The node is to be empty: leaders first, then replicas.</summary>
+    /// <summary>Moves leaders, then replicas, off the node.</summary>
     Drain = 1,
 
-    /// <summary>It serves again.</summary>
+    /// <summary>Cancels a drain.</summary>
     EndDrain = 2,
 
-    /// <summary>A node that is away: its replicas are made anew without waiting for `cluster.replace-after`.</summary>
+    /// <summary>Re-creates an unreachable node's replicas without waiting for `cluster.replace-after`.</summary>
     Replace = 3,
 
-    /// <summary>An empty node leaves for good.</summary>
+    /// <summary>Permanently removes an empty node.</summary>
     Forget = 4,
 
-    /// <summary>The shard is to have a replica on the node, and to stay as it is placed then.</summary>
+    /// <summary>Adds a replica on the node and pins the shard's placement.</summary>
     AddVoter = 5,
 
-    /// <summary>The shard is to have none there, and to stay so.</summary>
+    /// <summary>Removes the node's replica and pins the shard's placement.</summary>
     RemoveVoter = 6,
 
-    /// <summary>Shards that were placed by hand are placed by the planner again.</summary>
+    /// <summary>Unpins all shards.</summary>
     Rebalance = 7,
 
-    /// <summary>The number of replicas wished for, in place of the node's shard number.</summary>
+    /// <summary>Sets the desired replica count to the argument.</summary>
     Replicas = 8,
 
-    /// <summary>The cluster is to use the highest feature level that all of its nodes can run at.</summary>
+    /// <summary>Raises the feature level to the highest that all nodes support.</summary>
     RaiseLevel = 9,
 }
 
-/// <summary>
-/// An order on its way to the leader of the meta shard, from the node at which it was given. What is so already is done, so it may be repeated. Answered with <see cref="ClusterOrderDone"/>.
-/// </summary>
-/// <param name="Number">Of the asking node.</param>
-/// <param name="Argument">A shard, or the number that the verb takes.</param>
+/// <summary>An idempotent administrative request to the meta shard's leader. The reply is <see cref="ClusterOrderDone"/>.</summary>
+/// <param name="Number">The sender's request id.</param>
+/// <param name="Argument">A shard number or the verb's count.</param>
 public sealed record ClusterOrder(long Number, ClusterVerb Verb, Guid Node, int Argument) : IControlMessage
 {
     private const int ValueBytes = 5;
 
-    /// <summary>As a command that <see cref="ShardRouter"/> takes for <see cref="ShardId.Meta"/>.</summary>
+    /// <summary>Encodes the request as a command that <see cref="ShardRouter"/> accepts for <see cref="ShardId.Meta"/>.</summary>
     public static int AddTo(CommandBatch batch, ClusterVerb verb, Guid node, int argument)
     {
         Span<byte> id = stackalloc byte[16];
@@ -64,5 +62,5 @@ public sealed record ClusterOrder(long Number, ClusterVerb Verb, Guid Node, int 
     }
 }
 
-/// <summary>The topology says what was ordered, committed; or, with <paramref name="Error"/>, nothing was changed. The text begins with a code of the client protocol.</summary>
+/// <summary>The change is committed, or nothing changed and <paramref name="Error"/> is a RESP error text.</summary>
 public sealed record ClusterOrderDone(long Number, string Error) : IControlMessage;

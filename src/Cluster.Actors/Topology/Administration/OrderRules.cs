@@ -3,17 +3,17 @@ using Cluster.Actors.Topology.Placement;
 
 namespace Cluster.Actors.Topology;
 
-/// <summary>What an order does to the topology, or why it cannot be followed and what to type instead. Pure; asked by the leader of the meta shard.</summary>
+/// <summary>Applies an administrative request to the topology, or rejects it with advice. Pure; run by the meta shard's leader.</summary>
 internal static class OrderRules
 {
-    /// <summary>How the refusal of a FORGET begins that the next reports may lift.</summary>
+    /// <summary>The prefix of a FORGET error that later reports may resolve. Other nodes match this text, so it must not change.</summary>
     public const string Unconfirmed = "TRYAGAIN cannot confirm";
 
-    /// <summary>The most that `cluster.replicas` takes.</summary>
+    /// <summary>The maximum of `cluster.replicas`.</summary>
     private const int ReplicasMax = 7;
 
-    /// <summary>An empty error and no content: it is so already.</summary>
-    /// <param name="isHere">Whether a node was heard lately.</param>
+    /// <summary>Returns an empty error and no content if there is nothing to change.</summary>
+    /// <param name="isHere">Whether a node is reachable.</param>
     public static (string Error, TopologyContent? Changed) Apply(TopologyContent content, ClusterOrder order, Func<Guid, bool> isHere, ShardMembersMap members)
     {
         if (order.Verb == ClusterVerb.Rebalance) return ("", content.WithPinned([]));
@@ -32,7 +32,7 @@ internal static class OrderRules
         };
     }
 
-    /// <summary>How many replicas a node is known to have, or is to have.</summary>
+    /// <summary>The number of actual or planned replicas on a node.</summary>
     public static int ReplicasOn(TopologyContent content, ShardMembersMap members, Guid node)
     {
         int count = 0;
@@ -53,7 +53,7 @@ internal static class OrderRules
         int left = ReplicasOn(content, members, node.Id);
         if (left == 0)
         {
-            // The placement is only a wish. Only a shard's leader knows where its replicas are.
+            // The placement is only the desired state. Only a shard's leader knows where its replicas are.
             for (int shard = ShardId.Meta; shard < content.ShardCount; shard++)
             {
                 if (members[shard].Leader is { } leader && isHere(leader) && members.IsCurrent(leader, content.Epoch)) continue;

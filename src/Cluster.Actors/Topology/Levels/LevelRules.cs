@@ -1,19 +1,21 @@
 namespace Cluster.Actors.Topology;
 
-/// <summary>What a node has said of levels.</summary>
-/// <param name="Range">At which it can run, as the process that runs now.</param>
-/// <param name="Stored">The level that the topology on its disk requires: no build that cannot run there starts with that folder.</param>
+/// <summary>The levels that a node has reported.</summary>
+/// <param name="Range">The levels that its running process supports.</param>
+/// <param name="Stored">The level that its stored topology requires. A build without that level cannot start on its folder.</param>
 public readonly record struct NodeLevels(FeatureRange Range, int Stored);
 
 /// <summary>The two steps by which the leader of the meta shard raises the level. Pure; DESIGN.md has the invariants.</summary>
 internal static class LevelRules
 {
-    /// <summary>What an order is answered while the second step waits; whoever has given it repeats it.</summary>
+    /// <summary>The reply prefix while the second step is pending. Other nodes match this text and retry, so it must not change.</summary>
     public const string UnderWay = "TRYAGAIN the cluster is being raised to level ";
 
-    /// <summary>The first step: from this record on a node has to be able to run at the next level. An empty error and no content: there is no higher one.</summary>
-    /// <param name="content">The newest.</param>
-    /// <param name="levelsOf">Null for a node that was not heard lately: nobody knows what it will run.</param>
+    /// <summary>
+    /// Step one: requires every node to support the next level. Returns an empty error and no content if there is no higher level.
+    /// </summary>
+    /// <param name="content">The latest topology.</param>
+    /// <param name="levelsOf">Returns null for an unreachable node, whose next build is unknown.</param>
     public static (string Error, TopologyContent? Changed) Begin(TopologyContent content, Func<Guid, NodeLevels?> levelsOf)
     {
         if (content.IsBeingRaised) return (WaitingText(content, levelsOf), null);
@@ -36,7 +38,9 @@ internal static class LevelRules
             : ("", null);
     }
 
-    /// <summary>The second step: every node has on its disk that the level is required, so it may be used. Null: not yet, or there is nothing to do.</summary>
+    /// <summary>
+    /// Step two: enables the level once every node has stored the requirement. Returns null if there is nothing to do yet.
+    /// </summary>
     public static TopologyContent? Finish(TopologyContent content, Func<Guid, NodeLevels?> levelsOf)
     {
         if (!content.IsBeingRaised) return null;

@@ -1,8 +1,8 @@
 namespace Cluster.Actors.Topology.Placement;
 
 /// <summary>
-/// Spreads the wanted leaders over the nodes: the node with the most hands one to a node with at least two fewer, directly or in a chain over others that
-/// share shards with both. Every such chain lowers the sum of squares, so it ends; no replica moves for it.
+/// Balances the preferred leaders. The busiest node passes a leadership to a node with at least two fewer, directly or along a chain of
+/// nodes that share shards. Each chain lowers the sum of squares, so this terminates. No replica moves.
 /// </summary>
 internal static class LeaderBalance
 {
@@ -23,7 +23,7 @@ internal static class LeaderBalance
 
     private static bool TryRelieve(PlacementDraft draft, int fullest)
     {
-        // The shard by which each node is reached, and from whom.
+        // For each node, the shard and predecessor through which the search reached it.
         var reached = new (DraftShard Shard, int From)?[draft.Leads.Length];
         var next = new Queue<int>([fullest]);
         int least = -1;

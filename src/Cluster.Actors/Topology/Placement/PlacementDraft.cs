@@ -3,12 +3,12 @@ using Cluster.Actors.Shards;
 
 namespace Cluster.Actors.Topology.Placement;
 
-/// <summary>A shard while a plan is made. Nodes are numbers in the order of their ids.</summary>
+/// <summary>A shard during planning. Nodes are numbered in id order.</summary>
 internal sealed class DraftShard
 {
     public required int Shard { get; init; }
 
-    /// <summary>First who is to lead.</summary>
+    /// <summary>The preferred leader comes first.</summary>
     public required List<int> Desired { get; init; }
 
     public required List<int> Voters { get; init; }
@@ -19,7 +19,7 @@ internal sealed class DraftShard
 
     public MoveReason? Reason { get; set; }
 
-    /// <summary>A replica of it moves by this plan.</summary>
+    /// <summary>This plan moves one of its replicas.</summary>
     public bool IsMoving { get; set; }
 
     public bool IsMeta => Shard == ShardId.Meta;
@@ -30,7 +30,7 @@ internal sealed class DraftShard
     public bool MayMove => IsSettled && HasLeader && !IsMoving;
 }
 
-/// <summary>The state of a plan in the making: what each node would have, and what is under way to it.</summary>
+/// <summary>The working state of a plan: each node's planned load and moves in progress.</summary>
 internal sealed class PlacementDraft
 {
     private readonly Guid[] _ids;
@@ -43,7 +43,7 @@ internal sealed class PlacementDraft
     {
         _input = input;
         var nodes = input.Nodes.ToDictionary(n => n.Id);
-        // Nobody lists it any more: it has to go.
+        // A node that is no longer in the topology is treated as draining.
         foreach (var id in input.Shards.SelectMany(s => s.Desired.Concat(s.Voters).Concat(s.Learners)))
             if (!nodes.ContainsKey(id)) nodes.Add(id, new PlannedNode(id, "", NodeStanding.Draining));
         var ordered = nodes.Values.OrderBy(n => n.Id).ToArray();
@@ -68,16 +68,18 @@ internal sealed class PlacementDraft
 
     public DraftShard[] Shards { get; }
 
-    /// <summary>A node that is gone counts where it has a replica, for it may return; nowhere else.</summary>
+    /// <summary>The desired replica count. A lost node counts only for the shards it holds, because it may return.</summary>
     public int WishOf(DraftShard shard) =>
         PlacementPlanner.ReplicasOf(shard.Shard, _input.Replicas, _nodes + shard.Desired.Count(n => Standings[n] == NodeStanding.Gone));
 
     public int LiveVoters(DraftShard shard) => shard.Voters.Count(n => Standings[n] is NodeStanding.Serving or NodeStanding.Draining);
 
-    /// <summary>P2: room at the receiver, and at the leader, who sends the copy.</summary>
+    /// <summary>P2: both the receiver and the leader, which sends the snapshot, are below the move limit.</summary>
     public bool HasRoom(DraftShard shard, int to) => _open[to] < _input.MovesPerNode && _open[shard.Leader] < _input.MovesPerNode;
 
-    /// <summary>By how much the sum of squares per region grows if <paramref name="from"/> (-1: nobody) makes place for <paramref name="to"/>.</summary>
+    /// <summary>
+    /// The change in the sum of squares per region if <paramref name="to"/> replaces <paramref name="from"/> (-1: no node).
+    /// </summary>
     public int SpreadChange(DraftShard shard, int from, int to)
     {
         int there = 0;
@@ -92,7 +94,7 @@ internal sealed class PlacementDraft
         return _regions[from] == _regions[to] ? 0 : 2 * there + 1 - (2 * here - 1);
     }
 
-    /// <summary>The node for another replica of the shard: in the region with the fewest, with the fewest replicas; -1: none is left.</summary>
+    /// <summary>The best node for a new replica: least used region first, then lowest load. Returns -1 if there is none.</summary>
     public int BestNewcomer(DraftShard shard, int leaving)
     {
         int best = -1;
@@ -107,7 +109,9 @@ internal sealed class PlacementDraft
         return best;
     }
 
-    /// <summary>Who ranks lowest goes first if there are too many: the dead, then those beside others of their region, then the fullest, and the leader last.</summary>
+    /// <summary>
+    /// Surplus replicas are removed lowest rank first: dead nodes, then those that share a region, then the fullest. The leader is last.
+    /// </summary>
     public (int Live, int Alone, int Load, int Leads) KeepRank(DraftShard shard, int node) => (
         Standings[node] is NodeStanding.Serving ? 1 : 0,
         -shard.Desired.Count(other => _regions[other] == _regions[node]),
@@ -189,7 +193,7 @@ internal sealed class PlacementDraft
             if (taken.Desired.Count > 0) Leads[taken.Desired[0]]++;
         }
 
-        // What is on its way already.
+        // Count the moves already in progress.
         if (taken.HasLeader)
             foreach (int node in taken.Desired)
                 if (!taken.Voters.Contains(node)) Open(node, taken.Leader);

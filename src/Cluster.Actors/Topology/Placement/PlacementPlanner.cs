@@ -3,18 +3,18 @@ using System.Collections.Immutable;
 namespace Cluster.Actors.Topology.Placement;
 
 /// <summary>
-/// Decides which node is to have which replica. Pure and deterministic: the same input gives the same plan on every node. Run again and again while the
-/// shards follow (<see cref="PlacementStep"/>), it comes to an end: then nothing is left to improve.
+/// Decides which nodes hold which replicas. Pure and deterministic. Run repeatedly while the shards follow (<see cref="PlacementStep"/>),
+/// it converges.
 /// Invariants:
-/// P1 A shard gets one replica more, one less, or one exchanged at a time; while that is under way nothing else is planned for it, unless its newcomer is lost.
-/// P2 No more than MovesPerNode replicas are on their way to one node, or leave one as copies, at once.
-/// P3 A replica is taken from a node that serves only for a better spread over regions, for an even number of replicas per node, or because there are too many.
-/// Each such move lowers (sum over shards of squares per region, sum over nodes of squares of replicas), which cannot go on for ever.
-/// P4 Nothing is planned for a shard without a leader: nobody could do it.
+/// P1 A shard gains, loses or exchanges one replica at a time. Nothing else is planned for it meanwhile, unless the new node is lost.
+/// P2 At most MovesPerNode replicas are being copied to or from one node.
+/// P3 A replica leaves a serving node only to improve the region spread, to balance the nodes, or because it is surplus. Each such move
+/// lowers (sum of squares per region over all shards, sum of squares of replicas per node), so planning terminates.
+/// P4 Nothing is planned for a shard without a leader, because only a leader can execute a move.
 /// </summary>
 public static class PlacementPlanner
 {
-    /// <summary>The most urgent first; an empty answer means that all is as good as these nodes allow, or under way.</summary>
+    /// <summary>Returns the moves, most urgent first. It is empty if nothing can be improved beyond the moves in progress.</summary>
     public static ImmutableArray<PlacementMove> Plan(PlannerInput input)
     {
         var draft = new PlacementDraft(input);
@@ -30,14 +30,14 @@ public static class PlacementPlanner
         return draft.Moves();
     }
 
-    /// <summary>How many replicas a shard is to have: the meta shard 1, 3 or 5.</summary>
+    /// <summary>A shard's target replica count. The meta shard has 1, 3 or 5.</summary>
     public static int ReplicasOf(int shard, int wish, int nodes)
     {
         if (shard == Shards.ShardId.Meta) return nodes >= 5 ? 5 : nodes >= 3 ? 3 : 1;
         return Math.Max(1, Math.Min(wish, nodes));
     }
 
-    /// <summary>Leaders first, and all at once: that takes no copy, and clients do not notice.</summary>
+    /// <summary>Moves leaders first and all at once, because that copies no data and does not disturb clients.</summary>
     private static void LeaveLostLeaders(PlacementDraft draft)
     {
         foreach (var shard in draft.Shards)
@@ -116,7 +116,9 @@ public static class PlacementPlanner
         }
     }
 
-    /// <summary>From the fullest to the emptiest, so that nothing is moved twice; a few at a time, for the nodes have to follow anyway.</summary>
+    /// <summary>
+    /// Moves from the fullest node to the emptiest, so nothing moves twice. It plans only a few, since the nodes need time to follow.
+    /// </summary>
     private static void Balance(PlacementDraft draft)
     {
         const int AtOnceMax = 16;

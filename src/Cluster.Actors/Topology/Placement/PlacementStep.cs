@@ -14,14 +14,14 @@ public enum PlacementStepKind : byte
     /// <summary><see cref="ReplicaCore.Remove"/>.</summary>
     Remove = 2,
 
-    /// <summary><see cref="ReplicaCore.TransferLeadership"/>: the leader is not to have a replica any more.</summary>
+    /// <summary><see cref="ReplicaCore.TransferLeadership"/>, because the leader's own replica is to be removed.</summary>
     HandOver = 3,
 }
 
 /// <summary>
-/// The next step by which a shard's leader brings its members to the desired placement, from whatever they are now. Pure.
-/// Invariant: a voter is removed only when everybody who is wanted votes, so the number of live voters never falls below what it was or is to be. A plan that changes half-way is
-/// followed from where the shard is: first the learner goes that nobody wants any more.
+/// The leader's next step from a shard's current members toward the desired placement. Pure.
+/// Invariant: a voter is removed only when all desired nodes vote, so the number of live voters never drops below both the old and the new
+/// count. If the plan changes midway, an unwanted learner is removed first.
 /// </summary>
 public readonly record struct PlacementStep(PlacementStepKind Kind, Guid Node)
 {

@@ -4,15 +4,15 @@ using Cluster.Actors.Shards;
 namespace Cluster.Actors.Topology.Placement;
 
 /// <summary>
-/// What the leader of the meta shard does once per second: it looks when each node was heard last, marks those that are away or have returned, and lets the planner
-/// make the next moves. What follows is a new content, or null. Time comes in; nothing here outlives a leadership, for marks are part of the content.
+/// Run every second by the meta shard's leader. It marks nodes as unreachable or returned, runs the planner, and returns a new topology or
+/// null. Its own state ends with the leadership; the marks are stored in the topology.
 /// </summary>
 internal sealed class PlacementSweep(MembershipSettings settings)
 {
-    /// <summary>From the election on: until then nobody has had the time to report.</summary>
+    /// <summary>The time that nodes get to report after an election.</summary>
     private const long SettleMicros = 3_000_000;
 
-    /// <summary>A node that reports every second has returned if it was heard within this.</summary>
+    /// <summary>Nodes report every second. One that reported within this time is reachable.</summary>
     private const long HereMicros = 2_500_000;
 
     private readonly long _awayMicros = (long)settings.DownAfter.TotalMicroseconds;
@@ -20,10 +20,10 @@ internal sealed class PlacementSweep(MembershipSettings settings)
     private readonly Dictionary<Guid, long> _knownSince = [];
     private long? _ledSince;
 
-    /// <summary>What the planner has found nothing to do for: the same again is not planned again.</summary>
+    /// <summary>The last input that needed no moves. It is not planned again.</summary>
     private (TopologyContent? Content, long Members, string Nodes) _done;
 
-    /// <summary>Another node leads the meta shard: what was seen here is of no interest any more.</summary>
+    /// <summary>Resets the state when this node does not lead the meta shard.</summary>
     public void Rest()
     {
         _ledSince = null;
@@ -33,7 +33,7 @@ internal sealed class PlacementSweep(MembershipSettings settings)
 
     public bool IsHere(ShardMembersMap members, Guid node, long now) => members.HeardAt(node) is { } at && now - at < HereMicros;
 
-    /// <param name="now">Monotonic µs, as of the reports.</param>
+    /// <param name="now">Monotonic µs, on the same clock as the reports.</param>
     /// <param name="time">Cluster time, µs.</param>
     public TopologyContent? Next(TopologyContent content, ShardMembersMap members, long now, long time)
     {
@@ -66,7 +66,7 @@ internal sealed class PlacementSweep(MembershipSettings settings)
         for (int shard = ShardId.Meta; shard < content.ShardCount; shard++)
         {
             var known = members[shard];
-            // What an operator has placed stays; it counts for the balance of the others.
+            // A pinned shard does not move, but counts toward the balance.
             bool isMovable = known.Leader is { } leader && IsHere(members, leader, now) && !IsHeldByHand(content, shard, members, now, time);
             shards.Add(new PlannedShard(shard, content.PlacementOf(shard), known.Voters, known.Learners, isMovable ? known.Leader : null));
         }
@@ -88,15 +88,15 @@ internal sealed class PlacementSweep(MembershipSettings settings)
         return content.MetaVoters.Contains(node) || content.Placements.Any(p => p.Contains(node)) ? NodeStanding.Away : NodeStanding.Joining;
     }
 
-    /// <summary>Whatever clock made the mark, a node has not been away for longer than since it was heard here.</summary>
+    /// <summary>The time since the mark, capped by the time since the node's last report in case a wrong clock set the mark.</summary>
     private static long AwayFor(NodeMark mark, ShardMembersMap members, long now, long time) =>
         Math.Min(time - mark.AwaySince, now - members.HeardAt(mark.Node) ?? long.MaxValue);
 
-    /// <summary>Placed by hand, and nobody has to leave it.</summary>
+    /// <summary>Whether the shard is pinned and none of its nodes is draining or lost.</summary>
     private bool IsHeldByHand(TopologyContent content, int shard, ShardMembersMap members, long now, long time) =>
         content.IsPinned(shard) && !content.PlacementOf(shard).Any(node => StandingOf(content, node, members, now, time) is NodeStanding.Draining or NodeStanding.Gone);
 
-    /// <summary>A shard that has to leave a node is placed by the planner from then on.</summary>
+    /// <summary>Unpins the shards that must leave a node.</summary>
     private TopologyContent Unpin(TopologyContent content, long now, ShardMembersMap members, long time)
     {
         if (content.Life is not { Pinned.Length: > 0 } life) return content;

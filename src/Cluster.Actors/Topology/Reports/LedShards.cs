@@ -3,8 +3,8 @@ using Cluster.Actors.Shards;
 
 namespace Cluster.Actors.Topology;
 
-/// <summary>What this node leads, and since when it has changed. Of the topology actor.</summary>
-/// <param name="lastVersion">Reported by an earlier topology actor of this process: receivers ignore versions below it.</param>
+/// <summary>Tracks changes to the shards that this node leads. Owned by the topology actor.</summary>
+/// <param name="lastVersion">The last version reported by this process. Receivers ignore lower ones.</param>
 internal sealed class LedShards(Guid self, long lastVersion = 0)
 {
     private readonly Dictionary<int, LedShard> _led = [];
@@ -14,7 +14,7 @@ internal sealed class LedShards(Guid self, long lastVersion = 0)
 
     public ImmutableArray<LedShard> All => [.. _led.Values];
 
-    /// <summary>Looks at every shard of the node; what has changed since the last time. Costs nothing but the looking if nothing has.</summary>
+    /// <summary>Scans all shards and returns the changes since the last call. It allocates nothing if there are none.</summary>
     public ImmutableArray<LedShard> Refresh(ShardDirectory directory)
     {
         ImmutableArray<LedShard>.Builder? changes = null;

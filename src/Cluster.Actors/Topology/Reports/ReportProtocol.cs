@@ -3,21 +3,20 @@ using Cluster.Actors.Wire;
 
 namespace Cluster.Actors.Topology;
 
-/// <summary>A shard as its leader has it; with <paramref name="Leads"/> false: the node leads it no longer.</summary>
+/// <summary>A shard as its leader reports it. If <paramref name="Leads"/> is false, the node no longer leads it.</summary>
 /// <param name="Learners">Includes a voter whose removal is not committed yet.</param>
 public sealed record LedShard(int Shard, long Term, bool Leads, ImmutableArray<Guid> Voters, ImmutableArray<Guid> Learners);
 
 /// <summary>
-/// From the topology actor of each node to those of all others: what it leads, when that changes, and without content once per second as a sign of life. The meta
-/// shard's leader plans by it, and nodes without a replica learn from it whom to forward to.
-/// Soft state: a shard without a current report is unknown, never empty.
+/// The shards that a node leads, sent to all topology actors on change, and empty once per second as a heartbeat. The planner uses it, and
+/// nodes without a replica learn where to forward. It is soft state: a shard without a current report is unknown, never empty.
 /// </summary>
-/// <param name="ProcessId">Random per process: another one knows nothing of what was said before.</param>
-/// <param name="Epoch">Of the topology that the node has.</param>
-/// <param name="After">The version that <paramref name="Shards"/> adds to; 0: they are all that it leads.</param>
+/// <param name="ProcessId">Random per process. A new id invalidates earlier versions.</param>
+/// <param name="Epoch">The sender's topology epoch.</param>
+/// <param name="After">The version that <paramref name="Shards"/> is relative to; 0 for a full report.</param>
 /// <param name="Version">Counts the changes.</param>
-/// <param name="Levels">At which the node can run; null: a build that does not know levels.</param>
-/// <param name="StoredLevel">What the topology on its disk requires.</param>
+/// <param name="Levels">The feature levels that the node supports; null for a build that predates levels.</param>
+/// <param name="StoredLevel">The level that its stored topology requires.</param>
 public sealed record NodeReport(
     Guid Node, long ProcessId, long Epoch, long After, long Version, ImmutableArray<LedShard> Shards,
     FeatureRange? Levels = null, int StoredLevel = FeatureLevels.First) : IControlMessage
@@ -25,5 +24,5 @@ public sealed record NodeReport(
     public NodeLevels NodeLevels => new(Levels ?? FeatureRange.Unsaid, StoredLevel);
 }
 
-/// <summary>To the sender of a <see cref="NodeReport"/>: something before it was missed; say all of it.</summary>
+/// <summary>Requests a full <see cref="NodeReport"/> after a missed one.</summary>
 public sealed record NodeReportRequest : IControlMessage;

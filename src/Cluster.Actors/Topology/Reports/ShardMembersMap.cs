@@ -2,15 +2,16 @@ using System.Collections.Immutable;
 
 namespace Cluster.Actors.Topology;
 
-/// <summary>Who replicates a shard, as its newest known leader has said.</summary>
-/// <param name="Leader">Null: it said that it leads no longer, and nobody else has spoken.</param>
+/// <summary>A shard's members as reported by its latest known leader.</summary>
+/// <param name="Leader">Null if it stepped down and no successor has reported.</param>
 public sealed record ShardMembers(long Term, Guid? Leader, ImmutableArray<Guid> Voters, ImmutableArray<Guid> Learners)
 {
     public static readonly ShardMembers Unknown = new(0, null, [], []);
 }
 
 /// <summary>
-/// What the nodes have said about the shards that they lead, and when each was heard last. One writer (the topology actor), any reader; lives as long as the process.
+/// The nodes' reports on the shards they lead, and when each last reported. The topology actor writes it, and any thread reads. It lasts as
+/// long as the process.
 /// </summary>
 public sealed class ShardMembersMap
 {
@@ -19,7 +20,7 @@ public sealed class ShardMembersMap
 
     private readonly record struct Heard(long ProcessId, long Version, long At, long Epoch, NodeLevels Levels, bool Missed);
 
-    /// <summary>Grows with every shard that is different. Of the writer.</summary>
+    /// <summary>Incremented whenever a shard changes. Only the writer may read it.</summary>
     internal long Version { get; private set; }
 
     /// <summary>Any thread.</summary>
@@ -41,15 +42,18 @@ public sealed class ShardMembersMap
     /// <summary>The node has that topology or a newer one, and none of its reports is missing here.</summary>
     internal bool IsCurrent(Guid node, long epoch) => _nodes.TryGetValue(node, out var heard) && !heard.Missed && heard.Epoch >= epoch;
 
-    /// <summary>Null: it was never heard.</summary>
+    /// <summary>Null if the node has never reported.</summary>
     internal NodeLevels? LevelsOf(Guid node) => _nodes.TryGetValue(node, out var heard) ? heard.Levels : null;
 
-    /// <summary>False if a part was missed: the sender has to say all of it. <paramref name="changed"/>: called for every shard that is different now.</summary>
+    /// <summary>
+    /// Applies a report and calls <paramref name="changed"/> for each changed shard. Returns false if a report was missed and a full one is
+    /// needed.
+    /// </summary>
     internal bool Take(NodeReport report, long now, Action<int, ShardMembers> changed)
     {
         bool known = _nodes.TryGetValue(report.Node, out var heard) && heard.ProcessId == report.ProcessId;
         bool whole = report.After == 0;
-        // Late or repeated: a sign of life all the same.
+        // A late or duplicate report still counts as a heartbeat.
         bool news = whole ? !known || report.Version >= heard.Version : known && report.After == heard.Version;
         bool missed = !whole && (!known || report.Version > heard.Version) && !news;
         _nodes[report.Node] = new Heard(report.ProcessId, news ? report.Version : known ? heard.Version : 0, now, report.Epoch, report.NodeLevels, missed);

@@ -1,4 +1,4 @@
 using Cluster.Actors.Tests.Persistence;
 
-// What a test starts as a process of its own, to kill it.
+// The entry point of the child process that tests kill.
 return args is ["persist", var folder] ? await PersistingProcess.Run(folder) : 1;

@@ -35,7 +35,7 @@ public sealed class ArchiveHeartbeatTests
             Assert.Equal(isGood, heartbeat.HasGoodNews);
         }
 
-        // Nobody there is a failure that the operator sees: the service will call him anyway.
+        // An unreachable monitor is reported as a failure, since it will alert the operator anyway.
         Assert.Contains("heartbeat-url", (await Assert.ThrowsAsync<ObjectStoreException>(() => heartbeat.BeatAsync(CancellationToken.None))).Message, StringComparison.Ordinal);
     }
 

@@ -42,7 +42,7 @@ public sealed class ArchiverRulesTests
             now = round.DueAt / 1e6;
         }
 
-        // Slow once is no reason to ask a store four times per second for ever.
+        // One slow upload must not raise the request rate permanently.
         for (int i = 0; i < 60; i++)
         {
             now = round.DueAt / 1e6;
@@ -90,7 +90,7 @@ public sealed class ArchiverRulesTests
         slots.Tend(0, term: 3, now: 2_000_000);
         Assert.Equal(2, asked.Count);
 
-        // One that was given up by somebody: dropped, made anew.
+        // An invalidated slot is dropped and re-created.
         slots.Answered(new SlotAnswer(0, SlotVerdict.Invalidated, null, null, create.Tag));
         slots.Tend(0, term: 3, now: 2_000_001);
         Assert.IsType<DropSlot>(asked[^1]);
@@ -105,7 +105,7 @@ public sealed class ArchiverRulesTests
         Assert.Equal(new Lsn(50), Assert.IsType<AdvanceSlot>(asked[^1]).Through);
         Assert.Equal(5, asked.Count);
 
-        // The archive is given up for what is missing: held from now on, once.
+        // After a gap the slot is renewed once and retains from now on.
         slots.Renew(0);
         slots.Renew(0);
         slots.Tend(0, term: 3, now: 2_000_003);
@@ -113,7 +113,7 @@ public sealed class ArchiverRulesTests
         slots.Tend(0, term: 3, now: 2_000_004);
         Assert.Equal(Lsn.None, Assert.IsType<CreateSlot>(asked[^1]).Restart);
 
-        // Another leadership asks anew.
+        // A new term requests the slot again.
         slots.Tend(0, term: 4, now: 2_000_005);
         Assert.Equal(Lsn.First, Assert.IsType<CreateSlot>(asked[^1]).Restart);
     }
@@ -179,7 +179,7 @@ public sealed class ArchiverRulesTests
         queue.Plan([Status(0) with { NewestSnapshot = Now }], all: false, Now);
         Assert.Null(queue.Begin(3, static _ => true));
 
-        // Somebody wants a newer one than that which is under way.
+        // A request arrives while a snapshot is in progress.
         queue.Plan([Status(0) with { NewestSnapshot = Now }], all: true, Now);
         Assert.Equal(0, queue.Begin(4, static _ => true));
         queue.Plan([Status(0) with { NewestSnapshot = Now }], all: true, Now);

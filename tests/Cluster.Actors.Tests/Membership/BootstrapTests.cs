@@ -210,7 +210,7 @@ public sealed class BootstrapTests
             var run = new Run(seed, nodes: 3);
             for (int step = 0; step < 1 + seed % 6; step++) run.Step(lossPercent: 50, crashPercent: 0);
             run.Levels["node-3"] = new FeatureRange(1, 1);
-            // What it has confirmed may be committed while it is down; it is refused then, by its process.
+            // A proposal that it confirmed earlier may commit while it is down. Its process then refuses to start.
             bool confirmed = run.Nodes[2].Store.State is not { Stored: null, Committed: null };
             run.Restart();
             run.Settle(120);
@@ -271,7 +271,7 @@ public sealed class BootstrapTests
 
         public List<Announce> Announced { get; } = [];
 
-        /// <summary>Of nodes that run another build, from their next start on.</summary>
+        /// <summary>The levels of nodes that run another build from their next start.</summary>
         public Dictionary<string, FeatureRange> Levels { get; } = [];
 
         /// <summary>Messages other than contacts that are still delivered.</summary>

@@ -79,8 +79,8 @@ public sealed class JoinRuleTests
     }
 
     /// <summary>
-    /// Node 1 let the others in and stopped before it could tell them; they formed a cluster of their own. Awake again it still lists
-    /// them, which must not keep it from joining them, nor draw them out of theirs.
+    /// Node 1 admitted the others and paused before gossiping it, so they formed their own cluster. Its stale member list must neither keep
+    /// it from joining them nor make them leave.
     /// </summary>
     [Fact]
     public void A_node_that_lists_members_who_have_long_formed_another_cluster_joins_them_and_they_stay()
@@ -90,7 +90,7 @@ public sealed class JoinRuleTests
         Assert.Equal([JoinStep.Rebuild, JoinStep.Wait, JoinStep.Wait], AfterTenSeconds(Nodes, members));
     }
 
-    /// <summary>Others list members by the addresses of the topology, and a node that this does not have yet is in no list: it is no stranger for that.</summary>
+    /// <summary>Member lists use the topology's addresses, so an unlisted node is absent from them even if it is a member.</summary>
     [Theory]
     [InlineData(1)]
     [InlineData(4)]

@@ -29,7 +29,7 @@ public sealed class RecoveryPlanTests
         Assert.True(plan.Content.Epoch > Topology.Epoch);
     }
 
-    /// <summary>Those that are gone may have used the level already, and what they have written with it lies in the survivors' logs.</summary>
+    /// <summary>The lost nodes may already have used the level, and their records are in the survivors' logs.</summary>
     [Fact]
     public void A_recovery_in_the_middle_of_a_raise_lets_a_build_in_that_cannot_read_all()
     {

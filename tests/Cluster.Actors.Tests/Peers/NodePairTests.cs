@@ -94,7 +94,7 @@ public sealed class NodePairTests
         Assert.Equal([7], doubtful);
         Assert.True(_b.Leave(7).HeardAt <= before);
         Assert.Equal(_now - 1, _b.Leave(8).HeardAt);
-        // What the actor takes once it moves again is of the time before.
+        // When the actor resumes, it gets only the earlier credits.
         Assert.True(_a.Leave(7).HeardAt <= before);
     }
 

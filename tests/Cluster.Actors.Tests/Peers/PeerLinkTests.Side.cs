@@ -99,7 +99,7 @@ public sealed partial class PeerLinkTests
 
         public void FailGate() => _system.ActorSelection($"/user/node/{PeerGate.Name}").Tell(Kill.Instance);
 
-        /// <summary>Waits for a link. On a machine that pauses one may be lost and made anew before.</summary>
+        /// <summary>Waits for a link. On a machine that pauses, it may be lost and reopened first.</summary>
         public async Task Up()
         {
             while (await Events.Reader.ReadAsync().AsTask().WaitAsync(Limit) is not PeerUp)

@@ -76,7 +76,7 @@ public sealed partial class PeerLinkTests : IAsyncLifetime
         Assert.True(order.IndexOf("request 1") < order.IndexOf("request 2"));
     }
 
-    /// <summary>As one of 64 MiB is with its key.</summary>
+    /// <summary>A 64 MiB value plus its key exceeds the default limit.</summary>
     [Fact]
     public void A_value_larger_than_all_that_may_wait_is_dropped_by_an_idle_link()
     {
@@ -94,7 +94,7 @@ public sealed partial class PeerLinkTests : IAsyncLifetime
         Assert.Equal(0, port.WaitingBytes);
     }
 
-    /// <summary>Pulls and notices that are dropped are an election for each shard.</summary>
+    /// <summary>Dropped pulls and notices would cause an election in every shard.</summary>
     [Fact]
     public void A_large_value_that_waits_shuts_the_link_to_everything_else()
     {
@@ -130,7 +130,7 @@ public sealed partial class PeerLinkTests : IAsyncLifetime
             message.Release();
         }
 
-        // The next forward of the same shard has to: its number follows.
+        // The shard's next forward must wait, to keep the numbers in order.
         Assert.Equal(["records", "request 1", "request 2"], order);
     }
 
@@ -151,7 +151,7 @@ public sealed partial class PeerLinkTests : IAsyncLifetime
             else before = (int)next;
         }
 
-        // Of 16 MiB of chunks only those that may be unconfirmed had gone.
+        // Of the 16 MiB of chunks, only one window had been sent.
         Assert.InRange(before, 0, Chunks - 1);
     }
 

@@ -5,7 +5,7 @@ using Xunit;
 
 namespace Cluster.Actors.Tests.Persistence;
 
-/// <summary>Whatever a record says: it is applied, or refused with the one error.</summary>
+/// <summary>Any record is either applied or rejected with the typed error.</summary>
 public class EntryReplayFuzzTests
 {
     private static readonly int Rounds = Environment.GetEnvironmentVariable("CLUSTER_PERSISTENCE_LONG") == "1" ? 1_000_000 : 20_000;

@@ -56,7 +56,7 @@ public sealed class KilledProcessTests : IDisposable
         {
             while (child.StandardOutput.ReadLine() is { } line)
             {
-                // What is still in the pipe behind the kill was promised as well.
+                // Lines still in the pipe after the kill were acknowledged too.
                 Note(line.Split(' '));
                 if (--afterLines == 0) child.Kill();
             }

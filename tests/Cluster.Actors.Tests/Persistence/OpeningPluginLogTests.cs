@@ -7,7 +7,7 @@ using Xunit;
 
 namespace Cluster.Actors.Tests.Persistence;
 
-/// <summary>What is asked of a plugin's log while it opens.</summary>
+/// <summary>Operations on a plugin's log while it opens.</summary>
 public sealed class OpeningPluginLogTests : IDisposable
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
@@ -32,7 +32,7 @@ public sealed class OpeningPluginLogTests : IDisposable
         for (int i = 0; i < PluginLog.EarlyMax; i++) accepted.Add(log.Write([Batch(i + 1, 1)]));
         Assert.All(accepted, task => Assert.False(task.IsCompleted));
 
-        // One more is certainly not stored, and says so at once.
+        // One more is rejected immediately and definitely.
         await Assert.ThrowsAsync<WriteRefusedException>(() => log.Write([Batch(1_000_000, 1)]));
         var refused = await Assert.ThrowsAsync<StorageFailedException>(() => log.Query(_ => true));
         Assert.Equal(StorageFailure.Overloaded, refused.Failure);
@@ -63,7 +63,7 @@ public sealed class OpeningPluginLogTests : IDisposable
         await Task.WhenAll(accepted).WaitAsync(Patience);
         Assert.Equal(100, await highest.WaitAsync(Patience));
 
-        // Open: what waited before counts no longer.
+        // Once the log is open, the limit no longer applies.
         for (int i = 0; i < 10; i++) await log.Write([Batch(200 + i, Bytes)]).WaitAsync(Patience);
         await log.Close().WaitAsync(Patience);
     }

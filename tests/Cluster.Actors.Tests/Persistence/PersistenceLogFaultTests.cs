@@ -93,7 +93,7 @@ public class PersistenceLogFaultTests
         Refuses<StorageFailedException>(() => _log.Write([Batch(1)]));
     }
 
-    /// <summary>At once, not by the task.</summary>
+    /// <summary>Asserts a synchronous exception, not a faulted task.</summary>
     private static void Refuses<T>(Func<Task> operation) where T : Exception => Assert.IsType<T>(Record.Exception(() => { _ = operation(); }));
 
     private static EntryBatch Batch(long number) =>

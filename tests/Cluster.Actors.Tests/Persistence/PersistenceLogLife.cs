@@ -9,8 +9,8 @@ using Xunit;
 namespace Cluster.Actors.Tests.Persistence;
 
 /// <summary>
-/// Random life of one log on a simulated disk, next to a model. After every restart it holds what some prefix of the operations makes of the model, and
-/// that prefix has everything that was acknowledged: so nothing acknowledged is lost, no half batch is there, and no number is given twice.
+/// A random run of one log on a simulated disk, checked against a model. After each restart the log must match a prefix of the operations
+/// that includes everything acknowledged. That rules out lost writes, partial batches and reused numbers.
 /// </summary>
 internal sealed class PersistenceLogLife
 {
@@ -49,7 +49,7 @@ internal sealed class PersistenceLogLife
 
     public int FailedSyncs { get; private set; }
 
-    /// <summary>Changing calls that the disk has seen since the last restart.</summary>
+    /// <summary>Mutating disk calls since the last restart.</summary>
     public int Operations => _files.OperationCount;
 
     public bool HasCrashed => _files.IsHalted;
@@ -129,7 +129,7 @@ internal sealed class PersistenceLogLife
     {
         if (IsPoisoned()) return;
         string id = Ids[_random.Next(Ids.Length)];
-        // Now and then a second writer gives a number again.
+        // Occasionally a second writer reuses a number.
         long number = _random.Next(12) == 0 ? Math.Max(1, _now.HighestOf(id) - 1) : _now.HighestOf(id) + 1;
         List<(long SequenceNr, string Text)> batch = [];
         for (int i = _random.Next(1, 5); i > 0; i--)

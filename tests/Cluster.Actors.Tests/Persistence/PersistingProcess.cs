@@ -7,8 +7,8 @@ using Cluster.Actors.Tests.Persistence.Conformance;
 namespace Cluster.Actors.Tests.Persistence;
 
 /// <summary>
-/// The child of <see cref="KilledProcessTests"/>: persistent actors that write as fast as they can, delete what is old, save snapshots, and print
-/// what they were told. One line each: A id number writer (stored), d id number (wants to delete up to), D id number (deleted), S id number (snapshot saved).
+/// The child process of <see cref="KilledProcessTests"/>. Its persistent actors write, delete and snapshot at full speed, and print: `A id
+/// number writer` (stored), `d id number` (delete requested), `D id number` (deleted), `S id number` (snapshot saved).
 /// </summary>
 internal static class PersistingProcess
 {

@@ -6,7 +6,7 @@ using Xunit;
 
 namespace Cluster.Actors.Tests.Slots;
 
-/// <summary>What a leader records about slots, decision by decision: no files, no time but the test's.</summary>
+/// <summary>The leader's slot decisions, without files and with a test clock.</summary>
 public sealed class SlotKeeperTests
 {
     private const long Second = 1_000_000;
@@ -94,10 +94,10 @@ public sealed class SlotKeeperTests
         var lost = Slot(2);
         Assert.Equal(SlotInvalidation.HorizonBytes, lost.Invalidation);
 
-        // Still as far behind: no new slot, or it would be given up again at once.
+        // The replica still lags, so a new slot would be invalidated immediately.
         Decide(after: Second);
         Assert.False(Slot(2).IsValid);
-        // A new copy has come, and it pulls on from there.
+        // The replica has resynced and pulls from there.
         Hear(2, _log.Last.Value - 10);
         Decide(after: Second);
         Assert.True(Slot(2).IsValid);

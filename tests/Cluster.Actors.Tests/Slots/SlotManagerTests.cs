@@ -32,7 +32,7 @@ public sealed class SlotManagerTests : IDisposable
             Assert.Equal(5000, Ask(kit, manager, new SetSlotLimits(7, 5000, 60_000_000)).Limits.MaxBytes);
             Assert.Equal(new ReplicationSlotLimits(7, 5000, 60_000_000), policies.Current.Others);
 
-            // The first look at a shard only notes what there is, whenever that is: so there is something new until it is told.
+            // The first sweep only sets a baseline, so keep changing the state until an event is recorded.
             var state = SlotState.Reserved;
             kit.AwaitCondition(
                 () =>
@@ -58,7 +58,7 @@ public sealed class SlotManagerTests : IDisposable
         });
     }
 
-    /// <summary>Of shard 1, which this node leads.</summary>
+    /// <summary>Publishes a slot state for shard 1, which this node leads.</summary>
     private void Show(SlotState state)
     {
         var slot = new ReplicationSlot

@@ -6,9 +6,9 @@ internal struct BatchProgress
     /// <summary>Monotonic µs at which the batch was submitted on this node; its time-out counts from here.</summary>
     public long SubmittedAt;
 
-    /// <summary>Its place among the batches that this replica took as leader.</summary>
+    /// <summary>Its position among the batches that this replica accepted as leader.</summary>
     public long Order;
 
-    /// <summary>The leader has read values of it from the disk: later batches of its connection may be answered before it.</summary>
+    /// <summary>The batch needed a disk read, so later batches of its connection may complete first.</summary>
     public bool IsLate;
 }

@@ -10,7 +10,7 @@ public sealed partial class CommandBatch
 
     public bool HasDeferred => IsDeferred(Count - 1);
 
-    /// <summary>Of a completed batch: its shard defers whatever follows in the same chain.</summary>
+    /// <summary>Whether the shard defers all later batches of the same chain. Valid once the batch is complete.</summary>
     public bool EndsChain => Allowance.IsPresent && (HasDeferred || ReplyLength >= Allowance.Bytes);
 
     /// <summary>On the client's node: it would pass a deferred command of its connection, and no leader can have appended it.</summary>

@@ -1,6 +1,6 @@
 namespace Cluster.Actors.Shards;
 
-// A worker that reads from disk writes into a stand-in, so the batch itself can leave at any moment. No reply is copied.
+// Disk readers write into a stand-in batch, so the real one can complete at any time. No reply is copied.
 public sealed partial class CommandBatch
 {
     /// <summary>Moves the replies to a new batch with the same commands. Only unanswered commands have their arguments there.</summary>

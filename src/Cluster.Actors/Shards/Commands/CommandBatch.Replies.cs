@@ -39,7 +39,7 @@ public sealed partial class CommandBatch
         return _replyBytes.Reserve(length);
     }
 
-    /// <summary>Takes back the bulk that was set last, as if it had not been.</summary>
+    /// <summary>Undoes the last <see cref="SetBulk(int, int)"/>.</summary>
     internal void TakeBackBulk(int index)
     {
         ref var reply = ref ReplyAt(index);
@@ -57,14 +57,14 @@ public sealed partial class CommandBatch
 
     internal void SetNoMemory(int index) => SetError(index, "TRYAGAIN the node has no memory for the reply right now"u8);
 
-    /// <summary>An error that says something about data that was looked at: without proof of what it looked at it may not leave.</summary>
+    /// <summary>Sets an error that depends on stored data. Like a read, it is released only once that data is confirmed.</summary>
     internal void SetDataError(int index, ReadOnlySpan<byte> text)
     {
         SetError(index, text);
         ReplyAt(index).Integer = 1;
     }
 
-    /// <summary>The command has an error that is true whatever becomes of the batch.</summary>
+    /// <summary>Whether the command has an error that holds regardless of the batch's outcome.</summary>
     internal bool IsRefused(int index) => ReplyAt(index) is { Kind: ReplyKind.Error, Integer: 0 };
 
     /// <summary>`UNKNOWN outcome unknown, shard=… term=… lsn=…`; a term or LSN of 0 is written as `?`.</summary>
@@ -80,15 +80,17 @@ public sealed partial class CommandBatch
     }
 
     /// <summary>
-    /// Gives every command that has no reply yet this error. Only for commands that were definitely not appended by this attempt; those that an earlier one may have appended
-    /// are unknown.
+    /// Fails every command without a reply. This attempt must not have appended them. Those that an earlier attempt may have appended get
+    /// UNKNOWN.
     /// </summary>
     public void RefuseUnanswered(ReadOnlySpan<byte> text)
     {
         RefuseUnanswered(0, text);
     }
 
-    /// <summary>As <see cref="RefuseUnanswered(ReadOnlySpan{byte})"/>, from that command on: those before it may have values that are still to be read.</summary>
+    /// <summary>
+    /// Like <see cref="RefuseUnanswered(ReadOnlySpan{byte})"/>, from that index. Earlier commands may still be waiting for disk reads.
+    /// </summary>
     internal void RefuseUnanswered(int from, ReadOnlySpan<byte> text)
     {
         for (int i = from; i < Count; i++)
@@ -99,7 +101,7 @@ public sealed partial class CommandBatch
         }
     }
 
-    /// <summary>Tells the owner. Whoever calls it no longer touches the batch.</summary>
+    /// <summary>Returns the batch to its owner. The caller must not use it afterwards.</summary>
     public void Complete()
     {
         var owner = Owner ?? throw new InvalidOperationException("a batch without owner cannot complete");
@@ -110,7 +112,7 @@ public sealed partial class CommandBatch
         owner.Completed(this);
     }
 
-    /// <summary>Takes all replies away: they are written, or the evaluation starts again.</summary>
+    /// <summary>Clears all replies, after they are written or before a new evaluation.</summary>
     public void ClearReplies() => ResetReplies();
 
     internal ref Reply ReplyAt(int index)

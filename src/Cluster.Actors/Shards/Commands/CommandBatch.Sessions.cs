@@ -9,19 +9,20 @@ public sealed partial class CommandBatch
     /// <summary>The session of the connection that it comes from; without one its writes cannot be repeated.</summary>
     public ConnectionSession? Session { get; set; }
 
-    /// <summary>Which write of which session it is; absent for batches without writes or session.</summary>
+    /// <summary>The batch's session and sequence; absent without writes or a session.</summary>
     public SessionStamp Stamp { get; internal set; }
 
     public bool HasStamp => Stamp.IsPresent;
 
     /// <summary>
-    /// A client has named session and sequence itself (CLUSTER SESSION): each of its sequences leaves a record, and it may come again at any time, after its answer too.
+    /// The client chose the session and sequence (CLUSTER SESSION). Every such sequence leaves a record, and may be retried at any time,
+    /// even after its reply.
     /// </summary>
     public bool IsExplicit { get; private set; }
 
     /// <summary>
-    /// It may have been appended by an earlier attempt: nothing may be said of its writes but their result, that they are unknown, or what a leader that has looked for
-    /// them says.
+    /// An earlier attempt may have appended the batch. Its writes may only get their result, UNKNOWN, or the verdict of a leader that has
+    /// searched for them.
     /// </summary>
     internal bool MayBeAppended { get; set; }
 
@@ -34,13 +35,19 @@ public sealed partial class CommandBatch
     /// <summary>The newest record of its sequence that this evaluation has found or appended; none if there is none.</summary>
     internal Lsn NewestRecord { get; set; }
 
-    /// <summary>Of a batch without a stamp: the newest write of its connection before it.</summary>
+    /// <summary>For an unstamped batch: the sequence of its connection's preceding write.</summary>
     private long _behind;
 
-    /// <summary>It only looks, and its connection has heard of a later write: evaluated now, it would see that (C3 of <see cref="ConnectionSession"/>).</summary>
+    /// <summary>
+    /// The batch only reads, and a later write of its connection has completed. Evaluating it now would see that write (C3 of
+    /// <see cref="ConnectionSession"/>).
+    /// </summary>
     internal bool IsOvertaken => !HasStamp && Session is { } session && session.AnsweredOf(Shard) > _behind;
 
-    /// <summary>Makes it a client's own write. The client may have sent it before, without an answer or to another node, so also a shard that never takes it can say nothing definite.</summary>
+    /// <summary>
+    /// Stamps the batch with the client's session and sequence. The client may have sent it before, so even a shard that never accepts it
+    /// cannot give a definite error.
+    /// </summary>
     public void NameWrite(NamedWrite name)
     {
         if (!name.IsPresent || name.Sequence <= 0) throw new ArgumentOutOfRangeException(nameof(name));
@@ -49,7 +56,7 @@ public sealed partial class CommandBatch
         MayBeAppended = true;
     }
 
-    /// <summary>For the actor that takes it from its shard's queue, before anything else is done with it.</summary>
+    /// <summary>The shard's actor calls this first, when it dequeues the batch.</summary>
     internal void TakeSequence(HybridClock clock)
     {
         if (Session is { } session && !HasStamp)
@@ -59,7 +66,7 @@ public sealed partial class CommandBatch
         }
     }
 
-    /// <summary>Back to before its evaluation in that term, for another one: here or at another leader.</summary>
+    /// <summary>Undoes the evaluation in that term, so that this or another leader can evaluate the batch again.</summary>
     internal void Rewind(long term)
     {
         if (WaitingBatches.HasAppended(this))

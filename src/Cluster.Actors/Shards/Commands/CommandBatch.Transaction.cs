@@ -25,7 +25,7 @@ public sealed partial class CommandBatch
         _commands[Count - 1].ValueLength += TransactionReader.WatchBytes + key.Length;
     }
 
-    /// <param name="commands">The commands of the transaction; null if there are none. It stays the caller's.</param>
+    /// <param name="commands">The transaction's commands, or null. The caller keeps ownership.</param>
     public void EndTransaction(CommandBatch? commands)
     {
         var none = commands is null ? Rent() : null;

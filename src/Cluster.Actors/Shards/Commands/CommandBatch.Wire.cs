@@ -6,11 +6,12 @@ using Cluster.Storage;
 namespace Cluster.Actors.Shards;
 
 /// <summary>
-/// The bytes of a batch between two nodes, little-endian.
-/// Commands: u8 flags (bit 0: read only, bit 1: a stamp follows the count, bit 2: an earlier attempt may have appended it, bit 3: a client named the write itself), u8 policy, u16 its number, i32 count, then per command
-/// `u8 kind, u8 flags, u16 allowance, i32 key length, i32 value length`, then all arguments back to back (key, value, key, …).
-/// The <see cref="ReplyAllowance"/> stands in the first command and is 0 in the others. A node that does not know it defers nothing.
-/// Replies: i32 count, then per reply `u8 kind, u8 0, u16 0, i32 length, i64 integer`, then the reply bytes in that order.
+/// The wire format of a batch, little-endian.
+/// Commands: u8 flags, u8 policy, u16 policy count, i32 count, then per command `u8 kind, u8 flags, u16 allowance, i32 key length, i32
+/// value length`, then all arguments (key, value, key, …).
+/// Flag bits: 0 read only, 1 a stamp follows the count, 2 an earlier attempt may have appended it, 3 the client named the write.
+/// Only the first command has the <see cref="ReplyAllowance"/>; the others have 0. A node that predates it defers nothing.
+/// Replies: i32 count, then per reply `u8 kind, u8 0, u16 0, i32 length, i64 integer`, then the reply bytes in order.
 /// </summary>
 public sealed partial class CommandBatch
 {
@@ -45,7 +46,7 @@ public sealed partial class CommandBatch
         _arguments.Written.CopyTo(to[(EncodedCommandsBytes - _arguments.Length)..]);
     }
 
-    /// <summary>Copies a range of what <see cref="WriteCommands"/> writes behind the head.</summary>
+    /// <summary>Copies a range of the bytes that <see cref="WriteCommands"/> writes after the head.</summary>
     internal void CopyArguments(int offset, Span<byte> to) => _arguments.Slice(offset, to.Length).CopyTo(to);
 
     /// <summary>What <see cref="WriteCommands"/> writes before the arguments.</summary>
@@ -85,7 +86,7 @@ public sealed partial class CommandBatch
         CheckPairs();
     }
 
-    /// <summary>The same with bytes that are the batch's from now on: large arguments stay where they are.</summary>
+    /// <summary>Like <see cref="ReadCommands"/>, but takes ownership of the bytes, so large arguments are not copied.</summary>
     internal void TakeCommands(ReadOnlyMemory<byte> from)
     {
         int arguments = ReadHead(from.Span);
@@ -93,14 +94,16 @@ public sealed partial class CommandBatch
         CheckPairs();
     }
 
-    /// <summary>As <see cref="ReadCommands"/>, of a batch whose arguments went ahead: <see cref="MissingArguments"/> until <see cref="TakeArguments"/>.</summary>
+    /// <summary>
+    /// Reads a batch whose arguments were sent ahead. <see cref="MissingArguments"/> is set until <see cref="TakeArguments"/>.
+    /// </summary>
     internal void TakeHead(ReadOnlySpan<byte> from)
     {
         MissingArguments = ReadHead(from, isWhole: false);
         if (!HasStamp || MissingArguments == 0) throw new CommandFormatException("a batch without arguments has none that went ahead");
     }
 
-    /// <summary>The bytes are the batch's from now on. Throws <see cref="CommandFormatException"/> if they are not its arguments.</summary>
+    /// <summary>Takes ownership of the arguments. Throws <see cref="CommandFormatException"/> if their length is wrong.</summary>
     internal void TakeArguments(ReadOnlyMemory<byte> bytes)
     {
         if (bytes.Length != MissingArguments) throw new CommandFormatException($"{bytes.Length} bytes of arguments went ahead of a batch that has {MissingArguments}");
@@ -109,7 +112,7 @@ public sealed partial class CommandBatch
         CheckPairs();
     }
 
-    /// <summary>Returns how many bytes of arguments there are; they follow if it is whole.</summary>
+    /// <summary>Returns the length of the arguments, which follow the head if <paramref name="isWhole"/> is set.</summary>
     private int ReadHead(ReadOnlySpan<byte> from, bool isWhole = true)
     {
         if (from.Length < CommandsHeaderBytes) throw new CommandFormatException("a batch is shorter than its header");
@@ -180,7 +183,7 @@ public sealed partial class CommandBatch
         }
     }
 
-    /// <summary>Copies a range of what <see cref="WriteReplies"/> writes behind the head.</summary>
+    /// <summary>Copies a range of the bytes that <see cref="WriteReplies"/> writes after the head.</summary>
     internal void CopyReplyBytes(int offset, Span<byte> to)
     {
         for (int i = 0; to.Length > 0; i++)
@@ -222,14 +225,14 @@ public sealed partial class CommandBatch
         _replyBytes.Append(from[^bytes..]);
     }
 
-    /// <summary>The same with bytes that are the batch's from now on: large replies stay where they are.</summary>
+    /// <summary>Like <see cref="ReadReplies"/>, but takes ownership of the bytes, so large replies are not copied.</summary>
     internal void TakeReplies(ReadOnlyMemory<byte> from)
     {
         int bytes = ReadReplyHeads(from.Span);
         _replyBytes.AppendOrTake(from[^bytes..]);
     }
 
-    /// <summary>Returns how many of the bytes are the replies' own.</summary>
+    /// <summary>Returns the length of the reply bytes after the headers.</summary>
     private int ReadReplyHeads(ReadOnlySpan<byte> from)
     {
         if (from.Length < RepliesHeaderBytes) throw new CommandFormatException("replies are shorter than their header");

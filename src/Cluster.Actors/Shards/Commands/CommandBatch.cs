@@ -4,12 +4,12 @@ using Cluster.Actors.Shards.Core;
 namespace Cluster.Actors.Shards;
 
 /// <summary>
-/// The commands that one read of a connection has for one shard, and their replies. Pooled and mutable; it moves from the
-/// connection to the shard and back, and only the one who holds it touches it.
+/// One shard's commands from one socket read, and their replies. Pooled and mutable. It moves from the connection to the shard and back,
+/// and only its current holder accesses it.
 /// Invariants:
-///   B1 filled only before it is submitted; the arguments do not change afterwards (a peer link may read them meanwhile);
-///   B2 <see cref="IBatchOwner.Completed"/> is called exactly once per submit;
-///   B3 it returns to the pool when every holder has released it (the owner, and a peer link that still has to encode it).
+/// B1 It is filled before submission. The arguments never change afterwards, so a peer link may read them concurrently.
+/// B2 <see cref="IBatchOwner.Completed"/> is called exactly once per submission.
+/// B3 It returns to the pool when every holder has released it: the owner, and any peer link that has yet to encode it.
 /// </summary>
 public sealed partial class CommandBatch
 {
@@ -18,7 +18,7 @@ public sealed partial class CommandBatch
     private static readonly ConcurrentQueue<CommandBatch> Pool = [];
     private static int s_pooled;
 
-    /// <summary>The batch that this thread released last: often the one that it wants next.</summary>
+    /// <summary>A per-thread cache of the last released batch.</summary>
     [ThreadStatic]
     private static CommandBatch? t_recent;
 
@@ -39,19 +39,23 @@ public sealed partial class CommandBatch
     /// <summary>All arguments, back to back. Valid while the batch is held.</summary>
     internal ReadOnlyMemory<byte> Arguments => _arguments.Memory;
 
-    /// <summary>Nodes that have its arguments and may be told of it without them, once each. Null: they did not go ahead.</summary>
+    /// <summary>
+    /// The nodes that received the arguments ahead. Each may be sent the batch without them once. Null if they were not sent ahead.
+    /// </summary>
     internal List<Guid>? ArgumentsAt { get; set; }
 
-    /// <summary>Received without its arguments: how many bytes they are. 0: it is whole.</summary>
+    /// <summary>The length of the arguments that were sent separately and are not attached yet, or 0.</summary>
     internal int MissingArguments { get; private set; }
 
     /// <summary>Answer from the committed state of the replica on this node (the connection is in READONLY mode).</summary>
     public bool ReadOnly { get; set; }
 
-    /// <summary>Of a READONLY batch: a replica that may be further behind its leader refuses it; 0: it may be as old as it is. Not told to other nodes: there the leader answers.</summary>
+    /// <summary>
+    /// For a READONLY batch: the maximum replica lag, or 0 for no limit. It is not forwarded, because the leader serves forwarded reads.
+    /// </summary>
     public long MaxStalenessMicros { get; set; }
 
-    /// <summary>When its writes are answered; default: as the node that evaluates it has configured.</summary>
+    /// <summary>The commit policy. The default value means the evaluating node's setting.</summary>
     public WritePolicy Policy { get; set; }
 
     public IBatchOwner? Owner { get; set; }
@@ -62,7 +66,7 @@ public sealed partial class CommandBatch
     /// <summary>At least one command may change the shard.</summary>
     public bool HasWrite { get; private set; }
 
-    /// <summary>Not about keys: what it asks for is up to the shard's replica itself.</summary>
+    /// <summary>The batch holds one command that the replica handles itself, not a key command.</summary>
     public bool IsAdministrative => Count == 1 && _commands[0].Kind >= CommandKind.Transfer;
 
     /// <summary>The shard it was submitted to. Set by <see cref="ShardRouter.Submit"/>.</summary>
@@ -83,7 +87,7 @@ public sealed partial class CommandBatch
         return batch;
     }
 
-    /// <summary>One more holder, who will call <see cref="Release"/>.</summary>
+    /// <summary>Adds a holder, which must call <see cref="Release"/>.</summary>
     public void Retain()
     {
         if (Interlocked.Increment(ref _holders) <= 1) throw new InvalidOperationException("a batch was retained after its last release");
@@ -111,7 +115,7 @@ public sealed partial class CommandBatch
         return Count - 1;
     }
 
-    /// <summary>Appends a Set whose value expires, µs since 1970 or, negative, from the leader's now on.</summary>
+    /// <summary>Appends a Set with an expiry in µs: since 1970 or, if negative, relative to the leader's clock.</summary>
     public int AddExpiring(ReadOnlySpan<byte> key, long expiry, ReadOnlySpan<byte> value, CommandFlags flags) =>
         AddWithNumber(CommandKind.Set, key, expiry, value, flags | CommandFlags.Expires);
 
@@ -127,7 +131,7 @@ public sealed partial class CommandBatch
         return Count - 1;
     }
 
-    /// <summary>Appends a look at about <paramref name="count"/> keys from the cursor on; an empty pattern matches all.</summary>
+    /// <summary>Appends a scan of about <paramref name="count"/> keys. An empty pattern matches all.</summary>
     public int AddScan(ScanCursor from, int count, ReadOnlySpan<byte> pattern)
     {
         ref var command = ref NewCommand(CommandKind.Scan, CommandFlags.None);

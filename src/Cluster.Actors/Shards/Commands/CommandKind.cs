@@ -46,18 +46,20 @@ public enum CommandKind : byte
     Length = 13,
 
     /// <summary>
-    /// Key, i64 time as of <see cref="CommandFlags.Expires"/> → integer 1 or 0. IfAbsent and IfPresent ask whether it expires already,
-    /// <see cref="CommandFlags.IfLater"/> and <see cref="CommandFlags.IfSooner"/> when. A time that is over deletes the key.
+    /// Key, i64 time as for <see cref="CommandFlags.Expires"/> → integer 1 or 0. IfAbsent and IfPresent test for an existing expiry;
+    /// <see cref="CommandFlags.IfLater"/> and <see cref="CommandFlags.IfSooner"/> compare with it. A past time deletes the key.
     /// </summary>
     Expire = 14,
 
-    /// <summary>Key → integer: 1 if it expired at some time and no longer does.</summary>
+    /// <summary>Key → integer: 1 if an expiry was removed.</summary>
     Persist = 15,
 
     /// <summary>Key → bulk or nil; the key is deleted.</summary>
     GetDelete = 16,
 
-    /// <summary>Key, with <see cref="CommandFlags.Expires"/> its new i64 time, without it never expires → bulk or nil.</summary>
+    /// <summary>
+    /// Key, and a new i64 expiry with <see cref="CommandFlags.Expires"/> → bulk or nil. Without the flag the expiry is removed.
+    /// </summary>
     GetExpire = 17,
 
     /// <summary>Commands of this shard and watches, see <see cref="TransactionReader"/> → array of the replies, or nil if a watched key has changed. One record.</summary>
@@ -69,7 +71,7 @@ public enum CommandKind : byte
     /// <summary>No key → bulk: committed keys from a cursor on, see <see cref="CommandBatch.AddScan"/> and ScanReader.</summary>
     Scan = 20,
 
-    // Administration of the shard. Each is alone in its batch, and repeating it is harmless: what is so already is ok.
+    // Shard administration. Each command is alone in its batch and idempotent.
 
     /// <summary>Node id (16 bytes, big-endian) → ok once that voter leads.</summary>
     Transfer = 200,
@@ -77,7 +79,7 @@ public enum CommandKind : byte
     /// <summary>Node id → ok once the node is a learner that becomes a voter when it has caught up, committed.</summary>
     AddVoter = 201,
 
-    /// <summary>Node id → ok once the node is no member, committed.</summary>
+    /// <summary>Node id → ok once its removal is committed.</summary>
     RemoveVoter = 202,
 
     /// <summary>No key → bulk `shard:lsn:term` of the leader's newest record, once that is committed and the leadership confirmed (DESIGN C3).</summary>
@@ -86,17 +88,17 @@ public enum CommandKind : byte
     /// <summary>LSN, term and µs to wait (i64 each, little-endian) → ok once this replica shows that record; in a READONLY batch.</summary>
     WaitBookmark = 204,
 
-    /// <summary>No key → bulk: how old what this replica shows is; in a READONLY batch.</summary>
+    /// <summary>No key → bulk: this replica's staleness. Sent in a READONLY batch.</summary>
     Staleness = 205,
 
     /// <summary>Name of a replication slot and a <see cref="Slots.SlotCommand"/> → bulk with the first LSN that it holds, or ok if it is dropped; committed.</summary>
     ReplicationSlot = 206,
 
-    /// <summary>An order to the cluster instead of a shard (ClusterOrder); taken by the node's topology actor, never sent as a batch.</summary>
+    /// <summary>A cluster-wide request (ClusterOrder). The local topology actor handles it, and it is never forwarded as a batch.</summary>
     Order = 210,
 }
 
-/// <summary>What a kind means for those who handle it without evaluating it.</summary>
+/// <summary>The properties of command kinds that are needed outside evaluation.</summary>
 internal static class CommandKinds
 {
     public static bool IsKnown(CommandKind kind) => kind is (>= CommandKind.Get and <= CommandKind.Scan) or (>= CommandKind.Transfer and <= CommandKind.ReplicationSlot);
@@ -115,7 +117,7 @@ internal static class CommandKinds
         _ => false,
     };
 
-    /// <summary>Bytes that its value begins with, whatever follows.</summary>
+    /// <summary>The length of the fixed prefix of the command's value.</summary>
     public static int FixedBytes(CommandKind kind, CommandFlags flags) => kind switch
     {
         CommandKind.Set or CommandKind.GetExpire => (flags & CommandFlags.Expires) != 0 ? sizeof(long) : 0,
@@ -136,7 +138,9 @@ public enum CommandFlags : byte
     IfAbsent = 1,
     IfPresent = 2,
 
-    /// <summary>The value begins with when it expires, i64 little-endian in µs: since 1970 or, negative, from the leader's now on.</summary>
+    /// <summary>
+    /// The value starts with its expiry, i64 little-endian µs: since 1970 or, if negative, relative to the leader's clock.
+    /// </summary>
     Expires = 4,
 
     /// <summary>Set answers the value that was there before, or nil, instead of ok.</summary>
@@ -145,25 +149,25 @@ public enum CommandFlags : byte
     /// <summary>Set leaves the key's expiry as it is.</summary>
     KeepExpiry = 16,
 
-    /// <summary>Expire only if the key then lives longer; one that never expires lives longest.</summary>
+    /// <summary>Expire only if the new expiry is later. No expiry counts as the latest.</summary>
     IfLater = 32,
 
-    /// <summary>Expire only if the key then lives shorter.</summary>
+    /// <summary>Expire only if the new expiry is earlier.</summary>
     IfSooner = 64,
 
-    /// <summary>Of TimeToLive.</summary>
+    /// <summary>TimeToLive returns the time since 1970.</summary>
     Absolute = 8,
 
-    /// <summary>Of TimeToLive.</summary>
+    /// <summary>TimeToLive returns seconds.</summary>
     Seconds = 16,
 
-    /// <summary>Of Transaction: no command of it is a write.</summary>
+    /// <summary>The Transaction contains no write.</summary>
     ReadsOnly = 1,
 
-    /// <summary>Of GetExpire with the invalid time 0: the client's time was no integer.</summary>
+    /// <summary>For GetExpire with the invalid time 0: the client's time was not an integer.</summary>
     NotANumber = 1,
 
-    /// <summary>Of Get: it belongs to the same MGET as the command before it.</summary>
+    /// <summary>This Get belongs to the same MGET as the previous command.</summary>
     Joined = 128,
 }
 

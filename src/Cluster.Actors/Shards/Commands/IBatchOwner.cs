@@ -1,9 +1,11 @@
 namespace Cluster.Actors.Shards;
 
-/// <summary>Who gave a batch to a shard and gets it back.</summary>
+/// <summary>The submitter of a batch, which gets it back on completion.</summary>
 public interface IBatchOwner
 {
-    /// <summary>Batches of one lane take effect in the order of their submission. A connection's batches are one lane, whoever owns each.</summary>
+    /// <summary>
+    /// Batches of one lane take effect in submission order. All batches of a connection share a lane, even with different owners.
+    /// </summary>
     object Lane => this;
 
     /// <summary>

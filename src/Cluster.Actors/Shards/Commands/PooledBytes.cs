@@ -37,9 +37,7 @@ internal sealed class PooledBytes : IBufferWriter<byte>
 
     public void Append(ReadOnlySpan<byte> bytes) => bytes.CopyTo(Reserve(bytes.Length));
 
-    /// <summary>
-    /// As <see cref="Append"/>, but the only content, if it is alone in its array, stays where it is: the array is this buffer's now.
-    /// </summary>
+    /// <summary>Like <see cref="Append"/>, but an empty buffer takes over an exclusively owned array instead of copying it.</summary>
     public void AppendOrTake(ReadOnlyMemory<byte> bytes)
     {
         if (Length > 0 || !LargeArrays.AreAlone(bytes, out var segment))

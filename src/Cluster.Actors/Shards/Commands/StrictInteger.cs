@@ -3,8 +3,7 @@ using System.Buffers.Text;
 namespace Cluster.Actors.Shards;
 
 /// <summary>
-/// Integers as Redis takes them: 64 bits, one way to write each (no blanks, no '+', no leading zeros, no '-0'), so that a value that is
-/// read as a number and written again stays the same bytes.
+/// Parses 64-bit integers in Redis's canonical form (no spaces, '+', leading zeros or '-0'), so that values round-trip exactly.
 /// </summary>
 public static class StrictInteger
 {

@@ -2,14 +2,14 @@ using System.Buffers.Binary;
 
 namespace Cluster.Actors.Shards;
 
-/// <summary>What a WATCH has seen of a key, as the client's node keeps it until the EXEC.</summary>
-/// <param name="Term">The leadership that gave it; nobody else can say what happened to the key since.</param>
-/// <param name="Lsn">Every change of the key up to there is seen.</param>
+/// <summary>A key's version at WATCH. The client's node keeps it until EXEC.</summary>
+/// <param name="Term">The issuing leader's term. No other leader knows whether the key has changed since.</param>
+/// <param name="Lsn">The WATCH saw every change up to this LSN.</param>
 public readonly record struct WatchToken(long Term, long Lsn)
 {
     public const int Bytes = 16;
 
-    /// <summary>No WATCH was answered: an EXEC with it never takes place.</summary>
+    /// <summary>The token of a failed WATCH. An EXEC with it always aborts.</summary>
     public static readonly WatchToken Unknown;
 
     public void Write(Span<byte> to)

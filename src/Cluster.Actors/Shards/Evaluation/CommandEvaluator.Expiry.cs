@@ -5,10 +5,10 @@ using Cluster.Storage.Time;
 
 namespace Cluster.Actors.Shards;
 
-// Commands on when a key expires. The time is part of the key's put, so another time is another put of the same value.
+// Expiry commands. The expiry is part of a key's put, so changing it rewrites the value.
 internal sealed partial class CommandEvaluator
 {
-    /// <summary>When the key that was looked up last was judged to be alive, in cluster time.</summary>
+    /// <summary>The cluster time at which the last lookup found its key unexpired.</summary>
     private long _foundAt;
 
     private ReplyDependency TimeToLive(CommandBatch batch, int index)
@@ -18,7 +18,7 @@ internal sealed partial class CommandEvaluator
         return ReplyDependency.Look(lookup.PendingLsn);
     }
 
-    /// <summary>The reply of <see cref="CommandKind.TimeToLive"/>. Rounded up to ms: a key is never told to be gone earlier than it is.</summary>
+    /// <summary>The reply to <see cref="CommandKind.TimeToLive"/>, rounded up to ms so that it never reports an expiry too early.</summary>
     public static long TimeLeft(in KeyLookup lookup, CommandFlags flags, long now, HybridClock clock)
     {
         if (!lookup.Found || lookup.IsExpired(now)) return -2;
@@ -110,8 +110,7 @@ internal sealed partial class CommandEvaluator
     }
 
     /// <summary>
-    /// The time at the front of a value, in cluster time. A relative one becomes absolute here, by the leader's clock; one behind the end of time is its end.
-    /// 0: none was given.
+    /// Reads the expiry prefix as cluster time, or 0 for none. A relative time is resolved by the leader's clock and clamped on overflow.
     /// </summary>
     private long ReadTime(ReadOnlySpan<byte> value)
     {

@@ -6,22 +6,24 @@ using Cluster.Storage.Sessions;
 
 namespace Cluster.Actors.Shards;
 
-// Writes of sessions (R11). A stamped batch is one sequence of its session; each of its records carries the replies of the writes up to it, so what a retry finds tells which
-// commands were applied and what they were answered. Records of one batch lie in the log in the order of its commands, so what a new leader has of them is a prefix:
-//   commands up to the last one with a reply there   are answered from it; those between that left none (reads) are definitely not evaluated again: a later one was applied
-//   commands behind it                               are evaluated now, if no later sequence of the session was applied; else never
-// A batch that comes for the first time has a sequence above all that its session has appended, by C1 and the order of the forward streams; sequences that wrote nothing
-// leave no record, so there may be a gap. A client that counts itself (CLUSTER SESSION) may not leave one out, and each of its sequences leaves a record.
-//
-// Whatever a retry is answered waits for the commit of all that was in the log when it was judged: only then can no other leader come upon the record of an earlier attempt.
+// Session writes (R11). A stamped batch is one sequence of its session. Each of its records carries the replies of the writes so far, so a
+// retry can see which commands were applied and how they were answered.
+// A batch's records are logged in command order, so a new leader has a prefix of them. On a retry:
+// - Commands with a stored reply get that reply.
+// - Reads between them are not evaluated again, because a later command was applied.
+// - Later commands are evaluated only if no later sequence of the session was applied.
+// A new batch has a higher sequence than any that its session appended, by C1 and the order of forward streams. Sequences that write
+// nothing leave gaps. Explicit sessions (CLUSTER SESSION) may not skip one, and each leaves a record.
+// The reply to a retry waits until the whole log at its evaluation is committed. Only then can no other leader find a record of an earlier
+// attempt.
 internal sealed partial class CommandEvaluator
 {
     private readonly PooledBytes _items = new();
 
-    /// <summary>The command whose record is stamped next; a record of a session's write that forgets its stamp would be applied again by a retry.</summary>
+    /// <summary>The command whose record is stamped next. A retry would reapply a session write whose record lacks its stamp.</summary>
     private int _stamped = -1;
 
-    /// <summary>Decides what of a stamped batch is still to be evaluated: the commands from the returned index on that have no reply.</summary>
+    /// <summary>Returns the index at which a stamped batch's evaluation resumes. Commands that already have a reply are skipped.</summary>
     private int Resume(CommandBatch batch, ref ReplyDependency dependency)
     {
         var sessions = store.Sessions;
@@ -52,7 +54,7 @@ internal sealed partial class CommandEvaluator
         }
     }
 
-    /// <summary>What the record of the command is stamped with; its reply is set before it is appended. Valid until the next call.</summary>
+    /// <summary>The session data for the command's record. Its reply must already be set. Valid until the next call.</summary>
     private SessionWrite Write(CommandBatch batch, int index)
     {
         if (!batch.HasStamp) return default;
@@ -72,13 +74,13 @@ internal sealed partial class CommandEvaluator
     }
 
     /// <summary>
-    /// The batch has waited for values, and meanwhile another attempt of the same write has come: its sender has sent it again in a newer stream, or its client through another
-    /// connection. Then this attempt appends no more.
+    /// Whether another attempt of the same write arrived while this batch waited for values, on a newer stream or another connection. If
+    /// so, this attempt appends nothing more.
     /// </summary>
     private bool IsOvertaken(CommandBatch batch, int from)
     {
         if (batch.Owner is ForwardOrigin { IsOver: true }) return true;
-        // From its start it is judged as a whole.
+        // A batch that has not started is checked as a whole by Resume.
         if (from == 0) return false;
         long highest = store.Sessions.HighestOf(batch.Stamp.Id);
         if (highest < batch.Stamp.Sequence) return !batch.NewestRecord.IsNone;
@@ -87,14 +89,14 @@ internal sealed partial class CommandEvaluator
             || newest != batch.NewestRecord;
     }
 
-    /// <summary>What is evaluated stays answered; of the rest only the other attempt knows.</summary>
+    /// <summary>Evaluated commands keep their replies. Only the other attempt knows the outcome of the rest.</summary>
     private static void Abandon(CommandBatch batch, int from)
     {
         batch.MayBeAppended = true;
         batch.RefuseUnanswered(from, ShardErrors.LeaderChanged);
     }
 
-    /// <summary>A client that counts itself hears the same again, also of what changed nothing: that takes a record too.</summary>
+    /// <summary>An explicit session must get the same reply on a retry even if nothing changed, so that reply needs a record too.</summary>
     private ReplyDependency RecordAnswers(CommandBatch batch)
     {
         int last = batch.Count - 1;
@@ -128,7 +130,7 @@ internal sealed partial class CommandEvaluator
         if (batch.IsExplicit && through == batch.Count - 1) ReplyItems.WriteEnd(_items, batch.ReplyTo(through));
     }
 
-    /// <summary>Not a refusal: that says nothing about the data, and the write may be tried again.</summary>
+    /// <summary>A rejection is not stored: it does not depend on the data, and the write may be retried.</summary>
     private static bool HasAnswerToKeep(CommandBatch batch, int index) => batch[index].IsWrite && batch.IsAnswered(index) && !batch.IsRefused(index);
 
     private int Repeat(CommandBatch batch, Lsn lsn, ReadOnlySpan<byte> items, bool isKept, bool isNewest)
@@ -154,7 +156,7 @@ internal sealed partial class CommandEvaluator
         return batch.Count;
     }
 
-    /// <summary>A leader that has looked says so; it leaves only once what it looked at is committed.</summary>
+    /// <summary>Sets a definite error after the leader has searched its log. It is released once that log is committed.</summary>
     private static void SetDefinite(CommandBatch batch, int from, ReadOnlySpan<byte> error)
     {
         for (int i = from; i < batch.Count; i++)

@@ -3,7 +3,7 @@ using Cluster.Storage.Keys;
 
 namespace Cluster.Actors.Shards;
 
-// Commands that make a new value out of the old one. All keep the key's expiry.
+// Read-modify-write commands. All keep the key's expiry.
 internal sealed partial class CommandEvaluator
 {
     private ReplyDependency Increment(CommandBatch batch, int index)

@@ -10,10 +10,10 @@ internal sealed partial class CommandEvaluator
     /// <summary>Bytes of all replies of one transaction.</summary>
     private const int TransactionReplyBytesMax = 192 << 20;
 
-    /// <summary>The same through another node: the reply has to fit one message, beside the replies before it.</summary>
+    /// <summary>The limit for a forwarded transaction. Its reply must fit in one message with the earlier replies.</summary>
     private const int ForwardedReplyBytesMax = Peers.PeerItem.BytesMax - (64 << 10);
 
-    /// <summary>Bytes of values that one transaction copies. The shard serves nobody else meanwhile.</summary>
+    /// <summary>The bytes that one transaction may read. It blocks the shard meanwhile.</summary>
     private const long TransactionReadBytesMax = 1L << 30;
 
     private readonly StagedWrites _staged = new(store);
@@ -30,11 +30,11 @@ internal sealed partial class CommandEvaluator
             return ReplyDependency.None;
         }
 
-        // A key past its time is gone before it is watched, or its end would be a change.
+        // Delete an expired key before watching it, or the deletion would count as a change.
         if (!TryFind(batch, index, out var lookup)) return ReplyDependency.None;
         _watched.Watch(store.HashOf(batch.Key(index)), store.LastLsn, lookup.Found);
         new WatchToken(_term.Value, store.LastLsn.Value).Write(batch.SetBulk(index, WatchToken.Bytes));
-        // It says nothing about data: if this replica leads no more, the token is worth nothing.
+        // The token reveals no data, and is useless if this replica is no longer the leader.
         return ReplyDependency.None;
     }
 
@@ -80,7 +80,7 @@ internal sealed partial class CommandEvaluator
             var lookup = store.Find(reader.Key);
             if (lookup.IsExpired(clock.Now))
             {
-                // Its end is a change like any other, and a record (S11), whatever becomes of the transaction.
+                // Expiry is a change and gets a record (S11), whatever the transaction's outcome.
                 var ended = AppendExpired(reader.Key);
                 if (!ended.Appended)
                 {
@@ -131,8 +131,8 @@ internal sealed partial class CommandEvaluator
     }
 
     /// <summary>
-    /// The evaluation is forgotten, nothing is appended yet. All values that the transaction needs are fetched at once, those fetched before among them: it is
-    /// evaluated from its start again.
+    /// Discards the evaluation, which has appended nothing. Fetches all the transaction's values at once, including earlier ones, because
+    /// it restarts from the beginning.
     /// </summary>
     private ReplyDependency WantAll(CommandBatch batch, int index, CommandBatch commands)
     {

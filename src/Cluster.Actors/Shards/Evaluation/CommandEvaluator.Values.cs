@@ -5,7 +5,7 @@ namespace Cluster.Actors.Shards;
 // The values that commands need before they can write.
 internal sealed partial class CommandEvaluator
 {
-    /// <summary>Values that one look ahead asks for at most: the commands behind them ask again.</summary>
+    /// <summary>The maximum number of values per look-ahead. Later commands trigger another.</summary>
     private const int WantedMax = 256;
 
     private readonly PooledBytes _value = new();
@@ -15,7 +15,9 @@ internal sealed partial class CommandEvaluator
     /// <summary>Bytes of values copied since the last transaction began.</summary>
     private long _readBytes;
 
-    /// <summary>What stopped the last evaluation, and what the commands behind it will need; null if nothing did. It is the caller's from now on.</summary>
+    /// <summary>
+    /// Transfers to the caller the values that stopped the last evaluation and that later commands need; null if it did not stop.
+    /// </summary>
     public ValueFetch? TakeWanted()
     {
         var wanted = _wanted;
@@ -23,7 +25,7 @@ internal sealed partial class CommandEvaluator
         return wanted;
     }
 
-    /// <summary>Adds to what is wanted: cold values that commands from there on need. Changes nothing else.</summary>
+    /// <summary>Adds the cold values that commands from this index need to the next fetch.</summary>
     public void LookAhead(CommandBatch batch, int from) => LookAhead(batch, from, WantedMax, reads: false);
 
     /// <summary>False if not all of it could be added.</summary>
@@ -31,7 +33,7 @@ internal sealed partial class CommandEvaluator
     {
         for (int i = from; i < batch.Count; i++)
         {
-            // A transaction that stopped begins anew: what it has answered already it will need again.
+            // A stopped transaction restarts, so it needs the values of its answered commands again.
             if (!reads && batch.IsAnswered(i)) continue;
             bool isRead = batch[i].Kind is CommandKind.Get or CommandKind.GetRange;
             if (!CommandKinds.NeedsValue(batch[i].Kind, batch[i].Flags) && !(reads && isRead)) continue;
@@ -47,8 +49,8 @@ internal sealed partial class CommandEvaluator
     }
 
     /// <summary>
-    /// Copies the key's value into <see cref="_value"/>. False if it has to be fetched: the command stops here, without a trace. A value of
-    /// another key with the same hash is none.
+    /// Copies the key's value into <see cref="_value"/>. Returns false, with no side effect on the command, if it must be fetched. A hash
+    /// collision counts as no value.
     /// </summary>
     private bool TryReadValue(ReadOnlySpan<byte> key, ref KeyLookup lookup)
     {

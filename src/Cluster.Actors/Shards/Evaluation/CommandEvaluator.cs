@@ -7,10 +7,10 @@ using Cluster.Storage.Time;
 
 namespace Cluster.Actors.Shards;
 
-/// <summary>A value that is not in memory, or a scan: it has to be read on a thread that may block.</summary>
-/// <param name="Pin">Keeps the value where it was found: looked up again later it would be another one, perhaps of a later write of the same connection.</param>
-/// <param name="Now">Of a scan: the moment that it is about, µs since 1970.</param>
-/// <param name="Page">Of a scan: its keys.</param>
+/// <summary>A value on disk, or a scan, which must be read on a blocking thread.</summary>
+/// <param name="Pin">Pins the value's location. A later lookup could find a newer value, even from the same connection.</param>
+/// <param name="Now">The time of a scan, µs since 1970.</param>
+/// <param name="Page">The keys of a scan.</param>
 internal readonly record struct ColdValue(int Command, ValueLocation Location, ValuePin? Pin, long Now = 0, ScanPage? Page = null)
 {
     public static ColdValue Of(ShardStore store, int command, ValueLocation location) => new(command, location, store.Pin(location));
@@ -26,10 +26,9 @@ internal readonly record struct ColdValue(int Command, ValueLocation Location, V
 }
 
 /// <summary>
-/// Evaluates batches on the leader, against the newest state: committed keys and everything pending. Owned by the shard's actor.
-/// A reply is written into the batch at once; the returned dependency says when it may leave (R7, R10).
-/// An evaluation stops at the first command that needs a value which is not in memory, and goes on there once it is fetched:
-/// a command is evaluated as a whole or leaves no trace.
+/// Evaluates batches on the leader against committed and pending state. Owned by the shard's actor. Replies are written immediately, and
+/// the returned dependency says when they may be released (R7, R10). Evaluation pauses at the first command that needs a value from disk.
+/// Each command is evaluated completely or not at all.
 /// </summary>
 internal sealed partial class CommandEvaluator(ShardStore store, HybridClock clock, WritePolicy defaultPolicy)
 {
@@ -43,19 +42,19 @@ internal sealed partial class CommandEvaluator(ShardStore store, HybridClock clo
     public List<ColdValue> Cold { get; } = [];
 
     /// <summary>
-    /// Of the batch that is evaluated next: why its policy cannot be fulfilled, null if it can. A write that may have been appended while it could is looked for first; what was
-    /// not appended is refused with it.
+    /// The error for the next batch if its commit policy cannot be met, otherwise null. A write that an earlier attempt may have appended
+    /// is looked up first. Only writes that were not appended get the error.
     /// </summary>
     public byte[]? Impossible { get; set; }
 
-    /// <summary>The last evaluation met a key past its time and appended its delete, perhaps for a command that only reads.</summary>
+    /// <summary>The last evaluation appended the delete of an expired key, possibly for a read.</summary>
     public bool HasExpired { get; private set; }
 
     /// <summary>
-    /// Evaluates the commands from <paramref name="from"/> on and adds what their replies depend on. Returns the index of the first one that was not evaluated,
-    /// because of values that <see cref="TakeWanted"/> names; the number of commands if there is none.
+    /// Evaluates the commands from <paramref name="from"/> and adds their dependencies. Returns the index of the first command that needs
+    /// values (<see cref="TakeWanted"/>), or the command count.
     /// </summary>
-    /// <param name="fetched">Values that were read for this batch; only those that are still the newest are used.</param>
+    /// <param name="fetched">Values read for this batch. Only those that are still current are used.</param>
     public int Evaluate(CommandBatch batch, int from, Term term, ValueFetch? fetched, ref ReplyDependency dependency)
     {
         Cold.Clear();
@@ -80,7 +79,7 @@ internal sealed partial class CommandEvaluator(ShardStore store, HybridClock clo
 
         for (int i = from; i < batch.Count; i++)
         {
-            // What the owner has refused beforehand has its reply.
+            // Commands that the caller rejected beforehand already have a reply.
             if (batch.IsAnswered(i) || !Limiter.Admits(batch, i)) continue;
             var own = EvaluateOne(batch, i);
             if (_wanted is not null)
@@ -104,9 +103,9 @@ internal sealed partial class CommandEvaluator(ShardStore store, HybridClock clo
     }
 
     /// <summary>
-    /// What a wholly evaluated batch waits for. A record that this turn of the actor appended cannot have been acknowledged before the turn ends. Once it is
-    /// committed in our term, no other leader can have committed anything before it was appended: that proves the leadership for all that was evaluated up to it.
-    /// Later commands of a batch that was evaluated in several turns prove themselves.
+    /// The final dependency of an evaluated batch. A record appended in this actor turn cannot be acknowledged before the turn ends. Its
+    /// commit in this term shows that no other leader committed anything before the append, which confirms the leadership for everything
+    /// evaluated up to it. Commands evaluated in later turns need their own confirmation.
     /// </summary>
     public static ReplyDependency Settle(CommandBatch batch, WritePolicy policy, int turnBegan, in ReplyDependency dependency)
     {
@@ -295,8 +294,8 @@ internal sealed partial class CommandEvaluator(ShardStore store, HybridClock clo
     }
 
     /// <summary>
-    /// The newest state of the command's key. A key past its time is deleted by a record here and now (S11): whoever saw it gone must not see it again under
-    /// another leader's clock. False if that record was refused; the command has its error then.
+    /// Looks up the command's key. An expired key is deleted with a record (S11), so that it cannot reappear under another leader's clock.
+    /// Returns false and sets the command's error if that append is rejected.
     /// </summary>
     private bool TryFind(CommandBatch batch, int index, out KeyLookup lookup)
     {
@@ -315,7 +314,7 @@ internal sealed partial class CommandEvaluator(ShardStore store, HybridClock clo
         return true;
     }
 
-    /// <summary>The command's key gets that value. Its reply is set before: the record carries it (R11).</summary>
+    /// <summary>Writes the command's key. The reply must be set first, because the record carries it (R11).</summary>
     private AppendResult Put(CommandBatch batch, int index, ReadOnlySpan<byte> value, long expiresAt)
     {
         var key = batch.Key(index);
@@ -325,7 +324,7 @@ internal sealed partial class CommandEvaluator(ShardStore store, HybridClock clo
         return result;
     }
 
-    /// <summary>As <see cref="Put"/>.</summary>
+    /// <summary>Deletes the command's key. As for <see cref="Put"/>, the reply must be set first.</summary>
     private AppendResult Remove(CommandBatch batch, int index)
     {
         var key = batch.Key(index);
@@ -335,7 +334,7 @@ internal sealed partial class CommandEvaluator(ShardStore store, HybridClock clo
         return result;
     }
 
-    /// <summary>No write of the command that has met it: without a stamp.</summary>
+    /// <summary>An expiry is not part of the command's write, so it has no stamp.</summary>
     private AppendResult RemoveExpired(ReadOnlySpan<byte> key) => _staged.IsOpen ? _staged.Remove(key) : AppendExpired(key);
 
     private AppendResult AppendExpired(ReadOnlySpan<byte> key)

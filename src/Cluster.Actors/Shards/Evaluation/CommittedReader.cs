@@ -21,7 +21,7 @@ internal static class CommittedReader
         return false;
     }
 
-    /// <summary>Blocks. False if the value was not committed, and its record is cut.</summary>
+    /// <summary>Blocks. Returns false if the value's uncommitted record was truncated.</summary>
     public static bool CopyFromDisk(ShardStore store, CommandBatch batch, in ColdValue cold)
     {
         var (index, location, pin, _, _) = cold;
@@ -41,8 +41,8 @@ internal static class CommittedReader
     }
 
     /// <summary>
-    /// Answers what memory can answer; the rest goes to <paramref name="cold"/>. Keys past their time at <paramref name="now"/> (cluster time) are hidden, not
-    /// deleted: only their leader does that. They are counted until then. Writes do not belong here.
+    /// Evaluates reads from memory and adds the rest to <paramref name="cold"/>. Writes are rejected. Keys expired at
+    /// <paramref name="now"/> (cluster time) are hidden, but are counted until the leader deletes them.
     /// </summary>
     public static void Evaluate(ShardStore store, ReplyLimiter limiter, CommandBatch batch, List<ColdValue> cold, long now, HybridClock clock)
     {
@@ -96,7 +96,7 @@ internal static class CommittedReader
     /// <summary>False if there is no memory. The command has its error then.</summary>
     private static bool TryReserve(CommandBatch batch, int index, ValueLocation location, out Span<byte> to, out int offset)
     {
-        // Another key of the same hash may give a length that makes no sense for this one.
+        // A hash collision can yield a negative length.
         int length = Math.Max(0, location.ValueLength(batch[index].KeyLength));
         offset = 0;
         if (batch[index].Kind == CommandKind.GetRange) (offset, length) = RangeOf(batch.Value(index), length);

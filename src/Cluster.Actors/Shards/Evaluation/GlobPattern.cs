@@ -93,7 +93,7 @@ public static class GlobPattern
         return table[matched].Value == value ? matched + 1 : 0;
     }
 
-    /// <summary>Moves behind the element of the pattern, which is not a star.</summary>
+    /// <summary>Matches one non-star element and advances past it.</summary>
     private static bool MatchesOne(ReadOnlySpan<byte> pattern, ref int p, byte value)
     {
         switch (pattern[p])

@@ -4,12 +4,12 @@ using Cluster.Storage;
 
 namespace Cluster.Actors.Shards;
 
-/// <summary>A batch that was evaluated up to a command whose value is being fetched, or that stands behind such a one.</summary>
+/// <summary>A batch that waits for a value from disk, or is queued behind one that does.</summary>
 internal sealed class HeldBatch(CommandBatch batch)
 {
     public CommandBatch Batch => batch;
 
-    /// <summary>Of its owner, which is gone once the batch is completed.</summary>
+    /// <summary>Cached, because the batch loses its owner on completion.</summary>
     public object Lane { get; } = batch.Owner!.Lane;
 
     /// <summary>The first command that is not evaluated yet.</summary>
@@ -18,7 +18,7 @@ internal sealed class HeldBatch(CommandBatch batch)
     /// <summary>What the commands before it depend on.</summary>
     public ReplyDependency Dependency { get; set; }
 
-    /// <summary>Values of reads before it, to be read once everything is evaluated; null if there are none.</summary>
+    /// <summary>Cold values of the reads evaluated so far, or null. They are read after the whole batch is evaluated.</summary>
     public List<ColdValue>? Cold { get; set; }
 
     /// <summary>The values that it waits for, or has; null if none are missing.</summary>
@@ -31,9 +31,8 @@ internal sealed class HeldBatch(CommandBatch batch)
 }
 
 /// <summary>
-/// Batches of a leader that are not wholly evaluated, by lane and in the order of submission. While the first of a lane waits for a value, nothing
-/// behind it in the lane is evaluated; other lanes go on, since nobody can tell in which order commands of two clients were submitted.
-/// Owned by the shard's actor.
+/// A leader's partly evaluated batches, per lane in submission order. A waiting batch blocks its lane. Other lanes continue, because
+/// commands of different clients have no defined order. Owned by the shard's actor.
 /// </summary>
 internal sealed class HeldBatches
 {
@@ -59,7 +58,7 @@ internal sealed class HeldBatches
         Count++;
     }
 
-    /// <summary>The lane's first, if it has what it waited for.</summary>
+    /// <summary>The lane's first batch, if its values have arrived.</summary>
     public HeldBatch? FirstReady(object lane) => _lanes.TryGetValue(lane, out var line) && line[0].IsReady ? line[0] : null;
 
     public void SetFetch(HeldBatch held, ValueFetch? fetch)
@@ -84,7 +83,7 @@ internal sealed class HeldBatches
         Count--;
     }
 
-    /// <summary>Lanes whose first batch can go on, the one nearest to its time-out first. Valid until the next call.</summary>
+    /// <summary>The lanes whose first batch is ready, earliest timeout first. Valid until the next call.</summary>
     public List<object> ReadyLanes()
     {
         _scratch.Clear();

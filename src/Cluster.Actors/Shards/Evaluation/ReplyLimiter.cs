@@ -9,10 +9,10 @@ internal sealed class ReplyLimiter(ShardStore store, ReplyMemory memory)
     /// <summary>Up to this size the keys of one MGET in a batch are read at one point.</summary>
     private const int JoinedBytesMax = KeyOperationFormat.ValueBytesMax;
 
-    /// <summary>Of a batch without an allowance. It fits one message between nodes.</summary>
+    /// <summary>The limit for a batch without an allowance. It fits in one peer message.</summary>
     private const int BatchBytesMax = JoinedBytesMax + KeyOperationFormat.ValueBytesMax;
 
-    /// <summary>What a scan counts for: its size is unknown until it has run.</summary>
+    /// <summary>The assumed reply size of a scan, which is unknown until it runs.</summary>
     private const int ScanBytes = 60 << 10;
 
     /// <summary>An ended chain matters only while its batches are in flight.</summary>

@@ -58,7 +58,7 @@ internal static class ScanReader
 
     private static int EpochOf(ShardStore store) => (int)(store.ScanEpoch & ScanCursor.EpochMask);
 
-    /// <summary>Returns the position to go on with, or null if it got past no key.</summary>
+    /// <summary>Returns the position to resume from, or null if it made no progress.</summary>
     private static uint? AppendNames(in ColdValue scan, ReadOnlySpan<byte> pattern, PooledBytes reply, ref long steps, Func<bool> mustEnd)
     {
         var page = scan.Page!;

@@ -4,15 +4,15 @@ using Cluster.Storage.Keys;
 namespace Cluster.Actors.Shards;
 
 /// <summary>
-/// What the commands of a transaction have written so far, which later commands of it see: one operation per key, appended as one record
-/// at its end or forgotten. Owned by the evaluator.
+/// A transaction's uncommitted writes, one per key, visible to its later commands. They are appended as one record or discarded. Owned by
+/// the evaluator.
 /// </summary>
 internal sealed class StagedWrites(ShardStore store)
 {
     /// <summary>Bytes of all values that commands of one transaction write, also those that are overwritten in it: somewhat more than a record holds.</summary>
     private const long BytesMax = 192L << 20;
 
-    /// <summary>Stands for "in here" where a file's number stands otherwise. Files are numbered from below.</summary>
+    /// <summary>The file number that marks a staged value. Real files are numbered upward from the low end.</summary>
     private const uint StagedFile = uint.MaxValue;
 
     private readonly PooledBytes _bytes = new();
@@ -29,7 +29,7 @@ internal sealed class StagedWrites(ShardStore store)
 
     public ReadOnlySpan<KeyOperation> Operations => _operations.AsSpan(0, _count);
 
-    /// <summary>The place is one of <see cref="TryFind"/>.</summary>
+    /// <summary>Whether the location came from <see cref="TryFind"/>.</summary>
     public static bool Holds(ValueLocation location) => location.File == StagedFile;
 
     public void Open() => IsOpen = true;

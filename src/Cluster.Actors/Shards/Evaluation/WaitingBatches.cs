@@ -4,9 +4,8 @@ using Cluster.Storage;
 namespace Cluster.Actors.Shards;
 
 /// <summary>
-/// Evaluated batches of a leader that wait for what their replies depend on. Each leaves exactly once: released, timed out, or at the
-/// loss of leadership. Numbers stand for batches in the release queue, so that one that has timed out (and is already used for
-/// something else) is never released by a late commit.
+/// Evaluated batches that wait for their reply dependencies. Each leaves exactly once: on release, timeout or loss of leadership. The
+/// release queue holds numbers, so a late commit cannot release a batch that timed out and was reused.
 /// </summary>
 internal sealed class WaitingBatches(int shard, ShardSettings settings)
 {
@@ -48,7 +47,7 @@ internal sealed class WaitingBatches(int shard, ShardSettings settings)
         }
     }
 
-    /// <summary>Completes what may leave.</summary>
+    /// <summary>Completes the batches whose dependencies are met.</summary>
     public void Release()
     {
         while (_release.TryTakeReleased(out long number)) Take(number)?.Complete();
@@ -81,7 +80,7 @@ internal sealed class WaitingBatches(int shard, ShardSettings settings)
         _first = 0;
     }
 
-    /// <summary>A forwarded batch whose evaluation came to nothing, or may have: its sender sends it to the next leader.</summary>
+    /// <summary>Returns a forwarded batch with a failed or unknown outcome to its sender, which retries at the next leader.</summary>
     public static bool TryGiveBack(CommandBatch batch)
     {
         if (batch.Owner is not ForwardOrigin origin || (batch.HasWrite && !batch.HasStamp)) return false;

@@ -5,7 +5,7 @@ using Purpose = Cluster.Actors.Peers.Security.LinkTranscript.Purpose;
 
 namespace Cluster.Actors.Tests.Peers.Security;
 
-/// <summary>What somebody could try who reaches the port of a link that stands, and hears what goes over it.</summary>
+/// <summary>Frame authentication against replayed, modified and reflected frames.</summary>
 public sealed class FrameSealTests : IDisposable
 {
     private static readonly byte[] Secret = new byte[32];

@@ -11,7 +11,7 @@ public sealed record TextEvent(string Text) : IConformanceEvent;
 
 public sealed record EventWithRef(IActorRef Ref) : IConformanceEvent;
 
-/// <summary>Its serializer does not want it.</summary>
+/// <summary>Its serializer rejects it.</summary>
 public sealed record UnwritableEvent : IConformanceEvent;
 
 public sealed class ConformanceSerializer(ExtendedActorSystem system) : SerializerWithStringManifest(system)

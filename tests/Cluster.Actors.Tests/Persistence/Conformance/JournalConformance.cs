@@ -8,8 +8,7 @@ using Xunit;
 namespace Cluster.Actors.Tests.Persistence.Conformance;
 
 /// <summary>
-/// What every journal has to do, asked by the messages that persistent actors send. The configuration names the journal under test as the
-/// default one.
+/// The journal contract, tested with the messages that persistent actors send. The journal under test is the configured default.
 /// </summary>
 public abstract class JournalConformance : Akka.TestKit.Xunit2.TestKit
 {

@@ -7,8 +7,7 @@ using Xunit;
 namespace Cluster.Actors.Tests.Persistence.Conformance;
 
 /// <summary>
-/// What every snapshot store has to do, asked by the messages that persistent actors send. The configuration names the store under test
-/// as the default one.
+/// The snapshot store contract, tested with the messages that persistent actors send. The store under test is the configured default.
 /// </summary>
 public abstract class SnapshotStoreConformance : Akka.TestKit.Xunit2.TestKit
 {
@@ -28,7 +27,7 @@ public abstract class SnapshotStoreConformance : Akka.TestKit.Xunit2.TestKit
 
     protected string Pid { get; }
 
-    /// <summary>Of the criteria for what is loaded.</summary>
+    /// <summary>Whether loading respects the lower bounds of the criteria.</summary>
     protected virtual bool HeedsLowerBounds => true;
 
     protected IActorRef Store => Akka.Persistence.Persistence.Instance.Apply(Sys).SnapshotStoreFor(null);

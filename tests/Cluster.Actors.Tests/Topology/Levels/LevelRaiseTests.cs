@@ -73,7 +73,7 @@ public sealed class LevelRaiseTests
         Assert.Contains("`cluster level raise`", state.Refusal("data", Content.ClusterId, new FeatureRange(3, 4)));
     }
 
-    /// <summary>Whatever is lost, fails over or is restarted with whichever build: V2 and V3 hold after each step, and once the faults end the raise does.</summary>
+    /// <summary>V2 and V3 hold after every step, under any loss, failover or restart. The raise completes once the faults end.</summary>
     [Fact]
     public void Failovers_and_restarts_with_other_builds_let_a_node_receive_what_its_folder_does_not_know()
     {

@@ -5,8 +5,8 @@ using Xunit;
 namespace Cluster.Actors.Tests.Topology.Levels;
 
 /// <summary>
-/// Nodes that are restarted with one of three builds at any moment while others order the level to be raised. The meta shard is a list of committed topologies, to which anybody who runs may add what builds on
-/// the newest (T2); topologies and reports reach others late, or not at all. A seed replays a life.
+/// A seeded model in which nodes restart with one of three builds while others request raises. The meta shard is a list of committed
+/// topologies that any running node may extend (T2). Topologies and reports may be delayed or lost.
 /// </summary>
 internal sealed class RaisedLife
 {
@@ -62,7 +62,7 @@ internal sealed class RaisedLife
         Check();
     }
 
-    /// <summary>Everybody runs the newest build, and everything arrives.</summary>
+    /// <summary>Upgrades every node and delivers all messages.</summary>
     public void Settle()
     {
         foreach (var node in _nodes)
@@ -104,7 +104,9 @@ internal sealed class RaisedLife
         TakeUp(leader, storesIt: _random.Next(2) > 0);
     }
 
-    /// <summary>As the topology actor: what it cannot run with ends it. What it has taken up is on its disk a moment later, or, if it is killed before, not.</summary>
+    /// <summary>
+    /// Like the topology actor, the node exits on an unsupported level. It stores an adopted topology later, unless it is killed first.
+    /// </summary>
     private void TakeUp(Node node, bool storesIt)
     {
         if (!node.Runs) return;

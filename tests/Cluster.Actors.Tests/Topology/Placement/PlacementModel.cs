@@ -30,7 +30,7 @@ internal sealed class PlacementModel(int shards, int replicas, int movesPerNode,
 
     public IReadOnlyList<PlannedNode> Nodes => _nodes;
 
-    /// <summary>Replicas that were made anew since the beginning.</summary>
+    /// <summary>The number of replicas created since the start.</summary>
     public int Copies { get; private set; }
 
     /// <summary>A node joins; the first one brings the shards.</summary>

@@ -37,7 +37,7 @@ public sealed class PlacementSweepTests
         After(60, [3]);
         Assert.All(_content.Placements, placement => Assert.DoesNotContain(_ids[3], placement));
         Assert.All(_content.Placements, placement => Assert.Equal(3, placement.Length));
-        // What a shard's log begins with is not forgotten with it.
+        // The initial voters are preserved.
         for (int shard = 0; shard < 3; shard++) Assert.Equal(before.Placements[shard], _content.BirthOf(shard));
     }
 
@@ -87,7 +87,7 @@ public sealed class PlacementSweepTests
         Assert.False(_content.IsPinned(0));
     }
 
-    /// <summary>Once per second each node but the silent ones reports, and the shards are as they are wanted.</summary>
+    /// <summary>Every reachable node reports once per second, with the shards at their desired placement.</summary>
     private TopologyContent After(int seconds, int[] silent)
     {
         for (int i = 0; i < seconds; i++, _now++)

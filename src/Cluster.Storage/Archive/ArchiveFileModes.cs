@@ -1,6 +1,6 @@
 namespace Cluster.Storage.Archive;
 
-/// <summary>Permissions of archive files. They are their owner's alone, unless the archive's folder is shared with its group.</summary>
+/// <summary>Archive files are private to their owner, unless the archive folder is shared with its group.</summary>
 internal static class ArchiveFileModes
 {
     private const UnixFileMode OwnerFile = UnixFileMode.UserRead | UnixFileMode.UserWrite;
@@ -26,7 +26,7 @@ internal static class ArchiveFileModes
             Directory.CreateDirectory(path, OwnerFile | UnixFileMode.UserExecute);
     }
 
-    /// <summary>If the root has the setgid bit, gives the group the rights on a new file or folder that it has on the root.</summary>
+    /// <summary>If the root has the setgid bit, copies its group permissions to a new file or folder.</summary>
     public static void Share(string root, string path)
     {
         if (OperatingSystem.IsWindows())

@@ -1,6 +1,6 @@
 namespace Cluster.Storage.Archive;
 
-/// <summary>A stream that goes one way, from its beginning to its end: a reader or a writer overrides what it can, everything else is refused.</summary>
+/// <summary>The base of non-seekable streams. Subclasses override reading or writing; everything else is unsupported.</summary>
 public abstract class ForwardStream : Stream
 {
     public override bool CanRead => false;

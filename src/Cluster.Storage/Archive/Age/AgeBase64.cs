@@ -1,6 +1,6 @@
 namespace Cluster.Storage.Archive.Age;
 
-/// <summary>Base64 as age headers have it: standard alphabet, no padding, no other way to write the same bytes.</summary>
+/// <summary>The Base64 of age headers: standard alphabet, no padding, canonical encodings only.</summary>
 internal static class AgeBase64
 {
     private const string Alphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
@@ -26,7 +26,9 @@ internal static class AgeBase64
             text[put] = (byte)Alphabet[(int)(held << (6 - bits)) & 63];
     }
 
-    /// <summary>The number of bytes, or -1 for what is not canonical. <paramref name="data"/> has room for three bytes per four characters.</summary>
+    /// <summary>
+    /// Returns the decoded length, or -1 if the text is not canonical. <paramref name="data"/> needs three bytes per four characters.
+    /// </summary>
     public static int Decode(ReadOnlySpan<byte> text, Span<byte> data)
     {
         var bits = 0;

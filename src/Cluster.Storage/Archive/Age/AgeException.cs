@@ -2,23 +2,23 @@ namespace Cluster.Storage.Archive.Age;
 
 public enum AgeProblem
 {
-    /// <summary>A text is no key, or no file of keys.</summary>
+    /// <summary>A key or key file is malformed.</summary>
     Key,
 
-    /// <summary>It is no age file, or its header breaks the format.</summary>
+    /// <summary>The input is not an age file, or its header is malformed.</summary>
     Header,
 
-    /// <summary>None of the identities is one that it was encrypted to.</summary>
+    /// <summary>No identity matches any of the file's recipients.</summary>
     NoMatch,
 
     /// <summary>The header was changed after it was written.</summary>
     Authentication,
 
-    /// <summary>The content was changed, reordered, cut short or added to.</summary>
+    /// <summary>The content was modified, reordered, truncated or extended.</summary>
     Payload,
 }
 
-/// <summary>An age file cannot be decrypted, or a key cannot be read. Never tells anything of a secret key.</summary>
+/// <summary>An age file cannot be decrypted, or a key cannot be parsed. The message never reveals a secret key.</summary>
 public sealed class AgeException(AgeProblem problem, string reason) : StorageException($"age: {reason}")
 {
     public AgeProblem Problem { get; } = problem;

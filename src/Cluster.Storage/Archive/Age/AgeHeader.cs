@@ -3,7 +3,7 @@ using System.Text;
 
 namespace Cluster.Storage.Archive.Age;
 
-/// <summary>The text before the encrypted content: stanzas, and a MAC over them by the file's key.</summary>
+/// <summary>The text before the encrypted content: the stanzas and their MAC under the file key.</summary>
 internal static class AgeHeader
 {
     public const string VersionLine = "age-encryption.org/v1";
@@ -35,7 +35,6 @@ internal static class AgeHeader
         return Encoding.ASCII.GetBytes(text.Append(' ').Append(Encoding.ASCII.GetString(mac)).Append('\n').ToString());
     }
 
-    /// <param name="fileKey">The file's key.</param>
     /// <param name="text">From the first byte through the three dashes.</param>
     public static byte[] Mac(byte[] fileKey, ReadOnlySpan<byte> text)
     {

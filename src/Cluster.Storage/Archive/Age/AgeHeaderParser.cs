@@ -3,8 +3,7 @@ using System.Text;
 namespace Cluster.Storage.Archive.Age;
 
 /// <summary>
-/// Reads a header byte by byte from a source that is asked for no more than the header. Strict: one key, one recipient have one way to be
-/// written. Takes at most <see cref="BytesMax"/>, whatever the input.
+/// Parses a header byte by byte, without reading past its end. Accepts only canonical encodings and at most <see cref="BytesMax"/>.
 /// </summary>
 internal sealed class AgeHeaderParser(Func<int> nextByte)
 {
@@ -18,7 +17,7 @@ internal sealed class AgeHeaderParser(Func<int> nextByte)
 
     public byte[] Mac { get; } = new byte[AgeHeader.MacBytes];
 
-    /// <summary>What the MAC is over.</summary>
+    /// <summary>The bytes that the MAC covers.</summary>
     public ReadOnlySpan<byte> Text => _text.GetBuffer().AsSpan(0, _lineStart + AgeHeader.End.Length);
 
     public void Parse()
@@ -77,7 +76,7 @@ internal sealed class AgeHeaderParser(Func<int> nextByte)
         Stanzas.Add(new AgeStanza(arguments, body.ToArray()));
     }
 
-    /// <summary>Without its end; valid until the next call.</summary>
+    /// <summary>Returns the next line without its terminator. Valid until the next call.</summary>
     private ReadOnlySpan<byte> Line()
     {
         _lineStart = (int)_text.Length;

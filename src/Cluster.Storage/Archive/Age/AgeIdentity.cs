@@ -3,8 +3,8 @@ using System.Security.Cryptography;
 namespace Cluster.Storage.Archive.Age;
 
 /// <summary>
-/// Who can read: a secret X25519 key, <c>AGE-SECRET-KEY-1…</c> as text. <see cref="object.ToString"/> shows the recipient, never the secret, so that a log line
-/// gives nothing away; <see cref="ToSecretText"/> says what it does.
+/// A secret X25519 key for decryption, written as <c>AGE-SECRET-KEY-1…</c>. <see cref="object.ToString"/> shows only the recipient, so it
+/// is safe to log. Only <see cref="ToSecretText"/> reveals the secret.
 /// </summary>
 public sealed class AgeIdentity
 {
@@ -22,7 +22,7 @@ public sealed class AgeIdentity
 
     public static AgeIdentity Generate() => new(RandomNumberGenerator.GetBytes(X25519Wrap.KeyBytes));
 
-    /// <summary>Throws <see cref="AgeException"/> (Key), without the text.</summary>
+    /// <summary>Throws an <see cref="AgeException"/> (Key) that does not quote the text.</summary>
     public static AgeIdentity Parse(string text)
     {
         var secret = new byte[X25519Wrap.KeyBytes];

@@ -1,9 +1,11 @@
 namespace Cluster.Storage.Archive.Age;
 
-/// <summary>Files of keys as <c>age-keygen</c> writes them: one key per line; blank lines and lines that begin with # do not count.</summary>
+/// <summary>
+/// Parses key files in the format of <c>age-keygen</c>: one key per line. Blank lines and lines that start with # are ignored.
+/// </summary>
 public static class AgeKeyFile
 {
-    /// <summary>At least one identity, or an error that names the line, not its content.</summary>
+    /// <summary>Requires at least one identity. An error gives the line number, never the line's content.</summary>
     public static IReadOnlyList<AgeIdentity> ParseIdentities(string text) => Parse(text, "identity", AgeIdentity.Parse);
 
     public static IReadOnlyList<AgeRecipient> ParseRecipients(string text) => Parse(text, "recipient", AgeRecipient.Parse);

@@ -4,8 +4,8 @@ using System.Security.Cryptography;
 namespace Cluster.Storage.Archive.Age;
 
 /// <summary>
-/// The encrypted content: chunks of 64 KiB, each with its number and whether it is the last in the nonce. So chunks cannot be swapped, and an
-/// end that was cut off is seen. The last chunk is empty only if the whole content is.
+/// The encrypted content, in chunks of 64 KiB. Each nonce holds the chunk number and a last-chunk flag, so reordering and truncation are
+/// detected. The last chunk is empty only if the whole content is.
 /// </summary>
 internal static class AgePayload
 {

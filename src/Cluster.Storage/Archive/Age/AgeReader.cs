@@ -4,8 +4,8 @@ using System.Security.Cryptography;
 namespace Cluster.Storage.Archive.Age;
 
 /// <summary>
-/// Decrypts an age file. Gives out only what was authenticated; the end of the content is the end of the last chunk and of the source, anything
-/// else throws. Holds two chunks. Blocks its caller.
+/// Decrypts an age file and returns only authenticated data. Throws unless the source ends exactly with the last chunk. Buffers two chunks.
+/// Blocks.
 /// </summary>
 public sealed class AgeReader : ForwardStream
 {
@@ -114,7 +114,7 @@ public sealed class AgeReader : ForwardStream
         throw new AgeException(AgeProblem.NoMatch, FormattableString.Invariant($"none of {identities.Count} identities is one that it was encrypted to"));
     }
 
-    /// <summary>Whether more follows a full chunk tells whether it is the last: one byte is read ahead.</summary>
+    /// <summary>Reads one byte ahead to determine whether a full chunk is the last.</summary>
     private void ReadChunk()
     {
         _input.AsSpan(_inputStart, _inputEnd - _inputStart).CopyTo(_input);
@@ -140,7 +140,7 @@ public sealed class AgeReader : ForwardStream
 
     private AgeException Damaged(string reason)
     {
-        // What failed once is not tried again as if it were the next chunk.
+        // A later read must not continue after the failed chunk.
         _ended = true;
         return new AgeException(AgeProblem.Payload, reason);
     }

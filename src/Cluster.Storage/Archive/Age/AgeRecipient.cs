@@ -3,7 +3,7 @@ using System.Text;
 
 namespace Cluster.Storage.Archive.Age;
 
-/// <summary>Whom files are encrypted to: a public X25519 key, <c>age1…</c> as text. Nothing can be read with it.</summary>
+/// <summary>A public X25519 key for encryption, written as <c>age1…</c>. It cannot decrypt.</summary>
 public sealed class AgeRecipient : IEquatable<AgeRecipient>
 {
     internal const string Prefix = "age";
@@ -23,7 +23,7 @@ public sealed class AgeRecipient : IEquatable<AgeRecipient>
             : throw new AgeException(AgeProblem.Key, $"'{text}' is no recipient (age1…, 62 characters)");
     }
 
-    /// <summary>Tells sets of recipients apart without revealing them. Null for an empty set.</summary>
+    /// <summary>Identifies a set of recipients without revealing them. Null for an empty set.</summary>
     public static string? Fingerprint(IReadOnlyList<AgeRecipient> recipients)
     {
         var text = string.Concat(recipients.Select(static recipient => recipient.ToString()).Distinct().Order(StringComparer.Ordinal));

@@ -4,8 +4,8 @@ using System.Security.Cryptography;
 namespace Cluster.Storage.Archive.Age;
 
 /// <summary>
-/// Encrypts what is written to it, to one or more recipients. <see cref="Finish"/> writes the last chunk; a writer that is disposed without it leaves what
-/// no reader takes for whole. Holds two chunks. Blocks its caller.
+/// Encrypts a stream to one or more recipients. <see cref="Finish"/> writes the last chunk; without it, every reader rejects the output as
+/// truncated. Buffers two chunks. Blocks.
 /// </summary>
 public sealed class AgeWriter : ForwardStream
 {
@@ -17,7 +17,7 @@ public sealed class AgeWriter : ForwardStream
     private long _number;
     private bool _finished;
 
-    /// <param name="target">Stays open. The header is written to it at once.</param>
+    /// <param name="target">Left open. The header is written immediately.</param>
     /// <param name="recipients">At least one.</param>
     public AgeWriter(Stream target, IReadOnlyList<AgeRecipient> recipients)
     {

@@ -2,7 +2,7 @@ using System.Numerics;
 
 namespace Cluster.Storage.Archive.Age;
 
-/// <summary>Bech32 (BIP 173) without its limit of length: bytes as text that is typed and checked by people.</summary>
+/// <summary>Bech32 (BIP 173) without its length limit: a checksummed text encoding for keys.</summary>
 internal static class Bech32
 {
     private const string Alphabet = "qpzry9x8gf2tvdw0s3jn54khce6mua7l";
@@ -41,7 +41,9 @@ internal static class Bech32
         });
     }
 
-    /// <summary>False unless it is all lower or all upper case, has that prefix (given in lower case), and fills <paramref name="data"/> exactly.</summary>
+    /// <summary>
+    /// False unless it is all lower or all upper case, has that prefix (given in lower case), and fills <paramref name="data"/> exactly.
+    /// </summary>
     public static bool TryDecode(ReadOnlySpan<char> text, string prefix, Span<byte> data)
     {
         Span<char> lower = text.Length <= 256 ? stackalloc char[text.Length] : [];
@@ -78,7 +80,7 @@ internal static class Bech32
             }
         }
 
-        // What pads the last character is zero: one key has one text.
+        // Padding bits must be zero, so that each key has one encoding.
         return count == data.Length && (held & ((1u << bits) - 1)) == 0;
     }
 

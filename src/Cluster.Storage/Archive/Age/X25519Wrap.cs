@@ -5,8 +5,8 @@ using Org.BouncyCastle.Math.EC.Rfc7748;
 namespace Cluster.Storage.Archive.Age;
 
 /// <summary>
-/// How an X25519 recipient gets a file's key: an ephemeral key pair per file and recipient, Diffie-Hellman, HKDF-SHA-256, and ChaCha20-Poly1305 with a
-/// nonce of zeros, for the key that it wraps with is used once. The curve is the package's, for .NET has none; the rest is .NET's.
+/// Wraps a file key for an X25519 recipient: an ephemeral key pair per file and recipient, Diffie-Hellman, HKDF-SHA-256 and
+/// ChaCha20-Poly1305. The nonce is zero because the wrapping key is used once. The curve comes from a package, since .NET lacks it.
 /// </summary>
 internal static class X25519Wrap
 {
@@ -68,7 +68,7 @@ internal static class X25519Wrap
         }
     }
 
-    /// <summary>Null if the shared secret is all zeros: the other side's point is one that fits every secret.</summary>
+    /// <summary>Returns null if the shared secret is all zeros, which means that the peer's point has low order.</summary>
     private static byte[]? WrapKey(byte[] secret, byte[] point, byte[] share, byte[] recipient)
     {
         var shared = new byte[KeyBytes];

@@ -3,18 +3,18 @@ using Cluster.Storage.Archive.Layout;
 namespace Cluster.Storage.Archive.Chain;
 
 /// <summary>
-/// Finds the chains of a shard among its side objects, and says what is missing. Pure: a function of what it is given, in any order.
-///
+/// Builds a shard's chains from its side objects and reports what is missing. A pure function, independent of input order.
 /// Invariants:
-/// C1. A chain joins objects only where both tell the same digest after the same record. What does not join is a hole or a fork, never a guess.
-/// C2. If an object or a head tells of a record that no chain reaches, although a chain ends before it, a hole names the records; if a gap was recorded for exactly them, it names that.
-/// C3. More objects never shorten a chain, but for those that contradict each other, and they are named.
+/// C1 Objects are linked only where both list the same digest for the same record. Anything else is a hole or a fork.
+/// C2 If an object or head refers to a record beyond the end of a chain that no chain reaches, a hole is reported. The hole names the gap
+///   recorded for exactly those records, if any.
+/// C3 Adding objects never shortens a chain, unless they contradict each other, which is reported.
 /// </summary>
 public static class ChainBuilder
 {
     /// <param name="shard">-1 is the meta shard.</param>
-    /// <param name="objects">All that are usable; those of other shards are passed over.</param>
-    /// <param name="heads">Up to where the shard was archived, as its archivers said.</param>
+    /// <param name="objects">All usable objects. Those of other shards are ignored.</param>
+    /// <param name="heads">The progress that the shard's archivers reported.</param>
     public static ShardChains Build(int shard, IEnumerable<ArchiveObject> objects, IEnumerable<ArchiveHead>? heads = null)
     {
         var ranges = new List<(ArchiveObject Object, ArchiveRange Range)>();
@@ -29,7 +29,7 @@ public static class ChainBuilder
             }
         }
 
-        // One input, one answer: the order of a listing must not show.
+        // Sort, so that the result does not depend on the listing order.
         ranges.Sort(Compare);
         snapshots.Sort(Compare);
         gaps.Sort(Compare);
@@ -49,8 +49,8 @@ public static class ChainBuilder
     }
 
     /// <summary>
-    /// Whether the object may be deleted: without it every start still leads as far as with it, and no hole appears. To be asked for each of its shards, for one object at a time, before
-    /// anything is deleted, whatever the reason: so neither a merge nor retention ever breaks a chain.
+    /// Whether deleting the object would shorten no chain and create no hole. Check each of its shards, one object at a time, before any
+    /// deletion, so that neither merging nor retention breaks a chain.
     /// </summary>
     public static bool CanSpare(int shard, IReadOnlyCollection<ArchiveObject> objects, ArchiveObject candidate)
     {
@@ -75,7 +75,9 @@ public static class ChainBuilder
         return order != 0 ? order : string.CompareOrdinal(left.Object.Name, right.Object.Name);
     }
 
-    /// <summary>The birth of the shard if its first record is there or nothing else begins, then the snapshots.</summary>
+    /// <summary>
+    /// Lists the chain starts: the empty log, if the first record exists or there is no other start, and then the snapshots.
+    /// </summary>
     private static List<(ArchiveObject? Snapshot, ArchiveMark Mark)> Starts(
         List<(ArchiveObject Object, ArchiveRange Range)> ranges,
         List<(ArchiveObject Object, ArchiveRange Range)> snapshots)

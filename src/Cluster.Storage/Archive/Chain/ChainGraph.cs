@@ -3,13 +3,13 @@ using Cluster.Storage.Archive.Layout;
 namespace Cluster.Storage.Archive.Chain;
 
 /// <summary>
-/// The objects of a shard as a graph: a node is a record with the digest after it, an object leads from each of its marks to all later ones. Two objects join
-/// where they have a node in common, whoever cut them and however they overlap (<see cref="ArchiveMarks"/>). All edges lead to higher LSNs, so one pass from the highest node down
-/// finds for every node how far one gets from it, and with the fewest objects. Linear in the number of marks, but for sorting.
+/// A shard's objects as a graph. A node is an LSN with its digest, and an object links each of its marks to all its later ones. Objects
+/// that share a node connect, however they overlap (<see cref="ArchiveMarks"/>). All edges lead to higher LSNs, so one descending pass
+/// finds each node's longest path with the fewest objects. Linear in the number of marks, apart from sorting.
 /// </summary>
 internal sealed class ChainGraph
 {
-    /// <summary>A tail brings other shards' records along: two of them cost more than two segments.</summary>
+    /// <summary>A tail costs more than a segment, because it also contains other shards' records.</summary>
     private const int TailCost = 3;
     private const int SegmentCost = 2;
 
@@ -31,7 +31,7 @@ internal sealed class ChainGraph
         Solve();
     }
 
-    /// <summary>The furthest chain from a node; its steps.</summary>
+    /// <summary>The steps of the longest chain from a node.</summary>
     public List<ChainStep> Steps(ArchiveMark from)
     {
         var steps = new List<ChainStep>();
@@ -58,7 +58,7 @@ internal sealed class ChainGraph
                 continue;
             foreach (var member in _members[mark])
             {
-                // Nothing follows the last mark of a range, but later marks of one that is entered lead on.
+                // A range cannot be entered at its last mark. Once it is entered, all its later marks are reachable.
                 var range = _ranges[member].Range;
                 if (mark.Lsn == range.Last)
                     continue;
@@ -110,10 +110,10 @@ internal sealed class ChainGraph
         }
     }
 
-    /// <param name="End">How far it leads.</param>
-    /// <param name="Cost">With how much.</param>
-    /// <param name="Range">What to take first; -1: this is the end.</param>
-    /// <param name="Next">Up to where.</param>
+    /// <param name="End">The furthest reachable LSN.</param>
+    /// <param name="Cost">The total cost of the objects on the path.</param>
+    /// <param name="Range">The first range of the path; -1 at the end.</param>
+    /// <param name="Next">The mark at which the path leaves that range.</param>
     private readonly record struct Way(Lsn End, int Cost, int Range, ArchiveMark Next)
     {
         public bool IsBetterThan(Way other) => End != other.End ? End > other.End : Cost < other.Cost;

@@ -4,20 +4,19 @@ namespace Cluster.Storage.Archive.Chain;
 
 /// <summary>
 /// Decides which readings of a shard's clock may be wrong, and bounds their true time. Pure.
-///
-/// A jump forward may be downtime, but a jump back proves a wrong clock. Either it was ahead since an earlier jump forward (or since
-/// the archive begins), or it is behind until a later one. If neither is clearly the better explanation, both stretches are suspect.
-/// The newest reading is taken as right.
+/// A forward jump may be downtime, but a backward jump proves a wrong clock. Either the clock was ahead since an earlier forward jump (or
+/// the start of the archive), or it is behind until a later one. If neither explanation is clearly better, both periods are suspect. The
+/// newest reading is assumed correct.
 /// </summary>
 internal static class ClockIncidents
 {
-    /// <summary>A clock that ran for so long, and ten times as long as its rival, is the right one.</summary>
+    /// <summary>A clock that ran this long, and ten times as long as the alternative, is assumed correct.</summary>
     private const long EstablishedMicros = 3_600_000_000;
 
     /// <summary>A tail is dated within this time after its records were gathered.</summary>
     private const long GatherMicros = 1_000_000;
 
-    /// <summary>A jump back by less than this is within the difference of healthy clocks.</summary>
+    /// <summary>A smaller backward jump is within the skew of healthy clocks.</summary>
     private const long SkewMicros = 2_000_000;
 
     public static void Judge(List<TimePoint> points)
@@ -85,7 +84,7 @@ internal static class ClockIncidents
         }
     }
 
-    /// <summary>Walks away from a jump back until other jumps make up for it. The surplus is negative if they never do.</summary>
+    /// <summary>Searches outward from a backward jump until other jumps cancel it. The surplus is negative if they never do.</summary>
     private static Stretch Search(List<TimePoint> points, int back, long size, int direction)
     {
         var (at, surplus, duration) = (back + direction, -size, 0L);

@@ -3,9 +3,9 @@ using Cluster.Storage.Archive.Layout;
 namespace Cluster.Storage.Archive.Chain;
 
 /// <summary>
-/// Walks along the LSNs from the oldest start: what its chain covers, then what is missing before the next record that is there, until nothing later is known. Behind a hole it
-/// follows the records that are there, whether a start leads to them or not: a hole names what is missing, not what is of no use without it. What lies before the oldest
-/// snapshot is no hole, for retention removes it on purpose.
+/// Finds holes by walking the LSNs from the oldest start, alternating between covered and missing ranges. After a hole it follows the
+/// existing records even if no start reaches them, so a hole lists only records that are really missing. Records before the oldest snapshot
+/// are not a hole, because retention deletes them.
 /// </summary>
 internal sealed class HoleFinder(
     int shard,
@@ -38,7 +38,7 @@ internal sealed class HoleFinder(
         return holes;
     }
 
-    /// <summary>How far the chain from the oldest start leads, and what it ends with.</summary>
+    /// <summary>The last LSN and object of the chain from the oldest start.</summary>
     private (Lsn At, ArchiveObject? Last) Oldest()
     {
         ArchiveChain? oldest = null;
@@ -51,7 +51,7 @@ internal sealed class HoleFinder(
         return oldest is null ? (Lsn.None, null) : (oldest.End, oldest.Steps.Count == 0 ? oldest.Start : oldest.Steps[^1].Object);
     }
 
-    /// <summary>The last record that is missing, and what is known behind it: a snapshot, an object, or nothing but a head.</summary>
+    /// <summary>The last missing record and the snapshot or object that follows it. The object is null if only a head follows.</summary>
     private (Lsn Last, ArchiveObject? Behind) NextKnown(Lsn at, Lsn known)
     {
         var last = known;
@@ -64,7 +64,7 @@ internal sealed class HoleFinder(
 
         foreach (var (value, range) in ranges)
         {
-            // An object that overlaps the end and does not join it stands for the first record that it has beyond.
+            // For an object that overlaps the end without linking to it, the first record past the end counts as missing.
             var end = Lsn.Max(range.First - 1, at.Next);
             if (range.Last > at && end < last)
                 (last, behind) = (end, value);
@@ -73,7 +73,7 @@ internal sealed class HoleFinder(
         return (last, behind);
     }
 
-    /// <summary>How far the records are there behind a hole.</summary>
+    /// <summary>How far the records after a hole are contiguous.</summary>
     private (Lsn At, ArchiveObject? Last) Covered(Lsn from, ArchiveObject? behind)
     {
         var (at, last) = (from, behind);

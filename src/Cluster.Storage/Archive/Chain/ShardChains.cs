@@ -2,12 +2,12 @@ using Cluster.Storage.Archive.Layout;
 
 namespace Cluster.Storage.Archive.Chain;
 
-/// <summary>What the objects of one shard add up to (<see cref="ChainBuilder"/>).</summary>
+/// <summary>The result of <see cref="ChainBuilder"/> for one shard.</summary>
 /// <param name="Shard">-1 is the meta shard.</param>
-/// <param name="Chains">One from every start, the longest from there; by start, ascending.</param>
+/// <param name="Chains">The longest chain from each start, ordered by start.</param>
 /// <param name="Holes">Ascending.</param>
 /// <param name="Forks">Where two objects contradict each other.</param>
-/// <param name="Unreached">Objects none of whose records any chain can use, for no start leads to them: what lies before the oldest snapshot, or behind a hole.</param>
+/// <param name="Unreached">Objects that no chain reaches, because they precede the oldest snapshot or follow a hole.</param>
 public sealed record ShardChains(
     int Shard,
     IReadOnlyList<ArchiveChain> Chains,
@@ -15,12 +15,12 @@ public sealed record ShardChains(
     IReadOnlyList<ArchiveFork> Forks,
     IReadOnlyList<ArchiveObject> Unreached)
 {
-    /// <summary>When its records were written. Worked out at the first use.</summary>
+    /// <summary>When the records were written. Computed on first use.</summary>
     public ShardTimes Times => LazyTimes.Value;
 
     public required Lazy<ShardTimes> LazyTimes { private get; init; }
 
-    /// <summary>The chain that goes furthest; of several the one that begins last, for it reads least. Null if there is none.</summary>
+    /// <summary>The chain that reaches furthest, or null. Ties go to the latest start, which needs the least reading.</summary>
     public ArchiveChain? Newest
     {
         get

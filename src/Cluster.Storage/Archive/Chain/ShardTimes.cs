@@ -3,20 +3,20 @@ using Cluster.Storage.Archive.Layout;
 namespace Cluster.Storage.Archive.Chain;
 
 /// <summary>
-/// A place in a log: the last record through <paramref name="Through"/> that is stamped <paramref name="Stamp"/> or earlier, but at
-/// least <paramref name="After"/>. Without a stamp both LSNs are the same.
+/// A log position: the last record up to <paramref name="Through"/> with a timestamp at or before <paramref name="Stamp"/>, but at least
+/// <paramref name="After"/>. Without a timestamp the two LSNs are equal.
 /// </summary>
 public readonly record struct TimeCut(Lsn After, Lsn Through, long? Stamp)
 {
     public static TimeCut At(Lsn lsn) => new(lsn, lsn, null);
 }
 
-/// <summary>Records that were written between two moments, and whose stamps do not say when.</summary>
+/// <summary>Records with unreliable timestamps, written at some point between two times.</summary>
 public readonly record struct UncertainSpan(Lsn First, Lsn Last, long From, long Through);
 
 /// <summary>
-/// Maps between the records of a shard and true time, by its side objects alone. Where the clock was right the stamps are the time.
-/// Elsewhere there are two bounds (<see cref="ClockIncidents"/>). Times are µs since 1970. Immutable.
+/// Maps between a shard's records and true time, using only side objects. Timestamps are exact where the clock was correct; elsewhere there
+/// are lower and upper bounds (<see cref="ClockIncidents"/>). Times are µs since 1970. Immutable.
 /// </summary>
 public sealed class ShardTimes
 {
@@ -48,7 +48,9 @@ public sealed class ShardTimes
             : TimeCut.At(at == _points.Count - 1 || _points[at].NextEarliest > time ? _lsns[at] : _lsns[at + 1] - 1);
     }
 
-    /// <summary>The record before the first with a later stamp, right or wrong. Null if no stamp is later.</summary>
+    /// <summary>
+    /// The record before the first later timestamp, whether or not the clock was correct. Null if there is no later timestamp.
+    /// </summary>
     public TimeCut? StampedBy(long time) => _points.FindIndex(point => point.Stamp > time) switch
     {
         < 0 => null,
@@ -68,13 +70,13 @@ public sealed class ShardTimes
             : (before.NextEarliest, next.Latest);
     }
 
-    /// <summary>The chain's first state had been reached at this moment.</summary>
+    /// <summary>A time by which the chain's initial state had been reached.</summary>
     public long From(ArchiveChain chain) => Of(Lsn.Max(chain.StartMark.Lsn, Lsn.First), chain.StartTime).Latest;
 
     /// <summary>No record after that one was written before this moment.</summary>
     public long CompleteThrough(Lsn lsn) => IndexThrough(lsn) is >= 0 and var at ? _points[at].NextEarliest : 0;
 
-    /// <summary>The time that the shard shows to have passed after a record, µs. Jumps do not count: they may be leaps.</summary>
+    /// <summary>The time that provably passed after a record, in µs. Excludes jumps, which may be clock leaps.</summary>
     public long PassedSince(Lsn lsn) => Enumerable.Range(1, _points.Count - 1)
         .Where(i => _lsns[i - 1] >= lsn && _points[i].Step != TimeStep.Jump)
         .Where(i => _points[i].Step == TimeStep.Continuous || !(_points[i].IsSuspect || _points[i - 1].IsSuspect))

@@ -1,6 +1,6 @@
 namespace Cluster.Storage.Archive.Chain;
 
-/// <summary>A record whose timestamp a side object tells, and what follows for its true time. Times are µs since 1970.</summary>
+/// <summary>A record whose timestamp is in a side object, with bounds on its true time. Times are µs since 1970.</summary>
 internal sealed class TimePoint(Lsn lsn, long stamp)
 {
     public Lsn Lsn => lsn;
@@ -10,7 +10,7 @@ internal sealed class TimePoint(Lsn lsn, long stamp)
     /// <summary>Set if the stamp was raised to that of an earlier record from the future. The upload then dates the record.</summary>
     public long? UploadedAt { get; set; }
 
-    /// <summary>The upload took all that was committed, so the next record is younger.</summary>
+    /// <summary>The upload included all committed records, so the next record is newer than the upload.</summary>
     public bool EndsUpload { get; set; }
 
     /// <summary>An upload that ends with the record bears the same time.</summary>
@@ -21,7 +21,7 @@ internal sealed class TimePoint(Lsn lsn, long stamp)
     /// <summary>What the cluster's clock showed.</summary>
     public long Reading => UploadedAt ?? stamp;
 
-    /// <summary>How the clock came here from the point before.</summary>
+    /// <summary>How the clock moved since the previous point.</summary>
     public TimeStep Step { get; set; }
 
     /// <summary>The clock may have been wrong.</summary>
@@ -49,10 +49,10 @@ internal sealed class TimePoint(Lsn lsn, long stamp)
 
 internal enum TimeStep
 {
-    /// <summary>The records between are missing, or their side object lists no jumps: there may be one.</summary>
+    /// <summary>There may be a jump: the records in between are missing, or their side object does not list jumps.</summary>
     Unknown,
 
-    /// <summary>The difference of the readings has really passed.</summary>
+    /// <summary>The difference between the readings is real elapsed time.</summary>
     Continuous,
 
     /// <summary>Downtime, or a clock that was set.</summary>

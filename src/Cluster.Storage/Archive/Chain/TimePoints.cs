@@ -8,7 +8,7 @@ internal static class TimePoints
     /// <summary>A stamp may be this far ahead of its uploader's clock without being wrong.</summary>
     private const long SkewMicros = 2_000_000;
 
-    /// <summary>Raised stamps advance by a microsecond per record: a step below this is a clock that stands still.</summary>
+    /// <summary>Raised timestamps advance by a microsecond per record, so a step below this indicates a frozen clock.</summary>
     private const long StillMicros = 1_000_000;
 
     /// <summary>An upload that is dated on the first day of 1970 comes from a clock that was never set.</summary>
@@ -63,7 +63,7 @@ internal static class TimePoints
         }
     }
 
-    /// <summary>A snapshot tells only the offset in force. A leap is the difference between a clock record and that.</summary>
+    /// <summary>A snapshot lists only the current offset. A leap is the difference between that and the next clock record.</summary>
     private static void AddLeaps(SortedDictionary<Lsn, TimePoint> points, IReadOnlyList<(ArchiveObject Object, ArchiveRange Range)> ranges)
     {
         var changes = ranges
@@ -87,7 +87,7 @@ internal static class TimePoints
             if (!points[end].IsRaised)
                 continue;
 
-            // A record is no younger than the upload of a later one.
+            // A record is no newer than the upload of a later one.
             var start = end;
             for (; start > 0 && points[start - 1].IsRaised; start--)
             {

@@ -4,12 +4,14 @@ using Cluster.Storage.Archive.Lz4;
 
 namespace Cluster.Storage.Archive.Layout;
 
-/// <summary>Between what is stored and what it means: compress, then encrypt; decrypt, then decompress.</summary>
+/// <summary>Encodes archive content (compress, then encrypt) and decodes it again.</summary>
 public static class ArchiveContent
 {
     private const int CopyBytes = 256 << 10;
 
-    /// <summary>Encodes all of <paramref name="plain"/> into <paramref name="target"/>. Blocks. Returns what a side object says of it.</summary>
+    /// <summary>
+    /// Encodes all of <paramref name="plain"/> into <paramref name="target"/> and returns its entry for the side object. Blocks.
+    /// </summary>
     public static ArchiveFile Encode(Stream plain, Stream target, string name, ArchiveEncoding encoding, IReadOnlyList<AgeRecipient> recipients)
     {
         using var hashed = new HashingStream(target);
@@ -21,7 +23,7 @@ public static class ArchiveContent
         return new ArchiveFile(name, hashed.Bytes, hashed.Hash());
     }
 
-    /// <summary>Blocks its reader, who gets the errors of what it decodes.</summary>
+    /// <summary>Reads from the result block and throw the decoders' errors.</summary>
     public static DecodedContent Decode(Stream stored, ArchiveEncoding encoding, IReadOnlyList<AgeIdentity> identities)
     {
         var age = encoding.HasFlag(ArchiveEncoding.Age) ? AgeReader.Open(stored, identities) : null;
@@ -30,7 +32,7 @@ public static class ArchiveContent
     }
 }
 
-/// <summary>The plain content of a stored one. Disposing it gives back what decodes, and leaves the source open.</summary>
+/// <summary>A decoded stream. Disposing it frees the decoders and leaves the source open.</summary>
 public sealed class DecodedContent : IDisposable
 {
     private readonly AgeReader? _age;
@@ -47,7 +49,7 @@ public sealed class DecodedContent : IDisposable
     }
 }
 
-/// <summary>Counts and hashes what passes, one way or the other. What it passes to stays open.</summary>
+/// <summary>Counts and hashes the bytes read or written. Leaves the inner stream open.</summary>
 internal sealed class HashingStream(Stream inner) : ForwardStream
 {
     private readonly IncrementalHash _hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);

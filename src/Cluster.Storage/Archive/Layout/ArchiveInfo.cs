@@ -6,8 +6,8 @@ namespace Cluster.Storage.Archive.Layout;
 public readonly record struct ArchivedHashSlots(int From, int To, int Shard);
 
 /// <summary>
-/// What a restore must know of the cluster beside its shards: how many there are, which hash slots each has, the settings. A new one is written when they
-/// change; the highest sequence counts. (Sessions and replication slots lie in the shards' logs and snapshots.)
+/// The cluster description that a restore needs: shard count, hash slot map and settings. A new one is written on every change, and the
+/// highest sequence number wins. Sessions and replication slots are in the shards' logs and snapshots.
 /// </summary>
 public sealed record ArchiveInfo
 {
@@ -19,7 +19,7 @@ public sealed record ArchiveInfo
 
     public required long Generation { get; init; }
 
-    /// <summary>Data shards; the meta shard is one more.</summary>
+    /// <summary>Excludes the meta shard.</summary>
     public required int ShardCount { get; init; }
 
     public required long CreatedAt { get; init; }

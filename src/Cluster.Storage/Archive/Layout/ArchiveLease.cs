@@ -4,30 +4,28 @@ namespace Cluster.Storage.Archive.Layout;
 
 public enum LeaseOutcome
 {
-    /// <summary>It is ours until <see cref="ArchiveLease.Duration"/> after this call began.</summary>
+    /// <summary>This process holds the lease for <see cref="ArchiveLease.Duration"/> from the start of the call.</summary>
     Held,
 
-    /// <summary>Another process has it and renews it.</summary>
+    /// <summary>Another process holds the lease and is renewing it.</summary>
     Others,
 
-    /// <summary>Another process has it; it can be taken when it has not been renewed for its duration, which has not passed yet.</summary>
+    /// <summary>Another process holds the lease. It can be taken once it has gone unrenewed for its full duration.</summary>
     Waiting,
 
-    /// <summary>The store has no conditional replacement: there is no lease, and nothing that excludes a second archiver.</summary>
+    /// <summary>The store has no conditional replace, so there is no lease to exclude a second archiver.</summary>
     NotPossible,
 }
 
 /// <summary>
-/// Excludes two archivers of one node id (docs/formats/archive.md).
-///
+/// Ensures that only one process archives for a node id (docs/formats/archive.md). One owner, one call at a time.
 /// Invariants:
-/// L1. Every change is a put under the condition that the lease is what was read: of two that try, one succeeds.
-/// L2. No two clocks are compared. A lease of another is taken only after it was seen unchanged for its whole duration, measured here from the first look; its holder stops
-///     trusting it when its own duration has passed since the call that renewed it <em>began</em>. So it has stopped before anybody could have taken it.
-/// L3. <see cref="IsHeld"/> is asked before every upload. An upload that was begun before may still arrive later: it lies in the folder of its term and is the
-///     same history or a fork that verify names; the lease keeps that rare, the layout keeps it harmless.
-///
-/// A crash leaves the lease; the same node's next process waits out one duration, unless it knows for certain that the holder has ended (<c>ended</c>). One owner, one call at a time.
+/// L1 Every change is a compare-and-swap, so only one of two contenders succeeds.
+/// L2 Clocks are never compared. A contender takes the lease only after seeing it unchanged for its full duration. The holder measures that
+///   duration from the start of its renewal call, so it stops before any takeover.
+/// L3 <see cref="IsHeld"/> is checked before every upload. An upload in flight may still arrive late. It lands in its own term's folder,
+///   and is either the same history or a fork that verification reports. The lease makes that rare; the layout makes it harmless.
+/// After a crash the node's next process waits for one duration, unless it knows that the holder has exited (<c>ended</c>).
 /// </summary>
 public sealed class ArchiveLease(IObjectStore store, string root, Guid node, Guid process, TimeProvider time, IReadOnlyList<Guid>? ended = null)
 {
@@ -45,7 +43,7 @@ public sealed class ArchiveLease(IObjectStore store, string root, Guid node, Gui
 
     public bool IsHeld => _heldSince is { } since && time.GetElapsedTime(since) < Duration;
 
-    /// <summary>Takes it, or renews it with these heads. Throws <see cref="ObjectStoreException"/>: then it is held as long as it was.</summary>
+    /// <summary>Acquires or renews the lease with these heads. An <see cref="ObjectStoreException"/> leaves its expiry unchanged.</summary>
     public async Task<LeaseOutcome> RenewAsync(IReadOnlyList<ArchiveHead> heads, CancellationToken cancellation = default)
     {
         if (!store.Protections.Creates || !store.Protections.Replaces)
@@ -61,7 +59,7 @@ public sealed class ArchiveLease(IObjectStore store, string root, Guid node, Gui
         var put = await store.PutAsync(_name, ObjectContent.FromBytes(Document(process, heads).Encode()), _tag is null ? PutCondition.IfAbsent : PutCondition.IfTag(_tag), cancellation).ConfigureAwait(false);
         if (!put.Written)
         {
-            // Somebody was faster, or an earlier attempt of ours arrived after all: look again next time.
+            // Another process won, or an earlier attempt of ours arrived late. Reread the lease next time.
             _tag = null;
             _heldSince = null;
             return LeaseOutcome.Others;
@@ -72,7 +70,7 @@ public sealed class ArchiveLease(IObjectStore store, string root, Guid node, Gui
         return LeaseOutcome.Held;
     }
 
-    /// <summary>Gives it up at a planned end, so that the next process need not wait. The heads stay.</summary>
+    /// <summary>Releases the lease on a clean shutdown, so that the next process need not wait. Keeps the heads.</summary>
     public async Task ReleaseAsync(IReadOnlyList<ArchiveHead> heads, CancellationToken cancellation = default)
     {
         if (!IsHeld || _tag is null)
@@ -82,7 +80,7 @@ public sealed class ArchiveLease(IObjectStore store, string root, Guid node, Gui
         _tag = null;
     }
 
-    /// <summary>Whether it may be taken now; the tag to replace is then known, null if there is no lease.</summary>
+    /// <summary>Checks whether the lease can be taken now, and stores the tag to replace (null if there is no lease).</summary>
     private async Task<LeaseOutcome> LookAsync(CancellationToken cancellation)
     {
         if (await store.FindAsync(_name, cancellation).ConfigureAwait(false) is not { Tag: { } tag })
@@ -95,7 +93,7 @@ public sealed class ArchiveLease(IObjectStore store, string root, Guid node, Gui
         }
         catch (ArchiveException)
         {
-            // Whoever wrote it cannot be told; it may be alive.
+            // The holder is unknown and may be alive.
             found = null;
         }
 
@@ -129,7 +127,7 @@ public sealed class ArchiveLease(IObjectStore store, string root, Guid node, Gui
         DurationMs = (long)Duration.TotalMilliseconds,
         RenewedAt = time.GetUtcNow().ToUnixTimeMilliseconds() * 1000,
 
-        // What was archived once is to be there for ever, also of shards that others lead by now.
+        // Keep the heads of shards that other nodes now lead: those records must remain in the archive.
         Heads = [.. heads.Concat(_found.Where(found => !heads.Any(head => head.Shard == found.Shard))).OrderBy(static head => head.Shard)],
     };
 }

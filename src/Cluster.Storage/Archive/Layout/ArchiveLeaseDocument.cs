@@ -1,14 +1,14 @@
 namespace Cluster.Storage.Archive.Layout;
 
-/// <summary>Up to where a shard was archived, as somebody who did it says: from then on for ever.</summary>
+/// <summary>An archiver's permanent statement of how far a shard has been archived.</summary>
 /// <param name="Shard">-1 is the meta shard.</param>
 /// <param name="Lsn">The last record.</param>
-/// <param name="Digest">After it.</param>
+/// <param name="Digest">The rolling digest after that record.</param>
 public readonly record struct ArchiveHead(int Shard, Lsn Lsn, ulong Digest);
 
 /// <summary>
-/// The one kind of object that is replaced: who archives for a node, and how far its shards are. A copy of the node's folder that runs elsewhere has the same node id and
-/// another process id, so the lease tells them apart. Its heads make a missing end visible: without them an archive whose newest objects are gone looks whole.
+/// The only mutable archive object: names the process that archives for a node, and its shards' heads. The process id distinguishes a node
+/// from one that runs on a copy of its folder. The heads reveal lost objects at the end of an archive, which would otherwise look complete.
 /// </summary>
 public sealed record ArchiveLeaseDocument
 {
@@ -16,16 +16,16 @@ public sealed record ArchiveLeaseDocument
 
     public required Guid Node { get; init; }
 
-    /// <summary>Random per start of the process; zero: given up.</summary>
+    /// <summary>Random for each process start; zero once the lease is released.</summary>
     public required Guid Process { get; init; }
 
-    /// <summary>Grows with each renewal: two renewals never have the same bytes.</summary>
+    /// <summary>Increases with each renewal, so that no two renewals have the same bytes.</summary>
     public required long Renewal { get; init; }
 
-    /// <summary>For how long it holds from its renewal on, measured by whoever looks at it on his own clock.</summary>
+    /// <summary>The lease's lifetime after a renewal. Each observer measures it on its own clock.</summary>
     public required long DurationMs { get; init; }
 
-    /// <summary>µs since 1970, for people.</summary>
+    /// <summary>In µs since 1970. For display only.</summary>
     public required long RenewedAt { get; init; }
 
     public required IReadOnlyList<ArchiveHead> Heads { get; init; }

@@ -1,20 +1,19 @@
 namespace Cluster.Storage.Archive.Layout;
 
 /// <summary>
-/// At which records a side object tells the digest, beside both ends: for each power of two the first and the last multiple of it in the range.
-///
-/// So any two ranges that overlap or touch have a mark in common, wherever two uploaders cut their files: of the positions in both ranges one has the highest
-/// power of two, and only one, for between two equal ones lies a higher. It is the last multiple of that power in the range that ends
-/// first, and the first in the range that begins last. (Of a range that lies wholly within another the ends need not be marks of the larger.)
-/// At most 128 of them, 2 · log2 of the number of records typically. Beside them the ends of snapshots in the range, as far as its uploader knows them: a snapshot has the digest of
-/// its end alone, and its chain goes on where an object tells the same one.
+/// Chooses the LSNs at which a side object lists the digest: both ends, and the first and last multiple of each power of two in the range.
+/// That is at most 128 marks, typically 2 · log2 of the record count.
+/// Any two ranges that overlap or touch thus share a mark, wherever their uploaders split them. Exactly one shared position is divisible by
+/// the highest power of two, because a higher power lies between any two equal ones. It is the last such multiple in the range that ends
+/// first, and the first in the range that starts last. (The ends of a nested range need not be marks of the outer one.)
+/// Known snapshot ends in the range are marked too. A snapshot lists only its final digest, so its chain continues where an object lists
+/// the same one.
 /// </summary>
 public static class ArchiveMarks
 {
-    /// <summary>Ascending, without repetition; begins with <paramref name="before"/> and ends with <paramref name="last"/>.</summary>
+    /// <summary>Returns distinct, ascending LSNs from <paramref name="before"/> to <paramref name="last"/>.</summary>
     /// <param name="before">The record before the first.</param>
-    /// <param name="last">The last record.</param>
-    /// <param name="also">More that are told; those out of the range are passed over.</param>
+    /// <param name="also">Additional LSNs to mark. Those outside the range are ignored.</param>
     public static List<Lsn> Positions(Lsn before, Lsn last, IEnumerable<Lsn>? also = null)
     {
         var positions = new SortedSet<long> { before.Value, last.Value };

@@ -3,10 +3,10 @@ using Cluster.Storage.Log;
 
 namespace Cluster.Storage.Archive.Layout;
 
-/// <summary>What an object's name says it is.</summary>
+/// <summary>The kind of an object according to its name.</summary>
 public enum ArchiveNameKind
 {
-    /// <summary>None of ours.</summary>
+    /// <summary>Not an archive object.</summary>
     Unknown,
 
     /// <summary>A segment, a tail, or a part of a snapshot.</summary>
@@ -19,13 +19,13 @@ public enum ArchiveNameKind
 
     Lease,
 
-    /// <summary>Of the cluster: shards, hash slots, settings.</summary>
+    /// <summary>The cluster description: shards, hash slots and settings.</summary>
     Info,
 }
 
 /// <summary>
-/// Names below the root <c>{prefix}/{cluster id}/{recovery generation}/</c> (docs/formats/archive.md). One folder per shard and term: two leaders never write
-/// the same name, so a deposed one cannot overwrite. All lower case.
+/// Lower-case object names below the root <c>{prefix}/{cluster id}/{recovery generation}/</c> (docs/formats/archive.md). Each shard and
+/// term has its own folder, so a deposed leader cannot overwrite its successor's objects.
 /// </summary>
 public static class ArchiveNames
 {
@@ -40,7 +40,7 @@ public static class ArchiveNames
     private const string TailSuffix = ".tail";
     private const string SnapshotSuffix = ".snap";
 
-    /// <summary>With a slash at its end.</summary>
+    /// <summary>Ends with a slash.</summary>
     public static string Root(string prefix, Guid cluster, long generation) =>
         Invariant($"{(prefix.Length == 0 ? "" : prefix.TrimEnd('/') + "/")}{cluster:N}/{generation:x16}/");
 
@@ -52,13 +52,13 @@ public static class ArchiveNames
     public static string Tail(Guid node, long sequence, ArchiveEncoding encoding) =>
         Invariant($"tails/{node:N}/{sequence:x16}{TailSuffix}{Suffix(encoding)}");
 
-    /// <summary>Of the snapshot as a whole; its side object has this name with the suffix, its parts lie below.</summary>
+    /// <summary>A snapshot's base name. Its side object adds a suffix, and its parts are stored below it.</summary>
     public static string Snapshot(int shard, Lsn last, Guid id) => Invariant($"{Shard(shard)}/snapshots/{last.Value:x16}-{id:N}");
 
     public static string SnapshotPart(string snapshot, int part, ArchiveEncoding encoding) =>
         Invariant($"{snapshot}/{part:x8}{SnapshotSuffix}{Suffix(encoding)}");
 
-    /// <summary>The side object that tells of a content: all parts of a snapshot have one together.</summary>
+    /// <summary>The name of a content file's side object. All parts of a snapshot share one.</summary>
     public static string SideOf(string content) =>
         (content.Contains("/snapshots/", StringComparison.Ordinal) ? content[..content.LastIndexOf('/')] : content) + SideSuffix;
 

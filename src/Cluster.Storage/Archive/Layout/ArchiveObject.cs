@@ -1,6 +1,6 @@
 namespace Cluster.Storage.Archive.Layout;
 
-/// <summary>How a content is stored; the name's suffixes say the same. Compressed first, then encrypted.</summary>
+/// <summary>How content is stored, as also shown by the name's suffixes. Compression precedes encryption.</summary>
 [Flags]
 public enum ArchiveEncoding
 {
@@ -9,43 +9,43 @@ public enum ArchiveEncoding
     Age = 2,
 }
 
-/// <summary>Values are in the format.</summary>
+/// <summary>The values are part of the format.</summary>
 public enum ArchiveObjectKind
 {
     /// <summary>A sealed segment file as it was on the disk of its uploader.</summary>
     Segment,
 
-    /// <summary>The newest records of several shards, for each a file in segment format, one behind the other.</summary>
+    /// <summary>The newest records of several shards: one file in segment format per shard, concatenated.</summary>
     Tail,
 
-    /// <summary>A shard up to a record: a snapshot stream, cut into parts.</summary>
+    /// <summary>A shard's state up to one record: a snapshot stream split into parts.</summary>
     Snapshot,
 
-    /// <summary>Records that were never archived, said on purpose.</summary>
+    /// <summary>An explicit record of a range that was never archived.</summary>
     Gap,
 }
 
 /// <summary>
-/// What a side object says (docs/formats/archive.md): which records an object holds, between which digests, and the hashes of what is stored. Written once, after the
-/// content; an object without it is not part of the archive.
-///
+/// A side object: the metadata of archived content, with its records, digests and file hashes (docs/formats/archive.md). It is written
+/// once, after the content. Content without a side object is not part of the archive.
 /// Invariants:
-/// A1. <see cref="Name"/> is where it lies: a copy under another name is not believed.
-/// A2. Every range is committed records of one shard, first to last, and its marks are digests of exactly these records in the order of their LSNs.
-/// A3. A segment has one range, a tail at least one and no shard twice, a snapshot one whose only mark is its end, a gap one without marks.
+/// A1 <see cref="Name"/> matches its location. A copy under another name is rejected.
+/// A2 Each range is a run of committed records of one shard. Its marks are digests of exactly those records, in LSN order.
+/// A3 A segment has one range. A tail has at least one, and at most one per shard. A snapshot has one whose only mark is its end. A gap has
+///   one without marks.
 /// </summary>
 public sealed record ArchiveObject
 {
     public required ArchiveObjectKind Kind { get; init; }
 
-    /// <summary>Below the archive's root, without the suffix of the side object.</summary>
+    /// <summary>Relative to the archive root, without the side object suffix.</summary>
     public required string Name { get; init; }
 
     public required Guid ClusterId { get; init; }
 
     public required long Generation { get; init; }
 
-    /// <summary>Who uploaded it, for people.</summary>
+    /// <summary>The uploader. For display only.</summary>
     public required Guid Node { get; init; }
 
     /// <summary>µs since 1970, by the uploader's clock. Its records were committed before.</summary>
@@ -53,13 +53,13 @@ public sealed record ArchiveObject
 
     public ArchiveEncoding Encoding { get; init; }
 
-    /// <summary>Fingerprint of the set of recipients that it is encrypted to. Null if it is not encrypted, or does not say.</summary>
+    /// <summary>The fingerprint of its set of recipients. Null if it is unencrypted or has no fingerprint.</summary>
     public string? Recipients { get; init; }
 
-    /// <summary>Decoded; of all files together.</summary>
+    /// <summary>The decoded size of all files.</summary>
     public long PlainBytes { get; init; }
 
-    /// <summary>What is stored: one file, or the parts of a snapshot in their order, none for a gap.</summary>
+    /// <summary>One file, or a snapshot's parts in order. Empty for a gap.</summary>
     public IReadOnlyList<ArchiveFile> Files { get; init; } = [];
 
     public required IReadOnlyList<ArchiveRange> Ranges { get; init; }
@@ -78,16 +78,16 @@ public sealed record ArchiveObject
         }
     }
 
-    /// <summary>A gap stands for itself; the others have theirs beside them.</summary>
+    /// <summary>A gap has no content, so it is its own side object.</summary>
     public string SideName => Kind == ArchiveObjectKind.Gap ? Name : Name + ArchiveNames.SideSuffix;
 }
 
-/// <param name="Name">Below the archive's root.</param>
-/// <param name="Bytes">As stored.</param>
-/// <param name="Sha256">As stored, 64 lower hexadecimal digits.</param>
+/// <param name="Name">Relative to the archive root.</param>
+/// <param name="Bytes">The stored size.</param>
+/// <param name="Sha256">The hash of the stored bytes, as 64 lower-case hexadecimal digits.</param>
 public sealed record ArchiveFile(string Name, long Bytes, string Sha256);
 
-/// <summary>The shard's rolling digest after a record; before the first record of all it is (0, 0).</summary>
+/// <summary>A shard's rolling digest after a record; (0, 0) for the empty log.</summary>
 public readonly record struct ArchiveMark(Lsn Lsn, ulong Digest);
 
 /// <summary>Records of one shard in an object.</summary>
@@ -99,30 +99,33 @@ public sealed record ArchiveRange
 
     public required Lsn Last { get; init; }
 
-    /// <summary>Ascending. The first is before <see cref="First"/>, the last at <see cref="Last"/>; between them at least those of <see cref="ArchiveMarks"/>.</summary>
+    /// <summary>
+    /// Ascending. The first is before <see cref="First"/>, the last at <see cref="Last"/>; between them at least those of
+    /// <see cref="ArchiveMarks"/>.
+    /// </summary>
     public required IReadOnlyList<ArchiveMark> Marks { get; init; }
 
-    /// <summary>Of the record before the first; 0 if there is none.</summary>
+    /// <summary>The term of the preceding record; 0 if there is none.</summary>
     public Term TermBefore { get; init; }
 
-    /// <summary>Terms of the records: the first entry begins at <see cref="First"/>. Of a snapshot the timeline as far back as it is known.</summary>
+    /// <summary>The terms of the records, starting at <see cref="First"/>. For a snapshot, the whole known timeline.</summary>
     public required IReadOnlyList<TermStart> Terms { get; init; }
 
-    /// <summary>Of the first record, µs.</summary>
+    /// <summary>The first record's timestamp, in µs.</summary>
     public long FirstTime { get; init; }
 
-    /// <summary>Of the last record, µs.</summary>
+    /// <summary>The last record's timestamp, in µs.</summary>
     public long LastTime { get; init; }
 
     /// <summary>Every discontinuity between its timestamps, ascending. Null if the side object does not list them.</summary>
     public IReadOnlyList<TimeJump>? Jumps { get; init; }
 
-    /// <summary>Those of its clock records, ascending. A snapshot has the one in force at its end, unless that is 0.</summary>
+    /// <summary>The offsets set by its clock records, in LSN order. A snapshot lists the offset at its end, unless that is 0.</summary>
     public IReadOnlyList<ExpiryOffsetChange> ExpiryOffsets { get; init; } = [];
 
-    /// <summary>Where they begin in the decoded content.</summary>
+    /// <summary>The range's offset in the decoded content.</summary>
     public long Offset { get; init; }
 
-    /// <summary>In the decoded content.</summary>
+    /// <summary>The range's length in the decoded content.</summary>
     public long Bytes { get; init; }
 }

@@ -3,7 +3,7 @@ using Cluster.Storage.Archive.Stores;
 
 namespace Cluster.Storage.Archive.Layout;
 
-/// <summary>The bytes of side objects and gaps (docs/formats/archive.md), and the rules that what they say must keep among itself.</summary>
+/// <summary>Encodes, decodes and validates side objects and gaps (docs/formats/archive.md).</summary>
 public static class ArchiveObjectCodec
 {
     private const string Format = "cluster-archive-side";
@@ -45,9 +45,10 @@ public static class ArchiveObjectCodec
         });
     }
 
-    /// <summary>Throws <see cref="ArchiveException"/> unless the bytes are one whole side object or gap, and it lies where it says.</summary>
-    /// <param name="bytes">As stored.</param>
-    /// <param name="sideName">Where it was found, below the root.</param>
+    /// <summary>
+    /// Throws <see cref="ArchiveException"/> unless the bytes are a valid side object or gap whose name matches
+    /// <paramref name="sideName"/>, relative to the root.
+    /// </summary>
     public static ArchiveObject Decode(ReadOnlySpan<byte> bytes, string sideName) => SealedJson.Open(bytes, Format, sideName, root =>
     {
         var value = new ArchiveObject
@@ -171,7 +172,7 @@ public static class ArchiveObjectCodec
         return items;
     }
 
-    /// <summary>What is wrong with it; null if A3 and the order within hold.</summary>
+    /// <summary>Describes a violation of A3 or of the ordering rules, or returns null.</summary>
     private static string? Flaw(ArchiveObject value)
     {
         if (!ObjectName.IsValid(value.Name) || value.PlainBytes < 0 || value.Generation < 0)
@@ -235,7 +236,7 @@ public static class ArchiveObjectCodec
                 return "its digests are out of order";
         }
 
-        // Without them it might join nothing.
+        // Without the required marks it might not link to its neighbours.
         var next = 0;
         foreach (var position in ArchiveMarks.Positions(range.First - 1, range.Last))
         {

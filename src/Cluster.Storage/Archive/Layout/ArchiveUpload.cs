@@ -6,23 +6,23 @@ public enum UploadOutcome
 {
     Stored,
 
-    /// <summary>The same bytes were there already: an earlier attempt, or another's of the same name and content.</summary>
+    /// <summary>An identical object already existed, from an earlier attempt or another uploader.</summary>
     WasThere,
 }
 
 /// <summary>
-/// Puts an object and its side object. The content first, read back where the store does not tell what has arrived, then the side object: a crash in between leaves a content that no side object tells of, which is not
-/// part of the archive; the next attempt finds it. Nothing is ever overwritten: what lies under the name already must be the same bytes, or the upload fails and names it.
+/// Uploads content, then its side object. The content is read back if the store does not verify uploads. A crash in between leaves orphaned
+/// content, which is not part of the archive and which the next attempt finds. Never overwrites: if a name already holds different bytes,
+/// the upload fails.
 /// </summary>
 public static class ArchiveUpload
 {
-    /// <param name="store">Where to.</param>
-    /// <param name="root">With a slash at its end.</param>
-    /// <param name="value">What the side object says.</param>
-    /// <param name="contents">Of its files, in their order.</param>
-    /// <param name="retries">Of reading back.</param>
-    /// <param name="cancellation">May leave contents without a side object.</param>
-    /// <exception cref="ArchiveException">Another content lies under a name.</exception>
+    /// <param name="root">Ends with a slash.</param>
+    /// <param name="value">The side object.</param>
+    /// <param name="contents">The content of its files, in order.</param>
+    /// <param name="retries">Applies to reading back.</param>
+    /// <param name="cancellation">Cancelling may leave content without a side object.</param>
+    /// <exception cref="ArchiveException">A name already holds different content.</exception>
     public static async Task<UploadOutcome> PutAsync(
         IObjectStore store,
         string root,
@@ -43,7 +43,7 @@ public static class ArchiveUpload
         return await PutOneAsync(store, root, value.SideName, ObjectContent.FromBytes(side), retries, cancellation).ConfigureAwait(false);
     }
 
-    /// <summary>One immutable object, as those that have no side object too.</summary>
+    /// <summary>Uploads one immutable object. Also used for objects without a side object.</summary>
     public static async Task<UploadOutcome> PutOneAsync(IObjectStore store, string root, string name, ObjectContent content, RetryPolicy retries, CancellationToken cancellation = default)
     {
         var full = root + name;
@@ -58,8 +58,8 @@ public static class ArchiveUpload
         }
         else if (await store.FindAsync(full, cancellation).ConfigureAwait(false) is null)
         {
-            // Without conditions another writer may come in between. One folder per term, node and shard keeps that from happening
-            // to us. The tag shows who was last.
+            // Without conditional puts another writer could race with this one. Separate folders per term, node and shard prevent that
+            // between archivers. The tag shows which write came last.
             var put = await store.PutAsync(full, content, PutCondition.None, cancellation).ConfigureAwait(false);
             if (!store.Protections.ChecksUploads || (await store.FindAsync(full, cancellation).ConfigureAwait(false))?.Tag != put.Tag)
                 await CompareAsync(store, full, name, content, retries, cancellation).ConfigureAwait(false);

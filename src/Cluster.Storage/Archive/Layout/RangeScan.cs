@@ -4,23 +4,24 @@ using Cluster.Storage.Log;
 
 namespace Cluster.Storage.Archive.Layout;
 
-/// <summary>Sees every record of a scan in order.</summary>
+/// <summary>Receives every record of a scan, in order.</summary>
 public delegate void ArchivedRecordVisitor(in RecordView record);
 
 /// <summary>
-/// Reads one file in segment format from its first byte to its last and says what it holds, as its side object must say it. The same code makes side objects and verifies them. Believes nothing:
-/// checksums, LSNs, terms, digests; bytes behind the last batch are damage, for what is archived is cut to its content.
+/// Reads a whole file in segment format and computes its side object metadata. Used both to create and to verify side objects. Validates
+/// checksums, LSNs, terms and digests. Trailing bytes are damage, because archived files have no padding.
 /// </summary>
 public static class RangeScan
 {
-    /// <param name="plain">At the beginning of the file; read to its end, not beyond.</param>
-    /// <param name="bytes">Of the file.</param>
+    /// <param name="plain">Positioned at the start of the file. Read exactly to the file's end.</param>
+    /// <param name="bytes">The file's length.</param>
     /// <param name="last">Its last record.</param>
-    /// <param name="cluster">Whose it must be.</param>
-    /// <param name="offset">Where it begins in the decoded object; goes into the range.</param>
-    /// <param name="name">For errors.</param>
-    /// <param name="also">Records whose digests are told beside those of <see cref="ArchiveMarks"/>: the ends of snapshots, so that their chains go on in this object.</param>
-    /// <param name="visitor">Null if nobody wants to see the records.</param>
+    /// <param name="cluster">The expected cluster id.</param>
+    /// <param name="offset">The file's offset in the decoded object, stored in the result.</param>
+    /// <param name="name">Used in error messages.</param>
+    /// <param name="also">
+    /// LSNs to mark in addition to the <see cref="ArchiveMarks"/>: snapshot ends, so that their chains continue in this object.
+    /// </param>
     /// <exception cref="ArchiveException">It is damaged, or ends with another record.</exception>
     public static ArchiveRange Read(Stream plain, long bytes, Lsn last, Guid cluster, long offset, string name, IEnumerable<Lsn>? also = null, ArchivedRecordVisitor? visitor = null)
     {
@@ -50,7 +51,7 @@ public static class RangeScan
         return scan.Result(bytes, offset);
     }
 
-    /// <summary>Whether a file holds what its side object says; where it lies in its object is not compared.</summary>
+    /// <summary>Compares a scanned range with its side object's entry, ignoring the offset.</summary>
     public static bool IsSame(ArchiveRange found, ArchiveRange said) =>
         found.Shard == said.Shard && found.First == said.First && found.Last == said.Last && found.TermBefore == said.TermBefore
         && found.FirstTime == said.FirstTime && found.LastTime == said.LastTime

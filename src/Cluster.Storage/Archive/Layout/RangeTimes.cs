@@ -12,10 +12,10 @@ public readonly record struct TimeJump(Lsn Lsn, long Before, long After)
     public const long StepMicrosMax = 20_000_000;
 }
 
-/// <summary>From this record on, expiry times less <paramref name="Offset"/> are times of day.</summary>
+/// <summary>From this record on, an expiry time minus <paramref name="Offset"/> is a time of day.</summary>
 public readonly record struct ExpiryOffsetChange(Lsn Lsn, long Offset);
 
-/// <summary>Collects what a side object says about the times of a range while its records pass.</summary>
+/// <summary>Collects the time metadata of a range from its records.</summary>
 internal sealed class RangeTimes
 {
     private bool _hasRecords;

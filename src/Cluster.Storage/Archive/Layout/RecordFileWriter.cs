@@ -5,13 +5,12 @@ using Cluster.Storage.Log;
 namespace Cluster.Storage.Archive.Layout;
 
 /// <summary>
-/// Writes records that are already encoded as a file in segment format: what a tail holds for each of its shards, and what a restore puts together from parts of objects.
-/// The records' bytes stay what they are, so the digests do; batches, checksums and the segment's id are new. All its records are committed.
-/// <see cref="Finish"/> writes the last batch. Holds one batch. Blocks its caller.
+/// Writes encoded, committed records as a file in segment format, for a tail or a restore. The record bytes and hence the digests are
+/// preserved; batches, checksums and the segment id are new. Buffers one batch, which <see cref="Finish"/> writes. Blocks.
 /// </summary>
 public sealed class RecordFileWriter : IDisposable
 {
-    /// <summary>A batch is closed when it has so much; one record may make it longer.</summary>
+    /// <summary>The size at which a batch is closed. Its last record may exceed it.</summary>
     private const int BatchBytes = 256 << 10;
 
     private readonly Stream _target;
@@ -20,8 +19,8 @@ public sealed class RecordFileWriter : IDisposable
     private int _length = BatchHeader.Bytes;
     private int _count;
 
-    /// <param name="target">Stays open. The segment's header is written to it at once.</param>
-    /// <param name="header">Its first LSN is that of the first record to come; digest and term are those before it.</param>
+    /// <param name="target">Left open. The segment header is written immediately.</param>
+    /// <param name="header">Has the first record's LSN, and the digest and term before it.</param>
     public RecordFileWriter(Stream target, SegmentHeader header)
     {
         _target = target;
@@ -33,16 +32,16 @@ public sealed class RecordFileWriter : IDisposable
         Bytes = SegmentHeader.Bytes;
     }
 
-    /// <summary>Of the file so far, without what is still gathered.</summary>
+    /// <summary>Bytes written, excluding the buffered batch.</summary>
     public long Bytes { get; private set; }
 
     /// <summary>The last record that was appended.</summary>
     public Lsn Last { get; private set; }
 
-    /// <summary>After it.</summary>
+    /// <summary>The digest after <see cref="Last"/>.</summary>
     public ulong Digest { get; private set; }
 
-    /// <summary>Of it.</summary>
+    /// <summary>The term of <see cref="Last"/>.</summary>
     public Term Term { get; private set; }
 
     public void Append(in RecordView record)
@@ -66,7 +65,7 @@ public sealed class RecordFileWriter : IDisposable
         Term = record.Term;
     }
 
-    /// <summary>Writes what was gathered. More may follow.</summary>
+    /// <summary>Writes the buffered batch. More records may follow.</summary>
     public void Finish()
     {
         if (_count > 0)

@@ -6,8 +6,8 @@ using System.Text.Json;
 namespace Cluster.Storage.Archive.Layout;
 
 /// <summary>
-/// The small objects of an archive: one line of JSON, then a line with its SHA-256, so that people read them and check them with what every system has, and a
-/// changed byte is seen. Fields that a reader does not know are passed over; a higher version is refused.
+/// The format of metadata objects: one line of JSON, then a line with its SHA-256. Operators can read and check it with standard tools.
+/// Unknown fields are ignored; a newer version is rejected.
 /// </summary>
 internal static class SealedJson
 {
@@ -36,7 +36,9 @@ internal static class SealedJson
         return [.. text.WrittenSpan, .. Encoding.ASCII.GetBytes(Convert.ToHexStringLower(SHA256.HashData(text.WrittenSpan))), (byte)'\n'];
     }
 
-    /// <summary>Reads the whole document; whatever <paramref name="read"/> cannot find or use is damage too.</summary>
+    /// <summary>
+    /// Verifies and parses a document. A field that <paramref name="read"/> finds missing or invalid also counts as damage.
+    /// </summary>
     public static T Open<T>(ReadOnlySpan<byte> bytes, string format, string name, Func<JsonElement, T> read)
     {
         if (bytes.Length <= SealBytes || bytes[^1] != '\n' || bytes[^(SealBytes + 1)] != '\n')

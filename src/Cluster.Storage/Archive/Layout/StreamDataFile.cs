@@ -4,8 +4,8 @@ using Cluster.Storage.Files;
 namespace Cluster.Storage.Archive.Layout;
 
 /// <summary>
-/// A stream of known length that the scanner of segment files can read: it asks for windows that begin within the one before or right behind it, so the last window is kept and nothing
-/// else. Any other position is refused. Not for writing.
+/// Adapts a read-only stream of known length for the segment scanner. Each of the scanner's windows starts within or right after the
+/// previous one, so only the last window is kept. Other positions are rejected.
 /// </summary>
 internal sealed class StreamDataFile(Stream source, long length, string name) : IDataFile
 {

@@ -20,7 +20,7 @@ public sealed class Lz4FrameReader(Stream source) : ForwardStream
             return 0;
         try
         {
-            // The library also returns 0 at an empty block, before it has verified the checksum. Only the source's end is the end.
+            // The library also returns 0 at an empty block, before it has verified the checksum. Continue until the source ends.
             while (_frames.OpenFrame())
             {
                 _anyFrame = true;

@@ -20,7 +20,7 @@ public sealed class Lz4FrameWriter : ForwardStream
         _outlet = new Outlet { Target = target };
         _frame = LZ4Frame.Encode(_outlet, Settings, leaveOpen: true);
 
-        // An empty content needs a frame too.
+        // Empty content needs a frame too.
         _frame.OpenFrame();
     }
 

@@ -5,25 +5,29 @@ using Cluster.Storage.Archive.Verify;
 namespace Cluster.Storage.Archive.Retention;
 
 /// <summary>
-/// Carries out a <see cref="RetentionPlan"/>, and clears away contents that no side object tells of once they have been seen for a day: parts of snapshots that were given up, uploads that a crash
-/// has interrupted. A content whose side object is there and cannot be read, damaged or written by a newer version, is none of these and stays. One call at a time per archive; two at once delete the same things.
+/// Executes a <see cref="RetentionPlan"/>. Also deletes content that has had no side object for a day, left by abandoned snapshots or
+/// interrupted uploads. Content whose side object exists but is corrupt or from a newer version is kept. One call at a time per archive;
+/// concurrent runs delete the same objects.
 /// </summary>
 public sealed class ArchiveClearing(IObjectStore store, ArchiveRoot root, RetryPolicy retries)
 {
     private static readonly TimeSpan OrphanAge = TimeSpan.FromDays(1);
 
-    /// <summary>By the name of the side object that is missing: how many contents wait for it, and since when none has joined them. An upload that goes on adds one long before a day is over.</summary>
+    /// <summary>
+    /// For each missing side object: the number of its content files, and when that number last grew. An active upload adds a file far more
+    /// often than once a day.
+    /// </summary>
     private readonly Dictionary<string, (int Count, long Since)> _orphans = new(StringComparer.Ordinal);
 
     public async Task<RetentionPlan> PlanAsync(RetentionPolicy policy, CancellationToken cancellation) => (await ReadAsync(policy, cancellation).ConfigureAwait(false)).Plan;
 
-    /// <summary>Returns what went. Throws <see cref="ObjectStoreException"/>: then the rest goes next time.</summary>
+    /// <summary>Returns what was deleted. After an <see cref="ObjectStoreException"/> the next run deletes the rest.</summary>
     public async Task<RetentionPlan> RunAsync(RetentionPolicy policy, CancellationToken cancellation)
     {
         var (catalog, plan) = await ReadAsync(policy, cancellation).ConfigureAwait(false);
         foreach (var value in plan.Deletions)
         {
-            // The side object first: a content without one is part of nothing, a side object without its content is damage.
+            // Delete the side object first: orphaned content is harmless, but a side object without content is damage.
             await store.DeleteAsync(root.Path + value.SideName, cancellation).ConfigureAwait(false);
             foreach (var file in value.Files)
                 await store.DeleteAsync(root.Path + file.Name, cancellation).ConfigureAwait(false);

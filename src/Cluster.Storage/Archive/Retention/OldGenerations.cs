@@ -5,8 +5,8 @@ using Cluster.Storage.Archive.Verify;
 namespace Cluster.Storage.Archive.Retention;
 
 /// <summary>
-/// Retention of the generations before an unsafe recovery. One goes when the current generation alone fulfils the policy for every
-/// shard, and nothing was written to it for as long as history is kept: nodes that were given up may still archive there.
+/// Retention of the generations before an unsafe recovery. One is deleted when the current generation alone satisfies the policy for every
+/// shard, and it has had no write for the retention period. Abandoned nodes may still be archiving to it.
 /// </summary>
 internal static class OldGenerations
 {
@@ -30,7 +30,7 @@ internal static class OldGenerations
         return expired;
     }
 
-    /// <summary>Contents go first. After an interruption the small objects make a restore name what is missing.</summary>
+    /// <summary>Deletes content first. After an interruption, the remaining metadata lets a restore report what is missing.</summary>
     public static async Task DeleteAsync(IObjectStore store, ArchiveRoot root, CancellationToken cancellation)
     {
         var objects = await ListAsync(store, root, cancellation).ConfigureAwait(false);

@@ -5,36 +5,32 @@ using Cluster.Storage.Archive.Verify;
 namespace Cluster.Storage.Archive.Retention;
 
 /// <param name="Shard">-1 is the meta shard.</param>
-/// <param name="Oldest">The oldest snapshot that stays; null: nothing goes, for there is none that everything newer follows.</param>
-/// <param name="Snapshots">How many stay.</param>
+/// <param name="Oldest">The oldest snapshot to keep. Null if no snapshot qualifies, in which case nothing is deleted.</param>
+/// <param name="Snapshots">The number of snapshots to keep.</param>
 public sealed record ShardRetention(int Shard, ArchiveObject? Oldest, int Snapshots);
 
 /// <summary>
-/// What may go from an archive. Pure: a function of its objects.
-///
+/// The objects that may be deleted from an archive. A pure function of its objects.
 /// Invariants:
-/// T1. Of each shard a snapshot is chosen from which a chain leads as far as any does; only what ends at or before its last record goes. So every snapshot that stays keeps its whole chain, and nothing newer is
-/// touched.
-/// T2. An object with records of several shards goes only if it may for all of them.
-/// T3. A tail that nobody merged goes, too, when whole segments lead from every start before its end beyond it.
-/// T4. A snapshot is as old as the lesser of two measures: the time that the shard's later records show to have passed, and the
-/// difference of the store's modification times. This machine's clock is neither.
-/// T5. No start outlives its chain: that would be a hole.
+/// T1 Each shard keeps a snapshot whose chain reaches as far as any other. Only objects that end at or before that snapshot are deleted, so
+///   every remaining snapshot keeps its whole chain.
+/// T2 An object with records of several shards is deleted only if all of them allow it.
+/// T3 An unmerged tail is also deleted when whole segments lead past its end from every earlier start.
+/// T4 A snapshot's age is the lesser of the elapsed time shown by the shard's later records and the difference in the store's modification
+///   times. The local clock is not used.
+/// T5 No start outlives its chain, which would create a hole.
 /// </summary>
-/// <param name="Deletions">Starts first, so that an interruption leaves no hole (T5).</param>
-/// <param name="Shards">By number.</param>
+/// <param name="Deletions">Chain starts come first, so that an interruption leaves no hole (T5).</param>
 public sealed record RetentionPlan(IReadOnlyList<ArchiveObject> Deletions, IReadOnlyList<ShardRetention> Shards)
 {
-    /// <summary>A tail of this age is no longer looked after by the process that stored it.</summary>
+    /// <summary>A tail this old is no longer managed by the process that uploaded it.</summary>
     private const long TailAgeMicros = 2 * 3_600_000_000L;
 
     public long Bytes => Deletions.Sum(static value => value.StoredBytes);
 
-    /// <summary>Older recovery generations that go as a whole.</summary>
+    /// <summary>Older recovery generations to delete entirely.</summary>
     public IReadOnlyList<ArchiveRoot> Generations { get; init; } = [];
 
-    /// <param name="catalog">Of the archive.</param>
-    /// <param name="policy">What is to stay.</param>
     /// <param name="now">µs since 1970. Used for T3 alone, and only if the store has no modification times.</param>
     public static RetentionPlan Make(ArchiveCatalog catalog, RetentionPolicy policy, long now)
     {
@@ -76,7 +72,7 @@ public sealed record RetentionPlan(IReadOnlyList<ArchiveObject> Deletions, IRead
     private static bool IsBirth(ArchiveObject value) =>
         value.Kind != ArchiveObjectKind.Snapshot && value.Ranges.Any(static range => range.First == Lsn.First);
 
-    /// <summary>T4, µs.</summary>
+    /// <summary>A snapshot's age in µs (T4).</summary>
     private static long Age(ArchiveCatalog catalog, ShardTimes times, ArchiveObject snapshot) =>
         Math.Min(times.PassedSince(snapshot.Ranges[0].Last), catalog.LastStoredAt - catalog.StoredAt(snapshot) ?? long.MaxValue);
 
@@ -91,7 +87,7 @@ public sealed record RetentionPlan(IReadOnlyList<ArchiveObject> Deletions, IRead
         {
             kept++;
 
-            // T1: behind a gap an older snapshot leads nowhere; and what is damaged must not be all that stays.
+            // T1: a snapshot before a gap does not reach the end, and a broken chain must never be the only one kept.
             if (chain.End == furthest && Age(catalog, all.Times, chain.Start!) >= keepFor && kept >= Math.Max(1, policy.SnapshotsMin))
                 return new ShardRetention(shard, chain.Start, kept);
         }

@@ -3,9 +3,9 @@ namespace Cluster.Storage.Archive.Retention;
 /// <summary>How far back an archive reaches.</summary>
 public sealed record RetentionPolicy
 {
-    /// <summary>Every moment that is younger can be restored: the newest snapshot that is older stays, and everything behind it.</summary>
+    /// <summary>Every point within this period stays restorable: the newest older snapshot is kept, with everything after it.</summary>
     public required TimeSpan KeepFor { get; init; }
 
-    /// <summary>So many snapshots of each shard stay in any case. At least one.</summary>
+    /// <summary>The minimum number of snapshots kept per shard. At least one.</summary>
     public required int SnapshotsMin { get; init; }
 }

@@ -1,6 +1,6 @@
 namespace Cluster.Storage.Archive.Upload;
 
-/// <summary>What an archiver has done since its process began. Any thread.</summary>
+/// <summary>Archiver counters since the start of the process. Any thread.</summary>
 public sealed class ArchiveCounters
 {
     private long _tails;
@@ -20,14 +20,14 @@ public sealed class ArchiveCounters
 
     public long Snapshots => Volatile.Read(ref _snapshots);
 
-    /// <summary>As stored.</summary>
+    /// <summary>Bytes as stored, after compression.</summary>
     public long Bytes => Volatile.Read(ref _bytes);
 
     public long Failures => Volatile.Read(ref _failures);
 
     public long Deleted => Volatile.Read(ref _deleted);
 
-    /// <summary>From the writing of the oldest record of the newest tail until it was archived.</summary>
+    /// <summary>The time from write to upload for the oldest record of the newest tail.</summary>
     public TimeSpan LastLag => TimeSpan.FromMicroseconds(Volatile.Read(ref _lastLag));
 
     /// <summary>The lags of all tails.</summary>
@@ -44,7 +44,6 @@ public sealed class ArchiveCounters
 
     public void Removed() => Interlocked.Increment(ref _deleted);
 
-    /// <param name="micros">Of one tail.</param>
     public void Lag(long micros)
     {
         Volatile.Write(ref _lastLag, Math.Max(0, micros));

@@ -4,20 +4,20 @@ using Cluster.Storage.Archive.Layout;
 namespace Cluster.Storage.Archive.Upload;
 
 /// <summary>
-/// Looks into the archive: for a new leader where to go on, and again and again whether what was archived is still there. The leases tell the same to whoever has nothing but the archive; if they are lost
-/// together with the newest objects, only the shard itself knows that there was more: by its replication slot, and its leader by what it has uploaded.
+/// Inspects the archive: finds where a new leader should resume, and periodically checks that archived records still exist. Readers of the
+/// archive can detect a loss through the leases. If the leases are lost along with the newest objects, only the shard's replication slot
+/// and its leader's upload history reveal it.
 /// </summary>
-/// <param name="sides">Of the archive.</param>
-/// <param name="keeper">Has the tails of this process.</param>
-/// <param name="gate">Guards the state of led shards.</param>
+/// <param name="keeper">Tracks the tails that this process uploaded.</param>
+/// <param name="gate">Guards the state of the shards that this node leads.</param>
 internal sealed class ArchiveLook(SideReader sides, TailKeeper keeper, Lock gate)
 {
-    /// <summary>An archive that is in use merges its objects while it is listed: what seems to be lost is looked for so often.</summary>
+    /// <summary>A live archive merges objects during a listing, so an apparent loss is confirmed with this many listings.</summary>
     private const int ListingsMax = 3;
 
     private readonly ConcurrentQueue<ArchiveLoss> _losses = new();
 
-    /// <summary>Those that were found since the last call.</summary>
+    /// <summary>Returns the losses found since the last call.</summary>
     public List<ArchiveLoss> TakeLosses()
     {
         var losses = new List<ArchiveLoss>();
@@ -26,18 +26,16 @@ internal sealed class ArchiveLook(SideReader sides, TailKeeper keeper, Lock gate
         return losses;
     }
 
-    /// <summary>Of all nodes, to be read once for several shards.</summary>
+    /// <summary>Reads the tails of all nodes, once for several shards.</summary>
     public async Task<List<ArchiveObject>> TailsAsync(CancellationToken cancellation)
     {
         var names = await sides.ListAsync("tails/", cancellation).ConfigureAwait(false);
         return await sides.ReadAsync(names.Where(static name => ArchiveNames.KindOf(name) == ArchiveNameKind.Side), names, cancellation).ConfigureAwait(false);
     }
 
-    /// <summary>Where to go on with a shard that is newly led here.</summary>
-    /// <param name="led">Not archived yet.</param>
-    /// <param name="tails">As they were just listed.</param>
-    /// <param name="head">Up to where this process has archived it before; none if it has not.</param>
-    /// <param name="cancellation">Of reading.</param>
+    /// <summary>Finds where to resume archiving a shard that this node has just started to lead.</summary>
+    /// <param name="tails">From a fresh listing.</param>
+    /// <param name="head">The last record that this process archived earlier, or None.</param>
     public async Task BeginAsync(LedShard led, IReadOnlyList<ArchiveObject> tails, Lsn head, CancellationToken cancellation)
     {
         var once = Lsn.Max(head, led.Source.ArchivedOnce);
@@ -55,8 +53,8 @@ internal sealed class ArchiveLook(SideReader sides, TailKeeper keeper, Lock gate
     }
 
     /// <summary>
-    /// Whether the archive still leads to where it did. If not, what the log still has is uploaded again, as far as only tails are lost; lost segments are the end of a chain: a snapshot begins the next, for a
-    /// name is never written twice.
+    /// Checks that the archive still reaches its known head. Lost tails are uploaded again from the log. A lost segment ends the chain,
+    /// because a name is never written twice; a snapshot then starts a new chain.
     /// </summary>
     public async Task CheckAsync(LedShard led, IReadOnlyList<ArchiveObject> tails, Lsn head, CancellationToken cancellation)
     {

@@ -3,17 +3,18 @@ using Cluster.Storage.Log;
 namespace Cluster.Storage.Archive.Upload;
 
 /// <summary>
-/// The committed log of a shard that this node leads, as an archiver reads it. Invariant: nothing behind <see cref="Committed"/> is ever shown, for it could still be cut, and an archive
-/// forgets nothing. Any thread; everything that reads may block on the disk, and throws a <see cref="StorageException"/> once the store is closed.
+/// The archiver's view of the committed log of a shard that this node leads. Invariant: nothing after <see cref="Committed"/> is archived,
+/// because it could still be truncated and the archive is permanent. Any thread. Reads may block on the disk, and throw a
+/// <see cref="StorageException"/> once the store is closed.
 /// </summary>
-/// <param name="store">Of the shard's replica here.</param>
-/// <param name="term">In which this node leads it: a new leadership is a new source.</param>
+/// <param name="store">The local replica.</param>
+/// <param name="term">The term of this leadership. Each term has its own source.</param>
 public sealed class ArchiveSource(ShardStore store, Term term)
 {
-    /// <summary>The replication slot that keeps for an archive what it has not got in whole segments.</summary>
+    /// <summary>The replication slot that retains log until it is archived in whole segments.</summary>
     public const string SlotName = "archive";
 
-    /// <summary>An idle shard does not say the time more often than this between two tails.</summary>
+    /// <summary>An idle shard writes at most this many time records between two tails.</summary>
     private const int QuietRecordsMax = 8;
 
     public int Shard => store.Log.Shard;
@@ -25,27 +26,27 @@ public sealed class ArchiveSource(ShardStore store, Term term)
     /// <summary>The oldest record that is still here.</summary>
     public Lsn First => store.FirstLsn;
 
-    /// <summary>The record that follows that one is not here any more. A closed log has given up nothing.</summary>
+    /// <summary>Whether the record after <paramref name="last"/> has been released. False for a closed log.</summary>
     internal bool HasReleasedBehind(Lsn last) => store.Log.Segments is [var oldest, ..] && oldest.First > last.Next;
 
-    /// <summary>The last record that the shard's slot does not hold for the archive any more; null if it holds nothing.</summary>
+    /// <summary>The LSN after which the archive slot retains log; null if there is no valid slot.</summary>
     public Lsn? HeldBehind => store.ReplicationSlots.Committed.Find(SlotName) is { IsValid: true } slot ? slot.Restart - 1 : null;
 
     /// <summary>
-    /// Up to there everything was once in the archive in whole segments, whoever led then: the shard's slot knows it, whatever becomes of the archive. None if it does not know. A slot begins
-    /// with what the log has given up before, so only what lies behind its own creation counts.
+    /// The LSN up to which any leader has archived whole segments, according to the slot; None if unknown. Survives damage to the archive.
+    /// A new slot starts at the beginning of the retained log, so only progress past its creation record counts.
     /// </summary>
     public Lsn ArchivedOnce => store.ReplicationSlots.Committed.Find(SlotName) is { } slot && slot.Confirmed.Flushed >= slot.Created ? slot.Confirmed.Flushed : Lsn.None;
 
-    /// <summary>Whether this is still what the node leads.</summary>
+    /// <summary>Whether this source still represents the current leadership.</summary>
     public bool Is(ShardStore other, Term otherTerm) => ReferenceEquals(store, other) && Term == otherTerm;
 
     /// <summary>
-    /// True once a record of this leadership is committed: then everything that an earlier leader has committed, and may have archived, is known as committed here as well.
+    /// True once a record of this term is committed. This node then knows all records that earlier leaders committed and may have archived.
     /// </summary>
     public bool KnowsAllCommitted => PointAt(Committed) is { } point && point.Term >= Term;
 
-    /// <summary>Null if the record is not committed here, or neither it nor the one behind it is there any more.</summary>
+    /// <summary>Returns null if the record is uncommitted, or if both it and its successor have been released.</summary>
     public LogPoint? PointAt(Lsn lsn)
     {
         if (lsn.IsNone)
@@ -60,7 +61,10 @@ public sealed class ArchiveSource(ShardStore store, Term term)
         return slice is null ? null : new LogPoint(lsn, slice.Digest, slice.LastTerm);
     }
 
-    /// <summary>Records behind <paramref name="after"/>, at least one. The last may not be committed: whoever reads stops at <see cref="Committed"/>, read before. Null if there is none yet.</summary>
+    /// <summary>
+    /// Reads at least one record following <paramref name="after"/>, or returns null. The slice may include uncommitted records, so read
+    /// <see cref="Committed"/> first and stop there.
+    /// </summary>
     internal LogSlice? Read(Lsn after, int bytesMax)
     {
         var outcome = store.Log.TryRead(after, bytesMax, out var slice);
@@ -71,7 +75,9 @@ public sealed class ArchiveSource(ShardStore store, Term term)
         return slice;
     }
 
-    /// <summary>The oldest sealed segment with records behind that one, if it is committed to its end; null if there is none. To be disposed.</summary>
+    /// <summary>
+    /// Opens the oldest sealed segment with later records, if it is fully committed; otherwise null. The caller disposes it.
+    /// </summary>
     internal SealedSource? OpenSealed(Lsn after)
     {
         if (store.Log.AcquireSealed(after) is not { } segment)
@@ -82,7 +88,7 @@ public sealed class ArchiveSource(ShardStore store, Term term)
         return null;
     }
 
-    /// <summary>Bytes of log behind that record, for people and limits: of the segment that it lies in a share by records.</summary>
+    /// <summary>Estimates the log bytes after this LSN, for status and limits. Its own segment is prorated by record count.</summary>
     public long BytesBehind(Lsn after)
     {
         double bytes = 0;
@@ -96,7 +102,7 @@ public sealed class ArchiveSource(ShardStore store, Term term)
         return (long)bytes;
     }
 
-    /// <summary>When the record behind that one was written, µs since 1970; null if it is not committed yet.</summary>
+    /// <summary>The timestamp of the next record, in µs since 1970; null if it is not committed yet.</summary>
     public long? TimeBehind(Lsn after)
     {
         if (after >= Committed)
@@ -106,7 +112,8 @@ public sealed class ArchiveSource(ShardStore store, Term term)
     }
 
     /// <summary>
-    /// When the first committed record behind that one was written that tells anything but the passing of time, µs since 1970; null if there is none. Looks at a few: where nothing else comes for long the next one counts.
+    /// The timestamp (µs since 1970) of the next committed record that does more than mark time, or null. Skips only a few quiet records;
+    /// after those, any record counts.
     /// </summary>
     public long? NewsBehind(Lsn after)
     {
@@ -125,7 +132,7 @@ public sealed class ArchiveSource(ShardStore store, Term term)
     }
 }
 
-/// <summary>A sealed segment that is kept readable until this is disposed, whatever becomes of its name.</summary>
+/// <summary>Keeps a sealed segment readable until disposed, even if it is unlinked.</summary>
 internal sealed class SealedSource(Segment segment) : IDisposable
 {
     public Lsn First => segment.First;
@@ -134,7 +141,7 @@ internal sealed class SealedSource(Segment segment) : IDisposable
 
     public long Bytes => segment.WrittenBytes;
 
-    /// <summary>From its first byte to the end of its content.</summary>
+    /// <summary>Streams the written part of the file.</summary>
     public Stream Open() => new DataFileStream(segment.File!, segment.WrittenBytes);
 
     public void Dispose() => segment.Release();

@@ -2,16 +2,16 @@ namespace Cluster.Storage.Archive.Upload;
 
 public enum ShardArchiveState
 {
-    /// <summary>The leadership is new: it is being found out how far the archive has come.</summary>
+    /// <summary>The new leader is determining where the archive ends.</summary>
     Looking,
 
-    /// <summary>The archive has nothing that the log here continues: a snapshot begins a new chain.</summary>
+    /// <summary>The local log does not continue the archive. A snapshot must start a new chain.</summary>
     NeedsSnapshot,
 
     Archiving,
 }
 
-/// <summary>How far a shard that this node leads is archived.</summary>
+/// <summary>The archiving progress of a shard that this node leads.</summary>
 public sealed record ShardArchiveStatus
 {
     public required int Shard { get; init; }
@@ -21,33 +21,33 @@ public sealed record ShardArchiveStatus
     /// <summary>Everything up to here is in the archive.</summary>
     public required Lsn Archived { get; init; }
 
-    /// <summary>The shard's rolling digest after that record; 0 with none.</summary>
+    /// <summary>The rolling digest after <see cref="Archived"/>; 0 if nothing is archived.</summary>
     public ulong ArchivedDigest { get; init; }
 
-    /// <summary>µs since 1970 of the record there: the archive is complete through this moment. 0: not known.</summary>
+    /// <summary>The archive is complete up to this time, in µs since 1970; 0 if unknown.</summary>
     public required long ArchivedTime { get; init; }
 
     public required Lsn Committed { get; init; }
 
-    /// <summary>Up to here it is there in whole segments.</summary>
+    /// <summary>Everything up to this LSN is archived in whole segments.</summary>
     public required Lsn Segments { get; init; }
 
-    /// <summary>Committed records that are not archived; 0 also while only the passing of time is not told there yet.</summary>
+    /// <summary>The number of committed records not yet archived; 0 if they only mark time.</summary>
     public required long GapRecords { get; init; }
 
-    /// <summary>About the bytes of them: what would be lost with the cluster now.</summary>
+    /// <summary>Their approximate size: the data that losing the cluster now would cost.</summary>
     public required long GapBytes { get; init; }
 
     /// <summary>Age of the oldest record that is not archived; zero if all are.</summary>
     public required TimeSpan GapAge { get; init; }
 
-    /// <summary>Log that the disk keeps because it is not archived in whole segments.</summary>
+    /// <summary>Log retained on disk because it is not yet archived in whole segments.</summary>
     public required long HeldBytes { get; init; }
 
-    /// <summary>When the newest snapshot in the archive was made, µs since 1970; 0: there is none, or it is not known.</summary>
+    /// <summary>The time of the newest archived snapshot, in µs since 1970; 0 if there is none or it is unknown.</summary>
     public required long NewestSnapshot { get; init; }
 
-    /// <summary>The newest state needs objects that were encrypted to other recipients. A snapshot ends that.</summary>
+    /// <summary>Restoring the latest state needs objects encrypted to other recipients. A new snapshot resolves that.</summary>
     public bool HasOtherRecipients { get; init; }
 
     public string? Problem { get; init; }

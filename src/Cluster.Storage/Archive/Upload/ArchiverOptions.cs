@@ -6,10 +6,10 @@ using Cluster.Storage.Archive.Verify;
 
 namespace Cluster.Storage.Archive.Upload;
 
-/// <summary>What a node's archiver needs to know. Its keeper, who calls its rounds, has the times.</summary>
+/// <summary>The options of a node's archiver. The intervals belong to the caller that schedules its rounds.</summary>
 public sealed record ArchiverOptions
 {
-    /// <summary>Reaches the store, which tries again what may pass by itself; called until it succeeds.</summary>
+    /// <summary>Opens the store, which retries transient errors itself. Called until it succeeds.</summary>
     public required Func<CancellationToken, Task<IObjectStore>> Open { get; init; }
 
     public required ArchiveRoot Root { get; init; }
@@ -19,18 +19,18 @@ public sealed record ArchiverOptions
     /// <summary>Random per start of the process.</summary>
     public required Guid Process { get; init; }
 
-    /// <summary>For contents that wait for their upload; emptied at the start.</summary>
+    /// <summary>Holds content that awaits upload. Emptied at startup.</summary>
     public required string SpoolFolder { get; init; }
 
-    /// <summary>What the archive is to tell of the cluster; its sequence and time do not matter. Null: nothing.</summary>
+    /// <summary>The cluster description to archive, or null. Its sequence number and time are ignored.</summary>
     public ArchiveInfo? Info { get; init; }
 
-    /// <summary>Null: nothing is ever deleted but tails that others took the place of.</summary>
+    /// <summary>If null, only superseded tails are ever deleted.</summary>
     public RetentionPolicy? Retention { get; init; }
 
     public bool Compress { get; init; } = true;
 
-    /// <summary>Not empty: everything is encrypted to them.</summary>
+    /// <summary>If not empty, all content is encrypted to these recipients.</summary>
     public IReadOnlyList<AgeRecipient> Recipients { get; init; } = [];
 
     public RetryPolicy Retries { get; init; } = new() { Attempts = 2 };

@@ -2,7 +2,7 @@ using Cluster.Storage.Files;
 
 namespace Cluster.Storage.Archive.Upload;
 
-/// <summary>The first bytes of a file, from its beginning on. Does not own the file.</summary>
+/// <summary>Streams a prefix of a file. Does not own the file.</summary>
 internal sealed class DataFileStream(IDataFile file, long length) : ForwardStream
 {
     private long _offset;

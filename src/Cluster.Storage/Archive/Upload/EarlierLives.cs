@@ -6,14 +6,15 @@ using Cluster.Storage.Files;
 namespace Cluster.Storage.Archive.Upload;
 
 /// <summary>
-/// Which archiving processes of this very folder are certainly over, so that the next one need not wait for the end of their lease. A node holds the lock of its data folder, so whoever noted himself in
-/// the same folder (device and inode), on the same boot of the same machine, has ended. A copy of the folder has another inode, another machine another boot: those wait.
+/// Identifies earlier processes on this data folder that have definitely exited, so that a restart need not wait for their lease to expire.
+/// This node holds the folder lock, so any process recorded for the same device, inode and boot is gone. A copied folder has another inode,
+/// and another machine has another boot id; those wait.
 /// </summary>
 internal static partial class EarlierLives
 {
     private const string FileName = "processes";
 
-    /// <summary>A process that ends before it gets the lease leaves the one before it in the lease.</summary>
+    /// <summary>More than one id is kept: if a process exits before it acquires the lease, the lease still names its predecessor.</summary>
     private const int KeptMax = 16;
 
     private const int CurrentFolder = -100;
@@ -21,7 +22,7 @@ internal static partial class EarlierLives
     private const int InodeOffset = 32;
     private const int DeviceOffset = 136;
 
-    /// <summary>Those that were noted here and are over. To be called before the folder is emptied; what cannot be read is nothing.</summary>
+    /// <summary>Returns the recorded processes, or none if the file is unreadable. Call it before the folder is emptied.</summary>
     public static IReadOnlyList<Guid> Read(string folder)
     {
         var path = Path.Combine(folder, FileName);
@@ -40,7 +41,7 @@ internal static partial class EarlierLives
         return lines.Length > 0 && lines[0] == place ? [.. lines.Skip(1).Select(static line => Guid.TryParse(line, out var id) ? id : Guid.Empty).Where(static id => id != Guid.Empty)] : [];
     }
 
-    /// <summary>Notes this process beside them. Without a crash of the machine a written file is there, and after one nothing in it counts.</summary>
+    /// <summary>Adds this process to the list. No sync is needed, because a reboot invalidates the file anyway.</summary>
     public static void Write(string folder, IReadOnlyList<Guid> ended, Guid process)
     {
         try
@@ -52,11 +53,11 @@ internal static partial class EarlierLives
         }
         catch (Exception error) when (error is IOException or UnauthorizedAccessException)
         {
-            // A full disk: the next life waits half a minute.
+            // The disk is full. The next process then waits half a minute for the lease.
         }
     }
 
-    /// <summary>Boot, device and inode of the folder that this one lies in, which is the node's; null where the system does not tell.</summary>
+    /// <summary>The boot id, device and inode of the parent folder, which is the node's data folder; null if unavailable.</summary>
     private static string? PlaceOf(string folder)
     {
         Span<byte> answer = stackalloc byte[256];
@@ -68,7 +69,7 @@ internal static partial class EarlierLives
             $"{boot} {BinaryPrimitives.ReadUInt32LittleEndian(answer[DeviceOffset..])}:{BinaryPrimitives.ReadUInt32LittleEndian(answer[(DeviceOffset + 4)..])} {BinaryPrimitives.ReadUInt64LittleEndian(answer[InodeOffset..])}");
     }
 
-    /// <summary>Its structure is the same on all processors: inode at 32, the device's two numbers at 136.</summary>
+    /// <summary>The result has the same layout on all architectures: inode at offset 32, device major and minor at 136.</summary>
     [LibraryImport("libc", StringMarshalling = StringMarshalling.Utf8)]
     private static partial int statx(int folder, string path, int flags, uint mask, ref byte answer);
 }

@@ -3,7 +3,7 @@ using Cluster.Storage.Archive.Stores;
 
 namespace Cluster.Storage.Archive.Upload;
 
-/// <summary>Writes what the archive tells of the cluster, if that is not what the newest such object says already.</summary>
+/// <summary>Uploads the cluster description if it differs from the newest one in the archive.</summary>
 internal static class InfoWriter
 {
     public static async Task WriteAsync(UploadContext context, SideReader sides, ArchiveInfo info, CancellationToken cancellation)
@@ -21,7 +21,7 @@ internal static class InfoWriter
         await ArchiveUpload.PutOneAsync(context.Store, context.Root.Path, next.Name, ObjectContent.FromBytes(next.Encode()), context.Retries, cancellation).ConfigureAwait(false);
     }
 
-    /// <summary>Null: it is damaged, and the next one takes its place.</summary>
+    /// <summary>Returns null for a corrupt description, which the next one supersedes.</summary>
     private static async Task<ArchiveInfo?> ReadAsync(UploadContext context, string name, CancellationToken cancellation)
     {
         try

@@ -1,19 +1,19 @@
 namespace Cluster.Storage.Archive.Upload;
 
-/// <summary>A shard that this node leads, and what is known of its archive. Changed by <see cref="NodeArchiver"/> alone, under its lock.</summary>
+/// <summary>The archiving state of a shard that this node leads. Only <see cref="NodeArchiver"/> changes it, under its lock.</summary>
 internal sealed class LedShard(ArchiveSource source)
 {
     public ArchiveSource Source => source;
 
-    /// <summary>Null until it is known where to go on.</summary>
+    /// <summary>Null until the resume position is known.</summary>
     public ShardProgress? Progress { get; set; }
 
-    /// <summary>Of the last look into the archive.</summary>
+    /// <summary>The result of the last inspection of the archive.</summary>
     public TakeoverResult? Found { get; set; }
 
     public bool IsSnapshotUnderWay { get; set; }
 
-    /// <summary>µs since 1970; 0: there is none.</summary>
+    /// <summary>In µs since 1970; 0 if there is none.</summary>
     public long NewestSnapshot { get; set; }
 
     /// <summary>See <see cref="TakeoverResult.Recipients"/>. Empty once this leader has stored a snapshot.</summary>
@@ -46,7 +46,7 @@ internal sealed class LedShard(ArchiveSource source)
         };
     }
 
-    /// <summary>What the log has given up, or cannot read, is news as well: from the oldest record on that is there.</summary>
+    /// <summary>Released and unreadable records also count as backlog, which is then dated by the oldest retained record.</summary>
     private (bool IsBehind, long? Oldest, string? Unreadable) Missing(Lsn head)
     {
         try

@@ -4,8 +4,8 @@ using Cluster.Storage.Archive.Layout;
 namespace Cluster.Storage.Archive.Upload;
 
 /// <summary>
-/// Notes the digests that a side object tells (<see cref="ArchiveMarks"/>) while records pass, without knowing which will be the last: of each power of two the first multiple and the
-/// newest one so far. Two steps per record on average.
+/// Collects the <see cref="ArchiveMarks"/> of a stream of records whose end is not known in advance. Keeps the first and the latest
+/// multiple of each power of two, at an average of two steps per record.
 /// </summary>
 internal sealed class MarkCollector
 {
@@ -19,7 +19,7 @@ internal sealed class MarkCollector
     private ArchiveMark _last;
 
     /// <param name="before">The record before the first.</param>
-    /// <param name="also">More that are told if they pass: ends of snapshots.</param>
+    /// <param name="also">Additional LSNs to mark if they occur: the ends of snapshots.</param>
     public MarkCollector(ArchiveMark before, IReadOnlySet<Lsn> also)
     {
         _also = also;

@@ -7,9 +7,10 @@ using Cluster.Storage.Snapshots;
 namespace Cluster.Storage.Archive.Upload;
 
 /// <summary>
-/// Archives the shards that a node leads. Whoever keeps it says which those are (<see cref="Lead"/>) and calls its rounds, side by side if he likes, on threads that may block: of one kind
-/// the second waits for the first. A round that fails throws a <see cref="StorageException"/> and is called again after a while: what it had not finished is done anew, nothing is skipped, and the status shows
-/// how far behind the archive is meanwhile.
+/// Archives the shards that a node leads. The caller sets them with <see cref="Lead"/> and runs the rounds on threads that may block.
+/// Rounds of different kinds may run concurrently; rounds of one kind are serialized. A failed round throws a
+/// <see cref="StorageException"/> and should be retried later. The retry redoes the unfinished work and skips nothing. Meanwhile the status
+/// shows the lag.
 /// </summary>
 public sealed class NodeArchiver : IAsyncDisposable
 {
@@ -34,25 +35,27 @@ public sealed class NodeArchiver : IAsyncDisposable
 
     public ArchiveCounters Counters { get; } = new();
 
-    /// <summary>For people; null until the store was reached.</summary>
+    /// <summary>For display; null until the store has been reached.</summary>
     public string? Address => _context?.Store.Address;
 
     /// <summary>Null until an upload was long enough to measure.</summary>
     public long? UploadBytesPerSecond => _context?.Store.UploadBytesPerSecond;
 
-    /// <summary>What the store lacks, one line each; to be said once it was reached.</summary>
+    /// <summary>One warning per guarantee that the store lacks. Available once the store has been reached.</summary>
     public IReadOnlyList<string> MissingProtections => _context?.Store.Protections.Missing ?? [];
 
-    /// <summary>The lease is held, or the store can have none: rounds that upload have a purpose.</summary>
+    /// <summary>The lease is held, or the store does not support leases.</summary>
     public bool MayUpload => _leaseOutcome == LeaseOutcome.NotPossible || _lease?.IsHeld == true;
 
-    /// <summary>Another process archives for this node's id: a copy of its folder, or its own life before this one, for at most half a minute.</summary>
+    /// <summary>
+    /// Another process holds this node's lease: one that runs on a copy of the folder or, for up to half a minute, its predecessor.
+    /// </summary>
     public bool IsExcluded => !MayUpload && _leaseOutcome is LeaseOutcome.Others or LeaseOutcome.Waiting && _lease is not null;
 
     /// <summary>The clock that dates its objects, µs since 1970.</summary>
     public long Now => (_options.Retries.Time.GetUtcNow().UtcTicks - DateTime.UnixEpoch.Ticks) / TimeSpan.TicksPerMicrosecond;
 
-    /// <summary>These shards and no others are led here now. Any thread; does not block.</summary>
+    /// <summary>Replaces the set of shards that this node leads. Any thread; does not block.</summary>
     public void Lead(IReadOnlyList<ArchiveSource> sources)
     {
         lock (_lock)
@@ -68,14 +71,17 @@ public sealed class NodeArchiver : IAsyncDisposable
         }
     }
 
-    /// <summary>Takes or renews the lease of this node, with how far its shards are. Every ten seconds; before the first nothing is uploaded.</summary>
+    /// <summary>
+    /// Acquires or renews the node's lease and stores the shards' progress in it. Call it every ten seconds. Nothing is uploaded before the
+    /// first call.
+    /// </summary>
     public async Task RenewLeaseAsync(CancellationToken cancellation)
     {
         await OpenAsync(cancellation).ConfigureAwait(false);
         _leaseOutcome = await _lease!.RenewAsync(Heads(), cancellation).ConfigureAwait(false);
     }
 
-    /// <summary>Finds out where to go on with shards that are new here.</summary>
+    /// <summary>Finds the resume position of newly led shards.</summary>
     public async Task TakeOverAsync(CancellationToken cancellation)
     {
         var fresh = Select(static led => led.Found is null && led.Progress is null).Where(static led => led.Source.KnowsAllCommitted).ToList();
@@ -88,7 +94,8 @@ public sealed class NodeArchiver : IAsyncDisposable
     }
 
     /// <summary>
-    /// Looks whether what was archived of the shards that are led here is still in the archive, and brings it back as far as it can; <see cref="TakeLosses"/> tells. Lists objects. Every few minutes.
+    /// Lists the archive to check that the led shards' objects still exist, and repairs what it can. <see cref="TakeLosses"/> returns the
+    /// findings. Call it every few minutes.
     /// </summary>
     public async Task CheckArchivedAsync(CancellationToken cancellation)
     {
@@ -101,10 +108,10 @@ public sealed class NodeArchiver : IAsyncDisposable
             await _look.CheckAsync(led, tails, head, cancellation).ConfigureAwait(false);
     }
 
-    /// <summary>What was archived once and has been found missing since the last call.</summary>
+    /// <summary>The archived records found missing since the last call.</summary>
     public IReadOnlyList<ArchiveLoss> TakeLosses() => _look?.TakeLosses() ?? [];
 
-    /// <summary>The newest records. Every half of the recovery point that is wanted. True: there is more, call again at once.</summary>
+    /// <summary>Uploads the newest records. Call it twice per recovery point objective, and again immediately if it returns true.</summary>
     public async Task<bool> UploadTailsAsync(CancellationToken cancellation)
     {
         GiveUpReleased();
@@ -123,7 +130,7 @@ public sealed class NodeArchiver : IAsyncDisposable
         }
     }
 
-    /// <summary>Whole segments. True: there may be more, call again at once.</summary>
+    /// <summary>Uploads sealed segments. Call it again immediately if it returns true.</summary>
     public async Task<bool> UploadSegmentsAsync(CancellationToken cancellation)
     {
         GiveUpReleased();
@@ -146,7 +153,7 @@ public sealed class NodeArchiver : IAsyncDisposable
         }
     }
 
-    /// <summary>Merges tails and deletes what that replaces. Every minute.</summary>
+    /// <summary>Merges tails and deletes the superseded ones. Call it every minute.</summary>
     public async Task MergeTailsAsync(CancellationToken cancellation)
     {
         if (_keeper is null)
@@ -164,7 +171,7 @@ public sealed class NodeArchiver : IAsyncDisposable
         }
     }
 
-    /// <summary>Tells of the cluster, if that has changed. One node does it for all; two at once do no harm.</summary>
+    /// <summary>Uploads the cluster description if it has changed. One node is enough; concurrent calls are harmless.</summary>
     public async Task TellOfClusterAsync(CancellationToken cancellation)
     {
         if (_options.Info is not { } info)
@@ -174,7 +181,7 @@ public sealed class NodeArchiver : IAsyncDisposable
         await InfoWriter.WriteAsync(_context, _sides!, info, cancellation).ConfigureAwait(false);
     }
 
-    /// <summary>Deletes what is older than is wanted. Reads every small object of the archive. One node does it for all; two at once do no harm.</summary>
+    /// <summary>Applies the retention policy, reading all metadata objects. One node is enough; concurrent calls are harmless.</summary>
     public async Task ClearUpAsync(CancellationToken cancellation)
     {
         if (_options.Retention is not { } policy)
@@ -184,7 +191,7 @@ public sealed class NodeArchiver : IAsyncDisposable
         await _clearing!.RunAsync(policy, cancellation).ConfigureAwait(false);
     }
 
-    /// <summary>Archives a snapshot that the shard's owner has begun. For a shard whose chain was to begin anew, that is where it begins.</summary>
+    /// <summary>Archives a snapshot that the shard's owner has begun. If the shard needs a new chain, it starts there.</summary>
     public async Task UploadSnapshotAsync(int shard, SnapshotStart begun, CancellationToken cancellation)
     {
         using var start = begun;
@@ -192,7 +199,7 @@ public sealed class NodeArchiver : IAsyncDisposable
         lock (_lock)
             led = _led.GetValueOrDefault(shard);
 
-        // Before it is known how far the archive has come a snapshot would leave a hole before it.
+        // Until the archive's end is known, a snapshot could leave a hole before it.
         if (led is null || led.State == ShardArchiveState.Looking)
             return;
         await OpenAsync(cancellation).ConfigureAwait(false);
@@ -212,7 +219,7 @@ public sealed class NodeArchiver : IAsyncDisposable
                 led.Progress = new ShardProgress(led.Source, end, end.Lsn, [.. led.Found?.Snapshots ?? []]);
         }
 
-        // Before anybody sees the snapshot it joins what is archived; otherwise a hole would seem to lie before it.
+        // Link the snapshot to the archived log before publishing it. Otherwise there would appear to be a hole before it.
         while (led.Progress is { OwesJoint: true } owing && await UploadTailsAsync(cancellation).ConfigureAwait(false) && owing.OwesJoint)
         {
         }
@@ -225,7 +232,8 @@ public sealed class NodeArchiver : IAsyncDisposable
     }
 
     /// <summary>
-    /// The archive is given up for the records that are missing, for the log cannot be kept any longer: a snapshot is to begin a new chain, and the hole is recorded with it.
+    /// Abandons the unarchived records because the log cannot be retained any longer. The next snapshot starts a new chain and records the
+    /// gap.
     /// </summary>
     public void GiveUp(int shard, string reason)
     {
@@ -239,14 +247,14 @@ public sealed class NodeArchiver : IAsyncDisposable
         }
     }
 
-    /// <summary>Of the shards that are led here, by number. May read a few records.</summary>
+    /// <summary>The status of the led shards, by shard number. May read a few records.</summary>
     public IReadOnlyList<ShardArchiveStatus> Describe()
     {
         var (now, recipients) = (Now, AgeRecipient.Fingerprint(_options.Recipients));
         return [.. Select(static _ => true).Select(led => led.Describe(now, recipients)).OrderBy(static status => status.Shard)];
     }
 
-    /// <summary>Gives the lease up, so that the node's next process need not wait for its end.</summary>
+    /// <summary>Releases the lease, so that the node's next process need not wait for it to expire.</summary>
     public async Task ReleaseAsync(CancellationToken cancellation)
     {
         if (_lease is { } lease)
@@ -270,8 +278,8 @@ public sealed class NodeArchiver : IAsyncDisposable
     }
 
     /// <summary>
-    /// The log is held for the archive by the shard's slot, unless that was dropped, or made anew while it was not known yet how far the archive has come. Then records may be gone that were never
-    /// archived, and what is left must not be taken for their continuation.
+    /// Detects records that were released before being archived. That can happen if the archive slot was dropped, or re-created before the
+    /// archive's end was known. The remaining log must not be mistaken for a continuation of the archive.
     /// </summary>
     private void GiveUpReleased()
     {
@@ -281,14 +289,14 @@ public sealed class NodeArchiver : IAsyncDisposable
 
     private List<ShardProgress> Archiving() => [.. Select(static led => led.Progress is not null).Select(static led => led.Progress!)];
 
-    /// <summary>Up to where this process knows the shard to be archived.</summary>
+    /// <summary>The last record that this process knows to be archived.</summary>
     private Lsn HeadOf(LedShard led)
     {
         lock (_lock)
             return Lsn.Max(led.Progress?.Head.Lsn ?? Lsn.None, _heads.GetValueOrDefault(led.Source.Shard).Lsn);
     }
 
-    /// <summary>Of all shards that this process has archived, also of those that others lead now: what was there once is to be there.</summary>
+    /// <summary>The heads of all shards that this process has archived, including those that other nodes now lead.</summary>
     private List<ArchiveHead> Heads()
     {
         lock (_lock)
@@ -342,7 +350,7 @@ public sealed class NodeArchiver : IAsyncDisposable
         }
     }
 
-    /// <summary>The records between what the archive has and the snapshot that begins its new chain are named as missing.</summary>
+    /// <summary>Records the gap between the archive's end and the snapshot that starts the new chain.</summary>
     private async Task RecordGapAsync(LedShard led, LogPoint snapshot, long time, CancellationToken cancellation)
     {
         if (led.Progress is not null || led.Found is not { Known.Lsn: { IsNone: false } known } || known >= snapshot.Lsn)

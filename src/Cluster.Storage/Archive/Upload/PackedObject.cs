@@ -5,8 +5,8 @@ using Cluster.Storage.Archive.Stores;
 namespace Cluster.Storage.Archive.Upload;
 
 /// <summary>
-/// An object ready to be put: what its side object says, and its content as it will be stored, in a file or in memory. Kept until it is stored: encrypting again would give other bytes under a name
-/// that an earlier attempt may have taken.
+/// An object ready for upload: its metadata and encoded content, in a file or in memory. It is kept until stored, because encrypting again
+/// would produce different bytes for a name that an earlier attempt may have written.
 /// </summary>
 internal sealed class PackedObject(ArchiveObject value, ObjectContent content, string? path) : IDisposable
 {
@@ -15,7 +15,7 @@ internal sealed class PackedObject(ArchiveObject value, ObjectContent content, s
     public async Task PutAsync(IObjectStore store, string root, RetryPolicy retries, CancellationToken cancellation) =>
         await ArchiveUpload.PutAsync(store, root, value, [content], retries, cancellation).ConfigureAwait(false);
 
-    /// <summary>Reads what is stored. Throws <see cref="ArchiveException"/> if it is not what was put.</summary>
+    /// <summary>Reads the stored object back. Throws <see cref="ArchiveException"/> if it differs from the upload.</summary>
     public async Task ReadBackAsync(IObjectStore store, string root, RetryPolicy retries, CancellationToken cancellation)
     {
         var hash = await ObjectTransfer.HashAsync(store, root + value.Name, retries, cancellation).ConfigureAwait(false);
@@ -30,7 +30,7 @@ internal sealed class PackedObject(ArchiveObject value, ObjectContent content, s
     }
 }
 
-/// <summary>Where contents wait for their upload: files of this process alone, deleted when it starts.</summary>
+/// <summary>Temporary files for content that awaits upload. Private to this process and deleted at startup.</summary>
 internal sealed class Spool
 {
     private readonly string _folder;

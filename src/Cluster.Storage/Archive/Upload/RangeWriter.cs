@@ -4,18 +4,18 @@ using Cluster.Storage.Log;
 namespace Cluster.Storage.Archive.Upload;
 
 /// <summary>
-/// Copies committed records of a shard's log into a file in segment format, and says what its side object has to say of it: the same as <see cref="RangeScan"/> would find, without reading it again.
+/// Copies committed records into a file in segment format and returns their side object metadata. The result equals that of a
+/// <see cref="RangeScan"/>, without a second read.
 /// </summary>
 internal static class RangeWriter
 {
     private const int SliceBytes = 1 << 20;
 
-    /// <param name="target">Where the file begins; stays open.</param>
-    /// <param name="offset">Of that place in the object.</param>
-    /// <param name="source">Of the records.</param>
+    /// <param name="target">Left open.</param>
+    /// <param name="offset">The file's offset within the object.</param>
     /// <param name="from">The record before the first.</param>
-    /// <param name="through">The last, committed.</param>
-    /// <param name="bytesMax">Ends earlier behind the record that reaches it.</param>
+    /// <param name="through">The last record to copy. Must be committed.</param>
+    /// <param name="bytesMax">Copying stops early after the record that reaches this size.</param>
     /// <param name="stamp">Cluster, id and time of the file.</param>
     /// <param name="also">See <see cref="MarkCollector"/>.</param>
     /// <param name="end">The last record that was written.</param>
@@ -65,7 +65,6 @@ internal static class RangeWriter
     }
 }
 
-/// <param name="Cluster">Whose records.</param>
-/// <param name="Id">Random, of the file.</param>
+/// <param name="Id">A random file id.</param>
 /// <param name="CreatedAt">µs since 1970.</param>
 internal readonly record struct FileStamp(Guid Cluster, ulong Id, long CreatedAt);

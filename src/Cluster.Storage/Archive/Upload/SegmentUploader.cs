@@ -4,14 +4,15 @@ using Cluster.Storage.Archive.Stores;
 namespace Cluster.Storage.Archive.Upload;
 
 /// <summary>
-/// Archives sealed segments, those of a shard strictly one after the other: one that fails is tried again until it is stored, and nothing behind it is called archived before. One round at a time.
+/// Uploads sealed segments, strictly in order within a shard. A failed segment is retried until it is stored, and no later one counts as
+/// archived before then. One round at a time.
 /// </summary>
 internal sealed class SegmentUploader(UploadContext context, int segmentsPerRound) : IDisposable
 {
     private readonly Dictionary<ShardProgress, PackedObject> _packed = [];
     private int _turn;
 
-    /// <summary>True: there may be more, begin the next round at once. Blocks on the disk.</summary>
+    /// <summary>Returns true if another round should start immediately. Blocks on the disk.</summary>
     public async Task<bool> RunAsync(IReadOnlyList<ShardProgress> shards, CancellationToken cancellation)
     {
         foreach (var (shard, packed) in _packed.Where(item => !shards.Contains(item.Key)).ToList())
@@ -47,7 +48,7 @@ internal sealed class SegmentUploader(UploadContext context, int segmentsPerRoun
             {
                 using var segment = shard.Source.OpenSealed(shard.Segments);
 
-                // Behind a hole nothing is taken: whoever calls the next round sees it as well, and begins a new chain.
+                // Never upload past a hole. The next round detects it too and starts a new chain.
                 if (segment is null || segment.First > shard.Head.Lsn.Next)
                     return false;
                 _packed[shard] = packed = Pack(shard, segment);
@@ -66,14 +67,14 @@ internal sealed class SegmentUploader(UploadContext context, int segmentsPerRoun
         }
         catch (StorageException error) when (error is not ObjectStoreException)
         {
-            // Of this shard alone: the others go on, and this one is tried again in the next round.
+            // Only this shard is affected. The others continue, and this one is retried in the next round.
             shard.Problem = error.Message;
             context.Counters.Failed();
             return false;
         }
     }
 
-    /// <summary>Every checksum and the chain of digests are verified before anything leaves.</summary>
+    /// <summary>Verifies every checksum and the digest chain before anything is uploaded.</summary>
     private PackedObject Pack(ShardProgress shard, SealedSource segment)
     {
         var name = ArchiveNames.Segment(shard.Source.Shard, shard.Source.Term, segment.First, segment.Last, context.Encoding);

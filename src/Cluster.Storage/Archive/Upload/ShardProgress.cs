@@ -5,14 +5,15 @@ using Cluster.Storage.Archive.Layout;
 namespace Cluster.Storage.Archive.Upload;
 
 /// <summary>
-/// How far a shard is archived, for one leadership of this node. Any thread.
-///
+/// The archiving progress of a shard during one leadership of this node. Any thread.
 /// Invariants:
-/// U1. Everything up to <see cref="Head"/> is in the archive and joins what was there: it only moves when an object with its side object is stored.
-/// U2. Everything up to <see cref="Segments"/> is there in whole segments that were read back: the log may give it up.
-/// U3. The next tail begins behind <see cref="Next"/>, which is the head, or a snapshot's end before it that no stored object tells the digest of yet: also of one that became known while an upload that passes it was
-///     on its way.
-/// U4. A tail is given up only when what was read back leads to its end, and further, from every start: from where this leadership began and from the end of every snapshot since.
+/// U1 Everything up to <see cref="Head"/> is archived and connects to the earlier archive. The head advances only after an object and its
+///   side object are stored.
+/// U2 Everything up to <see cref="Segments"/> is archived in whole segments that were read back, so the log may release it.
+/// U3 The next tail starts after <see cref="Next"/>. That is the head, or an earlier snapshot end whose digest no stored object lists yet.
+///   This includes a snapshot begun while an upload that covers its end was in flight.
+/// U4 A tail is deleted only when read-back objects lead at least to its end from every start: from the start of this leadership and from
+///   the end of each later snapshot.
 /// </summary>
 internal sealed class ShardProgress
 {
@@ -21,10 +22,9 @@ internal sealed class ShardProgress
     private readonly List<LogPoint> _owed = [];
     private ImmutableSortedSet<Lsn> _told;
 
-    /// <param name="source">What is archived.</param>
-    /// <param name="start">Where the archive ends, or begins.</param>
-    /// <param name="segments">Up to where it has whole segments.</param>
-    /// <param name="snapshots">Ends of all snapshots that are there.</param>
+    /// <param name="start">The end of the existing archive, or the start of a new chain.</param>
+    /// <param name="segments">The last LSN archived in whole segments.</param>
+    /// <param name="snapshots">The end LSNs of all archived snapshots.</param>
     public ShardProgress(ArchiveSource source, LogPoint start, Lsn segments, IEnumerable<Lsn> snapshots)
     {
         Source = source;
@@ -38,14 +38,14 @@ internal sealed class ShardProgress
 
     public LogPoint Head { get; private set; }
 
-    /// <summary>µs since 1970, of the record at the head; 0 if it is not known.</summary>
+    /// <summary>The head record's timestamp in µs since 1970; 0 if unknown.</summary>
     public long HeadTime { get; private set; }
 
     public LogPoint Next { get; private set; }
 
     public Lsn Segments { get; private set; }
 
-    /// <summary>A snapshot's end is not joined to what is archived: the next tail is not to wait.</summary>
+    /// <summary>A snapshot's end is not yet linked to the archived log, so the next tail is due immediately.</summary>
     public bool OwesJoint
     {
         get
@@ -55,21 +55,21 @@ internal sealed class ShardProgress
         }
     }
 
-    /// <summary>Records whose digests the next objects tell beside the usual ones: chains begin there.</summary>
+    /// <summary>LSNs at which chains start. Later objects list their digests in addition to the regular marks.</summary>
     public IReadOnlySet<Lsn> Told => _told;
 
-    /// <summary>The last thing that went wrong with a segment of this shard alone; null once one went well.</summary>
+    /// <summary>This shard's last segment upload error. Cleared by a success.</summary>
     public string? Problem { get; set; }
 
-    /// <summary>The same of its newest records.</summary>
+    /// <summary>This shard's last tail upload error.</summary>
     public string? TailProblem { get; set; }
 
-    /// <summary>A tail is stored that began behind <paramref name="from"/>.</summary>
+    /// <summary>Records that a tail starting after <paramref name="from"/> has been stored.</summary>
     public void TailStored(LogPoint from, LogPoint end, ArchiveRange range)
     {
         lock (_lock)
         {
-            // A snapshot may have begun meanwhile: then the bridge from its end is still to come.
+            // If a snapshot began meanwhile, the link from its end has yet to be uploaded.
             if (Next == from)
                 Next = end;
             Raise(end, range.LastTime);
@@ -77,7 +77,7 @@ internal sealed class ShardProgress
         }
     }
 
-    /// <summary>A segment or a merged tail is stored and was read back.</summary>
+    /// <summary>Records that a segment or merged tail has been stored and read back.</summary>
     public void Confirmed(ArchiveObject value, LogPoint end, ArchiveRange range)
     {
         lock (_lock)
@@ -92,7 +92,7 @@ internal sealed class ShardProgress
         }
     }
 
-    /// <summary>A snapshot that ends there is on its way: what follows must join it.</summary>
+    /// <summary>Registers the end of a snapshot being uploaded, so that later objects link to it.</summary>
     public void SnapshotBegun(LogPoint end)
     {
         lock (_lock)
@@ -100,7 +100,7 @@ internal sealed class ShardProgress
             _told = _told.Add(end.Lsn);
             _confirmed.Add(Start(end));
 
-            // What is archived ends with a record whose digest is told.
+            // The digest of the head is already listed.
             if (end.Lsn == Head.Lsn)
                 return;
             _owed.Add(end);
@@ -109,7 +109,7 @@ internal sealed class ShardProgress
         }
     }
 
-    /// <summary>U4: tails that end here or before may go. Merged ones are judged without merged ones.</summary>
+    /// <summary>U4: tails that end at or before the result may be deleted. Merged tails cannot justify deleting a merged tail.</summary>
     public Lsn SparedThrough(bool merged)
     {
         lock (_lock)
@@ -121,14 +121,17 @@ internal sealed class ShardProgress
         }
     }
 
-    /// <summary>It was deleted.</summary>
+    /// <summary>Forgets a deleted object.</summary>
     public void Gone(ArchiveObject value)
     {
         lock (_lock)
             _confirmed.Remove(value);
     }
 
-    /// <summary>All tails that are left begin behind that record: what ends before it is not needed to judge them, but for the end of the last segment, where the next one goes on.</summary>
+    /// <summary>
+    /// Forgets objects that end before <paramref name="oldest"/>, where the remaining tails start. Keeps the last segment, which the next
+    /// one continues.
+    /// </summary>
     public void Trim(Lsn oldest)
     {
         lock (_lock)

@@ -5,7 +5,7 @@ using Cluster.Storage.Archive.Stores;
 
 namespace Cluster.Storage.Archive.Upload;
 
-/// <summary>Side objects of an archive, as an archiver needs them: some of them, by name. They never change, so each is read once.</summary>
+/// <summary>Reads side objects by name for the archiver. They are immutable, so each is read once and cached.</summary>
 internal sealed class SideReader(IObjectStore store, string root, RetryPolicy retries)
 {
     private const int ReadsAtOnce = 16;
@@ -21,10 +21,11 @@ internal sealed class SideReader(IObjectStore store, string root, RetryPolicy re
         return names;
     }
 
-    /// <summary>What was deleted meanwhile, cannot be read, or has a content that is not listed is left out: then something is missing, and nothing is believed that is not there.</summary>
-    /// <param name="sideNames">Some of those that are listed.</param>
-    /// <param name="listed">The whole listing that they and their contents are in.</param>
-    /// <param name="cancellation">Of reading.</param>
+    /// <summary>
+    /// Omits objects that were deleted, are unreadable, or whose content is not listed. Their records then count as missing.
+    /// </summary>
+    /// <param name="sideNames">A subset of the listing.</param>
+    /// <param name="listed">The full listing, including content files.</param>
     public async Task<List<ArchiveObject>> ReadAsync(IEnumerable<string> sideNames, IEnumerable<string> listed, CancellationToken cancellation)
     {
         var there = listed.ToHashSet(StringComparer.Ordinal);
@@ -47,10 +48,9 @@ internal sealed class SideReader(IObjectStore store, string root, RetryPolicy re
         return [.. found];
     }
 
-    /// <summary>It is not needed any more.</summary>
     public void Forget(string sideName) => _known.TryRemove(sideName, out _);
 
-    /// <summary>The last record that an object of a shard holds, by its name; null for all other names.</summary>
+    /// <summary>Parses the last LSN from the name of a shard's object; null for other names.</summary>
     public static Lsn? LastOf(string name)
     {
         var file = name.AsSpan(name.LastIndexOf('/') + 1);

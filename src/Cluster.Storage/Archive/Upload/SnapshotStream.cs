@@ -2,7 +2,7 @@ using Cluster.Storage.Snapshots;
 
 namespace Cluster.Storage.Archive.Upload;
 
-/// <summary>A leased snapshot as it is archived: its manifest, then its files in their order, without a frame around them.</summary>
+/// <summary>Streams a leased snapshot in archive form: its manifest, then its files in order, without framing.</summary>
 internal sealed class SnapshotStream(SnapshotLease lease) : ForwardStream
 {
     private SnapshotPosition _position;
@@ -12,7 +12,7 @@ internal sealed class SnapshotStream(SnapshotLease lease) : ForwardStream
 
     public override bool CanRead => true;
 
-    /// <summary>From here on it ends after so many bytes, until this is called again.</summary>
+    /// <summary>Limits the stream to this many more bytes, until the next call.</summary>
     public void BeginPart(long bytes) => _partLeft = bytes;
 
     public override int Read(Span<byte> buffer)

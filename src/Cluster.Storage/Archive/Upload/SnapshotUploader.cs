@@ -5,21 +5,24 @@ using Cluster.Storage.Snapshots;
 namespace Cluster.Storage.Archive.Upload;
 
 /// <summary>
-/// Archives a snapshot, part by part; its side object comes last, so an interrupted one is no snapshot. The parts of one that is given up go when somebody clears up.
+/// Uploads a snapshot in parts. The side object is written last, so an interrupted upload is not a snapshot. Retention deletes abandoned
+/// parts.
 /// </summary>
 internal static class SnapshotUploader
 {
-    /// <summary>Plain bytes of a part: what is repeated when a connection breaks.</summary>
+    /// <summary>The uncompressed size of a part, which is the unit of retry.</summary>
     private const long PartBytes = 64 << 20;
 
-    /// <summary>A snapshot holds files that the shard would have given up: while the store is down that is worth this much, from the first failure of an object on, then a new one is made later.</summary>
+    /// <summary>
+    /// How long to retry an object after its first failure. The snapshot pins files that the shard could free, so it is then abandoned and
+    /// a new one is taken later.
+    /// </summary>
     private static readonly TimeSpan Patience = TimeSpan.FromHours(1);
 
-    /// <param name="context">Where to.</param>
-    /// <param name="lease">Stays the caller's.</param>
-    /// <param name="time">Of the snapshot's last record, µs.</param>
-    /// <param name="expiryOffset">In force at that record, µs.</param>
-    /// <param name="cancellation">Leaves parts.</param>
+    /// <param name="lease">The caller keeps ownership.</param>
+    /// <param name="time">The timestamp of the snapshot's last record, in µs.</param>
+    /// <param name="expiryOffset">The expiry offset at that record, in µs.</param>
+    /// <param name="cancellation">Cancelling leaves uploaded parts behind.</param>
     public static async Task<ArchiveObject> RunAsync(
         UploadContext context, SnapshotLease lease, long time, long expiryOffset, CancellationToken cancellation)
     {

@@ -4,15 +4,16 @@ using Cluster.Storage.Archive.Stores;
 namespace Cluster.Storage.Archive.Upload;
 
 /// <summary>
-/// The tails that this process has stored: deletes those that whole segments or merged tails, read back, took the place of, and merges the rest, so that a restore reads one object per minute, not
-/// two per second. Each step leaves an archive that is whole: the merged object is stored and read back before the first of its parts goes.
+/// Manages the tails that this process uploaded. Deletes those superseded by verified segments or merged tails. Merges the rest, so that a
+/// restore reads one object per minute instead of two per second. The archive stays complete at every step: a merged tail is stored and
+/// read back before its parts are deleted.
 /// </summary>
 internal sealed class TailKeeper(UploadContext context)
 {
-    /// <summary>Plain bytes of a merged object; what is larger waits for its segment.</summary>
+    /// <summary>The uncompressed size limit of a merged tail. Larger runs wait for their segment.</summary>
     private const long MergedBytesMax = 64 << 20;
 
-    /// <summary>Tails of a shard that this node no longer leads wait for a general clearing up from so many on.</summary>
+    /// <summary>Beyond this count, tails of shards that this node no longer leads are left to retention.</summary>
     private const int KeptMax = 4096;
 
     private readonly Lock _lock = new();
@@ -39,14 +40,14 @@ internal sealed class TailKeeper(UploadContext context)
         }
     }
 
-    /// <summary>What the archive was believed to have of that shard it has not: none of its tails is deleted for it. They go when somebody clears up.</summary>
+    /// <summary>Leaves a shard's tails to retention, because the objects thought to supersede them are missing.</summary>
     public void Forget(ShardProgress shard)
     {
         lock (_lock)
             _tails.RemoveAll(tail => tail.Shards.Contains(shard));
     }
 
-    /// <summary>Deletes what is not needed any more. One call at a time, as of <see cref="MergeAsync"/>.</summary>
+    /// <summary>Deletes superseded tails. One call at a time, like <see cref="MergeAsync"/>.</summary>
     public async Task SpareAsync(CancellationToken cancellation)
     {
         var tails = Snapshot();
@@ -72,7 +73,10 @@ internal sealed class TailKeeper(UploadContext context)
         TrimShards();
     }
 
-    /// <summary>Merges the tails of the last minute, as far as their shards are still led here: the records are read from the log, for what is encrypted cannot be read back.</summary>
+    /// <summary>
+    /// Merges the last minute's tails of the shards that this node still leads. Reads the records from the log, because the node cannot
+    /// decrypt its uploads.
+    /// </summary>
     public async Task MergeAsync(IReadOnlySet<ShardProgress> led, CancellationToken cancellation)
     {
         var tails = new List<Tail>();
@@ -120,7 +124,7 @@ internal sealed class TailKeeper(UploadContext context)
     }
 
     /// <summary>
-    /// From the record before the first to the last that the tails have of a shard: they follow each other, or overlap. What whole segments have is left out, for the log may have given it up.
+    /// The range of a shard that the adjacent or overlapping tails cover. Excludes archived segments, which the log may have released.
     /// </summary>
     private static (LogPoint From, Lsn Through) Span(List<Tail> tails, ShardProgress shard)
     {

@@ -4,17 +4,16 @@ using Cluster.Storage.Archive.Stores;
 namespace Cluster.Storage.Archive.Upload;
 
 /// <summary>
-/// Keeps the archive as new as it is told to: what was committed since the last round goes out as one object for all shards that this node leads. One round at a time.
-///
-/// A crash, or an upload whose fate is not known, leaves at most one object that nobody here remembers: it holds committed records under a sequence that is never used again, joins like any
-/// other, and goes when somebody clears up.
+/// Uploads the records committed since the last round, as one object for all shards that this node leads. One round at a time.
+/// A crash, or an upload with an unknown outcome, leaves at most one untracked object. It holds committed records under a sequence number
+/// that is never reused. It chains like any other tail, and retention eventually deletes it.
 /// </summary>
 internal sealed class TailUploader(UploadContext context, TailKeeper keeper)
 {
-    /// <summary>Plain bytes of one object: it is built in memory.</summary>
+    /// <summary>The uncompressed size limit of a tail, which is built in memory.</summary>
     private const long BytesMax = 16 << 20;
 
-    /// <summary>So often, when nothing happens but the passing of time, the archive hears of it.</summary>
+    /// <summary>The upload interval while the shards write only time records.</summary>
     private static readonly TimeSpan QuietInterval = TimeSpan.FromSeconds(10);
 
     private readonly MemoryStream _plain = new();
@@ -22,7 +21,7 @@ internal sealed class TailUploader(UploadContext context, TailKeeper keeper)
     private long _lastRound;
     private int _turn;
 
-    /// <summary>True: there is more, begin the next round at once. Blocks on the disk now and then: not on a dispatcher.</summary>
+    /// <summary>Returns true if another round should start immediately. May block on the disk, so never call it on a dispatcher.</summary>
     public async Task<bool> RunAsync(IReadOnlyList<ShardProgress> shards, CancellationToken cancellation)
     {
         if (!IsDue(shards, out var oldest))
@@ -50,8 +49,7 @@ internal sealed class TailUploader(UploadContext context, TailKeeper keeper)
         return more;
     }
 
-    /// <param name="shards">All.</param>
-    /// <param name="oldest">When the oldest record was written that tells something new, µs since 1970; null if there is none.</param>
+    /// <param name="oldest">The timestamp of the oldest unarchived record that does more than mark time, in µs since 1970; or null.</param>
     private bool IsDue(IReadOnlyList<ShardProgress> shards, out long? oldest)
     {
         var (waits, owes) = (false, false);
@@ -82,7 +80,7 @@ internal sealed class TailUploader(UploadContext context, TailKeeper keeper)
         }
     }
 
-    /// <summary>Of this shard alone: the others go on, and this one is tried again in the next round.</summary>
+    /// <summary>Fails only this shard. The others continue, and this one is retried in the next round.</summary>
     private void Failed(ShardProgress shard, StorageException error)
     {
         shard.TailProblem = error.Message;
@@ -95,7 +93,7 @@ internal sealed class TailUploader(UploadContext context, TailKeeper keeper)
         more = false;
         _plain.SetLength(0);
 
-        // Another shard is the first each time: a busy one never keeps the others out.
+        // Rotate the first shard, so that a busy one cannot starve the others.
         _turn++;
         for (var i = 0; i < shards.Count; i++)
         {

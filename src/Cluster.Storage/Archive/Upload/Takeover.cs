@@ -3,29 +3,31 @@ using Cluster.Storage.Archive.Layout;
 
 namespace Cluster.Storage.Archive.Upload;
 
-/// <summary>Where a new leader goes on with a shard.</summary>
-/// <param name="Head">Where the archive ends, or has its first hole, as far as the log here can fill it; null: it continues nothing that is there, a snapshot must begin a new chain.</param>
-/// <param name="Segments">Up to there it has whole segments.</param>
-/// <param name="Snapshots">Ends of the snapshots that are there.</param>
-/// <param name="Known">The last record that any chain has: with no head, what follows it up to the next snapshot is a gap.</param>
+/// <summary>Where a new leader resumes archiving a shard.</summary>
+/// <param name="Head">
+/// The end of the archive, or its first hole that the local log can fill. Null if the log continues no chain, so that a snapshot must start
+/// a new one.
+/// </param>
+/// <param name="Segments">The last LSN archived in whole segments.</param>
+/// <param name="Snapshots">The end LSNs of the archived snapshots.</param>
+/// <param name="Known">The last record of any chain. Without a head, the records from there to the next snapshot are a gap.</param>
 /// <param name="NewestSnapshot">When the newest snapshot was made, µs since 1970; 0 if there is none.</param>
 internal sealed record TakeoverResult(LogPoint? Head, Lsn Segments, IReadOnlyList<Lsn> Snapshots, ArchiveMark Known, long NewestSnapshot)
 {
-    /// <summary>Fingerprints of the recipients that the newest chain is encrypted to; empty text where an object does not say.</summary>
+    /// <summary>The recipient fingerprints of the newest chain's objects; an empty string for an object without one.</summary>
     public IReadOnlyList<string> Recipients { get; init; } = [];
 }
 
 /// <summary>
-/// Finds the archived head of a shard by its chains, whoever uploaded them. Read are the objects from the newest snapshot on that the own log reaches back to, or all. The digest after a record
-/// stands for everything before it: a chain that ends with a record and a digest of the own log holds nothing but the own history. Of several chains the one that ends first is continued: a
-/// snapshot that an earlier leader archived may have left a hole before it, which only he could have seen.
+/// Finds a shard's archived head from its chains, whichever nodes uploaded them. Reads the objects from the newest snapshot that the local
+/// log reaches back to, or else all objects. A digest covers the whole prefix, so a chain whose end matches the local log has the same
+/// history. Of several chains, the one that ends first is continued: an earlier leader's snapshot may have left a hole that only that
+/// leader knew about.
 /// </summary>
 internal static class Takeover
 {
-    /// <param name="source">Must know all that is committed.</param>
-    /// <param name="sides">Of the archive.</param>
-    /// <param name="tails">Of all nodes, each read once per round of takeovers.</param>
-    /// <param name="cancellation">Of reading.</param>
+    /// <param name="source">Must know all committed records.</param>
+    /// <param name="tails">The tails of all nodes, read once per round.</param>
     public static async Task<TakeoverResult> FindAsync(ArchiveSource source, SideReader sides, IReadOnlyList<ArchiveObject> tails, CancellationToken cancellation)
     {
         var names = new List<(string Name, Lsn Last)>();
@@ -46,7 +48,7 @@ internal static class Takeover
         return Judge(source, objects, snapshots);
     }
 
-    /// <summary>What the objects of a shard say to its leader.</summary>
+    /// <summary>Derives the resume position from a shard's objects.</summary>
     internal static TakeoverResult Judge(ArchiveSource source, IReadOnlyList<ArchiveObject> objects, IReadOnlyList<Lsn> snapshots)
     {
         LogPoint? head = null;
@@ -64,7 +66,7 @@ internal static class Takeover
                 (head, best) = (end, chain);
         }
 
-        // Nothing is archived, and the log is there from its first record on: that is where its archive begins.
+        // Nothing is archived and the log is complete, so the archive starts at the first record.
         if (head is null && source.First == Lsn.First && known.Lsn.IsNone)
             head = default(LogPoint);
         var encrypted = (chains.Newest?.Objects ?? []).Where(static value => value.Encoding.HasFlag(ArchiveEncoding.Age));
@@ -74,7 +76,9 @@ internal static class Takeover
         };
     }
 
-    /// <summary>The furthest record of a chain that the own log has, too, with the same digest: an archive may hold a history that was given up by an operator.</summary>
+    /// <summary>
+    /// The last record of a chain whose digest matches the local log. The archive may hold a history that an operator abandoned.
+    /// </summary>
     private static LogPoint? OwnEnd(ArchiveSource source, ArchiveChain chain)
     {
         for (var i = chain.Steps.Count - 1; i >= 0; i--)
@@ -86,7 +90,7 @@ internal static class Takeover
         return source.PointAt(chain.StartMark.Lsn) is { } start && start.Digest == chain.StartMark.Digest ? start : null;
     }
 
-    /// <summary>How far whole segments reach from where the own log, or the chain, begins.</summary>
+    /// <summary>How far whole segments reach from the start of the local log or of the chain.</summary>
     private static Lsn SegmentsThrough(ArchiveSource source, IReadOnlyList<ArchiveObject> objects, ArchiveChain? chain)
     {
         var at = Lsn.Max(chain?.StartMark.Lsn ?? Lsn.None, source.First - 1);

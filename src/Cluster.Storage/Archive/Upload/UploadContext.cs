@@ -5,7 +5,7 @@ using Cluster.Storage.Archive.Verify;
 
 namespace Cluster.Storage.Archive.Upload;
 
-/// <summary>What everything that uploads for one node shares.</summary>
+/// <summary>State shared by all uploaders of a node.</summary>
 internal sealed class UploadContext
 {
     private long _tailSequence;
@@ -24,7 +24,7 @@ internal sealed class UploadContext
 
     public required Spool Spool { get; init; }
 
-    /// <summary>Asked before every upload: false, and nothing leaves, while another process archives for this node.</summary>
+    /// <summary>Checked before every upload. False while another process archives for this node.</summary>
     public required Func<bool> MayUpload { get; init; }
 
     public ArchiveCounters Counters { get; init; } = new();
@@ -34,8 +34,8 @@ internal sealed class UploadContext
     public long Now => (Time.GetUtcNow().UtcTicks - DateTime.UnixEpoch.Ticks) / TimeSpan.TicksPerMicrosecond;
 
     /// <summary>
-    /// Of the next tail: a time, larger than any before, in this and in earlier lives of the node, unless its clock went back; then the name may be taken, and the next attempt takes the next. An attempt that failed
-    /// may have left something under its name, so no two have the same.
+    /// Returns a timestamp above all earlier ones, also across restarts unless the clock went back. In that case the name may exist, and
+    /// the retry uses the next number. Numbers are never reused, because a failed attempt may have left an object.
     /// </summary>
     public long NextTailSequence()
     {
@@ -72,7 +72,7 @@ internal sealed class UploadContext
             throw new ObjectStoreException(ObjectStoreProblem.Denied, "archive to", Store.Address, "the lease is not held: another process archives for this node, or the store has not answered for long");
     }
 
-    /// <summary>The side object first: a content without one is part of nothing, a side object without its content is damage.</summary>
+    /// <summary>Deletes the side object first: orphaned content is harmless, but a side object without content is damage.</summary>
     public async Task DeleteAsync(ArchiveObject value, CancellationToken cancellation)
     {
         await Store.DeleteAsync(Root.Path + value.SideName, cancellation).ConfigureAwait(false);

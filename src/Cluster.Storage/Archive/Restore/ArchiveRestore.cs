@@ -4,14 +4,15 @@ using Cluster.Storage.Archive.Verify;
 namespace Cluster.Storage.Archive.Restore;
 
 /// <summary>
-/// Makes a data folder of an archive, on which a node starts as the first of a new cluster. Plans first; several shards at once; every file's hash, every record and the chain of digests are checked;
-/// what is damaged is done without if the archive allows it, and ends the restore if not. Interrupted, it goes on where it was (<see cref="RestoreFolder"/>).
+/// Restores an archive into a data folder, on which the first node of a new cluster can start. Plans first, then restores shards in
+/// parallel. Verifies every file hash, every record and the digest chain. Bypasses damaged objects if the archive has an alternative, and
+/// fails otherwise. An interrupted restore can be resumed (<see cref="RestoreFolder"/>).
 /// </summary>
 public static class ArchiveRestore
 {
-    /// <exception cref="RestoreRefusedException">The archive does not lead there; the message says to where it does.</exception>
+    /// <exception cref="RestoreRefusedException">The target cannot be restored. The message gives the possible range.</exception>
     /// <exception cref="RestoreFolderException">The folder holds something else.</exception>
-    /// <exception cref="StorageFailedException">The disk is full or fails; the same restore can be gone on with.</exception>
+    /// <exception cref="StorageFailedException">The disk is full or failing. The restore can be resumed.</exception>
     public static async Task<RestoreReport> RunAsync(RestoreOptions options, RestoreRequest request, CancellationToken cancellation = default)
     {
         using var folder = RestoreFolder.Open(options);
@@ -45,7 +46,7 @@ public static class ArchiveRestore
         return new RestoreReport(mark.Cluster, [.. shards], planning.Damage, progress.Done) { Lacking = mark.Lacking };
     }
 
-    /// <summary>Along one way, or along others as long as there are some.</summary>
+    /// <summary>Restores one shard, falling back to other chains while any remain.</summary>
     internal static async Task FillAsync(ShardFeed feed, LocalCopies copies, Lsn through, RestorePlanning planning, RestoreProgress progress, CancellationToken cancellation)
     {
         while (true)
@@ -58,14 +59,14 @@ public static class ArchiveRestore
             }
             catch (ArchiveException error)
             {
-                // The next plan does without it.
+                // The next plan avoids this object.
                 if (!await planning.LearnAsync(error, cancellation).ConfigureAwait(false))
                     throw;
             }
         }
     }
 
-    /// <summary>The cluster that a restore or a standby of this archive will be.</summary>
+    /// <summary>Creates the identity of the cluster that a restore or standby will become.</summary>
     internal static RestoredCluster NewCluster(ArchiveCatalog catalog, RestoreOptions options)
     {
         var count = catalog.ShardCount;

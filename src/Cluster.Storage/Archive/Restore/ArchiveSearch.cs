@@ -12,15 +12,13 @@ public enum ArchivedChangeKind
     Set,
     Delete,
 
-    /// <summary>Every key of the shard went.</summary>
+    /// <summary>All keys of the shard were deleted.</summary>
     FlushAll,
 }
 
 /// <summary>What one archived record did to a key.</summary>
-/// <param name="Shard">Where.</param>
-/// <param name="Lsn">Restore to the record before it, and it has not happened.</param>
+/// <param name="Lsn">Restore to the preceding record to undo the change.</param>
 /// <param name="Time">µs since 1970. If a wrong clock stamped it, the latest moment at which it can have been written.</param>
-/// <param name="Kind">What.</param>
 /// <param name="ValueBytes">Length of a value that was set.</param>
 /// <param name="ExpiresAt">µs since 1970, 0 for never.</param>
 public readonly record struct ArchivedChange(int Shard, Lsn Lsn, long Time, ArchivedChangeKind Kind, int ValueBytes, long ExpiresAt)
@@ -29,31 +27,29 @@ public readonly record struct ArchivedChange(int Shard, Lsn Lsn, long Time, Arch
     public long? Earliest { get; init; }
 }
 
-/// <summary>Records in the time of a search that could not be searched: they are missing, or lie behind a hole.</summary>
-/// <param name="Shard">Whose.</param>
-/// <param name="First">The first of them.</param>
+/// <summary>Records in the search period that could not be searched, because they are missing or follow a hole.</summary>
 /// <param name="Last">None if nothing is known of the shard.</param>
 public readonly record struct UnsearchedRecords(int Shard, Lsn First, Lsn Last);
 
 /// <summary>
-/// Looks through the archived records of shards, oldest first: when was this written, who emptied that. What a snapshot has taken the place
-/// of is known by its values alone.
+/// Searches archived records, oldest first, for changes to a key or flushes of a shard. History that survives only in a snapshot cannot be
+/// searched.
 /// </summary>
 public sealed class ArchiveSearch(IObjectStore store, ArchiveCatalog catalog, IReadOnlyList<AgeIdentity> identities, RetryPolicy retries)
 {
-    /// <summary>Records outside are passed over, µs.</summary>
+    /// <summary>The start of the search period, in µs.</summary>
     public long From { get; init; } = long.MinValue;
 
     public long Through { get; init; } = long.MaxValue;
 
-    /// <summary>The records that must be there. In an archive in use, take them from an earlier listing: leases run ahead.</summary>
+    /// <summary>
+    /// The last record expected of each shard. For a live archive, take these from an earlier listing, because leases run ahead.
+    /// </summary>
     public IReadOnlyDictionary<int, Lsn> Ends { get; init; } = catalog.KnownEnds();
 
-    /// <param name="shard">Where to look.</param>
-    /// <param name="key">Null: for records that empty the shard, and nothing else. Such records are told of a key too.</param>
-    /// <param name="found">Gets each change, in the order of the log.</param>
-    /// <param name="cancellation">Ends it between two records.</param>
-    /// <returns>What was left out. Records before the oldest snapshot do not count: retention deletes them on purpose.</returns>
+    /// <param name="key">Null to find only flushes of the shard. Flushes are reported for a key too.</param>
+    /// <param name="found">Receives each change, in log order.</param>
+    /// <returns>The ranges that could not be searched. Excludes records before the oldest snapshot, which retention deletes.</returns>
     public async Task<List<UnsearchedRecords>> RunAsync(
         int shard, ReadOnlyMemory<byte>? key, Action<ArchivedChange> found, CancellationToken cancellation = default)
     {

@@ -3,10 +3,10 @@ using Cluster.Storage.Archive.Verify;
 
 namespace Cluster.Storage.Archive.Restore;
 
-/// <summary>What a round has brought.</summary>
-/// <param name="Records">New ones, of all shards.</param>
+/// <summary>The result of one standby round.</summary>
+/// <param name="Records">The number of new records in all shards.</param>
 /// <param name="Through">Every shard is complete up to this moment, µs; 0 if a shard has nothing.</param>
-/// <param name="Problems">What keeps a shard from going on; whole sentences.</param>
+/// <param name="Problems">Complete sentences that explain why a shard cannot advance.</param>
 public sealed record StandbyRound(long Records, long Through, IReadOnlyList<string> Problems)
 {
     /// <summary>Every shard has all that was archived. Problems then name only damage that was bypassed.</summary>
@@ -14,8 +14,8 @@ public sealed record StandbyRound(long Records, long Through, IReadOnlyList<stri
 }
 
 /// <summary>
-/// A warm standby: a data folder that takes what arrives in an archive, round by round, with its shards open as a node has them, garbage collected. It is behind by as much as the archive
-/// is, and a round. <see cref="OpenAsCluster"/> makes it a cluster of its own, and needs no archive for that. One call at a time.
+/// A warm standby: a data folder that applies new archive objects round by round. Its shards stay open and are garbage-collected, as on a
+/// node. It lags the archive by up to one round. <see cref="OpenAsCluster"/> promotes it without needing the archive. One call at a time.
 /// </summary>
 public sealed class ArchiveStandby : IDisposable
 {
@@ -28,7 +28,7 @@ public sealed class ArchiveStandby : IDisposable
 
     private ArchiveStandby(RestoreOptions options, RestoreFolder folder) => (_options, _folder) = (options, folder);
 
-    /// <summary>Begins one in an empty folder, or goes on with one.</summary>
+    /// <summary>Creates a standby in an empty folder, or resumes an existing one.</summary>
     public static ArchiveStandby Open(RestoreOptions options)
     {
         var folder = RestoreFolder.Open(options);
@@ -46,13 +46,13 @@ public sealed class ArchiveStandby : IDisposable
         }
     }
 
-    /// <summary>Takes all that has arrived.</summary>
+    /// <summary>Applies all newly archived records.</summary>
     public async Task<StandbyRound> RunAsync(CancellationToken cancellation = default)
     {
         _catalog = await ArchiveCatalog.ReadAsync(_options.Store, _options.Root, _options.Retries, _catalog, cancellation).ConfigureAwait(false);
         if (_folder.Mark is null)
         {
-            // The mark fixes the number of shards, and a young archive may not have all of them yet.
+            // The mark fixes the shard count, and a new archive may not have all shards yet.
             if (_catalog.Info is null)
                 return new StandbyRound(0, 0, [RestoreShortfall.UnknownShards]);
             _folder.Write(new RestoreMark
@@ -111,8 +111,11 @@ public sealed class ArchiveStandby : IDisposable
         _folder.Dispose();
     }
 
-    /// <summary>Ends following for good: a node that starts on the folder is the first of a new cluster. May be repeated if it was interrupted. Blocks.</summary>
-    /// <exception cref="RestoreFolderException">It is no standby, or not every shard has arrived yet.</exception>
+    /// <summary>
+    /// Promotes the standby permanently: a node started on the folder is the first of a new cluster. Can be repeated after an interruption.
+    /// Blocks.
+    /// </summary>
+    /// <exception cref="RestoreFolderException">The folder is not a standby, or a shard has not arrived yet.</exception>
     public static RestoredCluster OpenAsCluster(RestoredFolderOptions options, CancellationToken cancellation = default)
     {
         if (!options.Environment.Files.FolderExists(options.Folder) || RestoreMark.Read(options.Environment.Files, options.Folder) is not { Phase: RestorePhase.Following or RestorePhase.Settling })
@@ -126,7 +129,7 @@ public sealed class ArchiveStandby : IDisposable
         {
             if (mark.Phase == RestorePhase.Following)
             {
-                // What each shard has now is what the cluster begins with.
+                // The cluster starts from each shard's current state.
                 foreach (var (shard, feed) in feeds)
                 {
                     feed.OpenExisting(cancellation);
@@ -153,7 +156,7 @@ public sealed class ArchiveStandby : IDisposable
         }
     }
 
-    /// <summary>What a round reports is durable, and the mark holds the standby to it when it is opened.</summary>
+    /// <summary>Makes a round's progress durable and stores it in the mark, against which the standby is checked when it opens.</summary>
     private void RecordProgress()
     {
         foreach (var feed in _feeds.Values)
@@ -174,14 +177,14 @@ public sealed class ArchiveStandby : IDisposable
                 return 0;
             try
             {
-                // An archive that has lost its end does not take records back.
+                // Keep the applied records even if the archive has lost its end.
                 if (plan.Start.End > feed.Last)
                     await feed.RunAsync(copies, plan, plan.Start.End, static _ => { }, cancellation).ConfigureAwait(false);
                 return plan.ThroughTime ?? 0;
             }
             catch (ArchiveException error)
             {
-                // The next plan does without it.
+                // The next plan avoids this object.
                 if (!await planning.LearnAsync(error, cancellation).ConfigureAwait(false))
                     throw;
             }

@@ -3,8 +3,8 @@ using Cluster.Storage.Keys;
 namespace Cluster.Storage.Archive.Restore;
 
 /// <summary>
-/// Takes the expiry from every key that was alive at a moment, by writing it anew: otherwise the first leader deletes what has expired since. Keys whose time was over then stay as they are.
-/// Repeating it after a crash does the rest.
+/// Rewrites every key that was live at the restore time without its expiry. Otherwise the first leader would delete the keys that have
+/// expired since. Keys already expired at that time are unchanged. Can be resumed after a crash.
 /// </summary>
 internal sealed class ExpiryLifting(RestoringShard shard, Term term, long timestamp)
 {

@@ -3,9 +3,9 @@ using Cluster.Storage.Archive.Layout;
 namespace Cluster.Storage.Archive.Restore;
 
 /// <summary>
-/// Dates stamps that stood still because they were raised to a future one, in a log without clock records. Once real time has caught
-/// up and one segment holds all of them, no side object shows it. The meta shard does: it commits a time record after ten idle seconds
-/// of the steady clock, and its stamps come from the same counter as those of the data shards. Pure.
+/// Dates timestamps that froze after being raised to a future value, in a log without clock records. Side objects cannot show this once
+/// real time has caught up and one segment holds all such records. The meta shard can: it commits a time record after ten idle seconds of
+/// the monotonic clock, and shares its timestamp counter with the data shards. Pure.
 /// </summary>
 internal static class FrozenStamps
 {
@@ -13,8 +13,8 @@ internal static class FrozenStamps
     private const long StillMicros = 1_000_000;
     private const long NearMicros = 3_600_000_000;
 
-    /// <summary>Bounds of the stamp that a write got at that moment. Null if stamps were right then.</summary>
-    /// <param name="records">Of the meta shard, in order.</param>
+    /// <summary>Bounds the timestamp that a write received at that time. Null if timestamps were correct then.</summary>
+    /// <param name="records">The meta shard's records, in order.</param>
     /// <param name="time">True time, µs.</param>
     public static (long Lower, long Upper)? At(IReadOnlyList<(long Stamp, bool IsTime)> records, long time)
     {

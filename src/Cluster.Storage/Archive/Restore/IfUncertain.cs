@@ -1,16 +1,16 @@
 namespace Cluster.Storage.Archive.Restore;
 
-/// <summary>What a restore does with writes that a wrong clock keeps it from placing before or after the moment.</summary>
+/// <summary>How a restore treats writes that, because of a wrong clock, may be before or after the target time.</summary>
 public enum IfUncertain
 {
     Refuse,
 
-    /// <summary>Leaves them out: nothing later than the moment is restored.</summary>
+    /// <summary>Excludes them, so that nothing after the target time is restored.</summary>
     Earlier,
 
-    /// <summary>Takes them: nothing that was acknowledged by the moment is missing.</summary>
+    /// <summary>Includes them, so that nothing acknowledged by the target time is missing.</summary>
     Later,
 
-    /// <summary>Believes the stamps, and stops before the first that is later than the moment.</summary>
+    /// <summary>Trusts the timestamps and stops before the first one after the target time.</summary>
     Stamped,
 }

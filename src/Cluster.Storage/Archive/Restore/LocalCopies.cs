@@ -6,8 +6,8 @@ using Cluster.Storage.Archive.Verify;
 namespace Cluster.Storage.Archive.Restore;
 
 /// <summary>
-/// Files of an archive on this machine, each compared with the hash in its side object before a byte of it is used: what was changed or is missing is known while another way through the
-/// archive can still be taken. Several shards share the copy of a tail. What nobody holds is kept up to a number of bytes, so that the next files can come while one is read. Any thread.
+/// A local cache of archive files. Each file's hash is verified before use, so damage is found while the restore can still choose another
+/// chain. Shards share the copy of a tail. Unreferenced files are kept up to a size limit, which allows prefetching. Any thread.
 /// </summary>
 internal sealed class LocalCopies(IObjectStore store, ArchiveRoot root, string folder, RetryPolicy retries, long bytesMax, int transfers = 4) : IAsyncDisposable
 {
@@ -36,7 +36,6 @@ internal sealed class LocalCopies(IObjectStore store, ArchiveRoot root, string f
         }
     }
 
-    /// <summary>Will be asked for soon.</summary>
     public void Prefetch(ArchiveFile file) => Find(file, holders: 0);
 
     public async ValueTask DisposeAsync()
@@ -57,7 +56,7 @@ internal sealed class LocalCopies(IObjectStore store, ArchiveRoot root, string f
     {
         lock (_gate)
         {
-            // One that failed is tried anew: its cause may have passed.
+            // Retry a failed download, because the cause may have been transient.
             if (!_entries.TryGetValue(file.Name, out var entry) || entry.Path.IsFaulted || entry.Path.IsCanceled)
             {
                 entry = new Entry(file, Task.Run(() => FetchAsync(file)));
@@ -92,7 +91,7 @@ internal sealed class LocalCopies(IObjectStore store, ArchiveRoot root, string f
             Delete(item);
     }
 
-    /// <summary>Only copies of ours.</summary>
+    /// <summary>Deletes only downloaded copies, never files of the archive itself.</summary>
     private void Delete(Entry entry)
     {
         if (entry.Path.IsCompletedSuccessfully && entry.Path.Result.StartsWith(folder + Path.DirectorySeparatorChar, StringComparison.Ordinal))
@@ -104,7 +103,7 @@ internal sealed class LocalCopies(IObjectStore store, ArchiveRoot root, string f
         await _transfers.WaitAsync(_ending.Token).ConfigureAwait(false);
         try
         {
-            // A transfer may go wrong unnoticed, once.
+            // Retry once, in case the transfer was silently corrupted.
             for (var attempt = 1; ; attempt++)
             {
                 var (path, hash) = store.LocalPath(root.Path + file.Name) is { } there ? (there, Hash(there)) : await DownloadAsync(file).ConfigureAwait(false);
@@ -170,7 +169,7 @@ internal sealed class LocalCopies(IObjectStore store, ArchiveRoot root, string f
         public long LastUse { get; set; }
     }
 
-    /// <summary>A file that is held.</summary>
+    /// <summary>A reference to a verified local file.</summary>
     internal sealed class LocalCopy(LocalCopies owner, Entry entry, string path) : IDisposable
     {
         private int _released;
@@ -183,7 +182,7 @@ internal sealed class LocalCopies(IObjectStore store, ArchiveRoot root, string f
             }
             catch (FileNotFoundException error)
             {
-                // A file of the archive itself, deleted since it was looked at.
+                // The file belongs to the archive itself and was deleted after it was verified.
                 throw new ArchiveException(entry.File.Name, "it is not there", new ObjectStoreException(ObjectStoreProblem.NotFound, "open", entry.File.Name, "it was deleted", error));
             }
         }

@@ -6,13 +6,13 @@ using Cluster.Storage.State;
 namespace Cluster.Storage.Archive.Restore;
 
 /// <summary>
-/// A data folder in the making.
-///
+/// A data folder that is being restored.
 /// Invariants:
-/// D1. The mark is durable before anything else is in the folder, and goes when all the rest is durable: a folder without it is whole or was never touched, and no node starts on one with it.
-/// D2. Only a missing or empty folder is begun with, only the same restore is gone on with.
-/// D3. Behind the last record that the mark names for a shard nothing is appended but what the new cluster needs, and only when every record up to there is there.
-/// What a crash leaves: the mark, and for each shard a prefix of its records, or all of them and a part of what the new cluster needs, which is appended once.
+/// D1 The mark is durable before anything else is written, and is removed once everything else is durable. A folder without it is complete
+///   or untouched. No node starts on a folder with it.
+/// D2 A restore starts only in a missing or empty folder, and only the same restore can resume there.
+/// D3 After a shard's target record, only the new cluster's setup records are appended, and only once all earlier records exist.
+/// A crash leaves the mark and, for each shard, a prefix of its restored and setup records. Setup records are appended only once.
 /// </summary>
 internal sealed class RestoreFolder : IDisposable
 {
@@ -29,10 +29,10 @@ internal sealed class RestoreFolder : IDisposable
         Mark = RestoreMark.Read(options.Environment.Files, options.Folder);
     }
 
-    /// <summary>Null: nothing was begun.</summary>
+    /// <summary>Null if no restore has started.</summary>
     public RestoreMark? Mark { get; private set; }
 
-    /// <summary>Copies of archived files.</summary>
+    /// <summary>The folder for downloaded files.</summary>
     public string Scratch => Path.Combine(_options.Folder, "restore.tmp");
 
     /// <summary>Creates the folder if it is missing. Blocks.</summary>
@@ -53,7 +53,7 @@ internal sealed class RestoreFolder : IDisposable
         }
     }
 
-    /// <summary>D2.</summary>
+    /// <summary>Rejects an attempt to resume with a different restore (D2).</summary>
     public void CheckSame(ArchiveRoot root, string request, bool keepExpired)
     {
         if (Mark is { } mark && (mark.Root != root || mark.Request != request || mark.KeepExpired != keepExpired))
@@ -69,7 +69,10 @@ internal sealed class RestoreFolder : IDisposable
     public ShardFeed Feed(int shard, IReadOnlyList<AgeIdentity> identities, bool isLasting) =>
         new(_options.Environment, identities, Path.Combine(_options.Folder, _options.FolderOf(shard)), shard, Mark!.Cluster.Cluster, isLasting);
 
-    /// <summary>Gives a shard that has all its records to the new cluster, and closes it. May be repeated after a crash. Blocks; several shards at once.</summary>
+    /// <summary>
+    /// Assigns a fully restored shard to the new cluster and closes it. Can be repeated after a crash, and run for several shards in
+    /// parallel. Blocks.
+    /// </summary>
     public void Settle(ShardFeed feed, CancellationToken cancellation)
     {
         var environment = _options.Environment;
@@ -87,7 +90,7 @@ internal sealed class RestoreFolder : IDisposable
         environment.CrashPoints.Reached("restore.shard-settled");
     }
 
-    /// <summary>All shards are settled: the folder is that of a node from now on. Blocks.</summary>
+    /// <summary>Turns the folder into a node's data folder once all shards are settled. Blocks.</summary>
     public void Finish()
     {
         var environment = _options.Environment;
@@ -103,5 +106,5 @@ internal sealed class RestoreFolder : IDisposable
     public void Dispose() => _lock.Dispose();
 }
 
-/// <summary>The folder that was named cannot be restored to. Nothing in it was changed.</summary>
+/// <summary>The folder cannot be used for this restore. Nothing in it was changed.</summary>
 public sealed class RestoreFolderException(string message) : StorageException(message);

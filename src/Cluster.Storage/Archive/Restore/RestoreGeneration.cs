@@ -16,8 +16,10 @@ public static class RestoreGeneration
     /// <summary>Stores date objects in whole seconds.</summary>
     private const long StoreSkewMicros = 2_000_000;
 
-    /// <summary>Of the ascending generations of one cluster, the newest that had begun to archive by then, or else the oldest.</summary>
-    /// <exception cref="RestoreFolderException">A wrong clock leaves it open which one that is.</exception>
+    /// <summary>
+    /// Returns the cluster's newest generation that had started archiving by that time, or else the oldest. The input must be ascending.
+    /// </summary>
+    /// <exception cref="RestoreFolderException">A wrong clock makes the generation ambiguous.</exception>
     public static async Task<ArchiveRoot> AtAsync(
         IObjectStore store, IReadOnlyList<ArchiveRoot> generations, long time, IReadOnlyList<AgeIdentity> identities,
         RetryPolicy retries, CancellationToken cancellation)
@@ -47,7 +49,7 @@ public static class RestoreGeneration
                 + $"--generation {then} --if-uncertain stamped has them, and goes by the clock of that time");
         }
 
-        // A log whose stamps stand still without a leap before was ahead from its first record on, by an unknown amount.
+        // If timestamps freeze without an earlier leap, the clock was ahead from the first record on, by an unknown amount.
         async Task<bool> HasFrozenStampsAsync(ArchiveCatalog catalog)
         {
             var stamps = await new RestorePlanning(store, catalog, identities, retries).MetaStampsAsync(cancellation).ConfigureAwait(false);
@@ -61,7 +63,7 @@ public static class RestoreGeneration
         + $"--generation {newer} has the writes since the unsafe recovery, and lacks those that it lost. "
         + $"--generation {older} has the lost writes, and none since the recovery");
 
-    /// <summary>By the earliest time that an upload can have had, or by the store's own clock. Either only leads to a refusal.</summary>
+    /// <summary>Uses the earliest possible upload time, or the store's clock. Either can only cause the restore to be rejected.</summary>
     private static bool MayHaveBegun(ArchiveCatalog catalog, long time)
     {
         var times = catalog.Shards.ToDictionary(static shard => shard, shard => catalog.Chains(shard).Times);

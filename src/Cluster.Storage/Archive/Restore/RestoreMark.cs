@@ -7,19 +7,19 @@ namespace Cluster.Storage.Archive.Restore;
 
 public enum RestorePhase
 {
-    /// <summary>Records are on their way.</summary>
+    /// <summary>Records are being restored.</summary>
     Filling,
 
-    /// <summary>A standby: records keep coming.</summary>
+    /// <summary>A standby that keeps applying new records.</summary>
     Following,
 
-    /// <summary>A standby that has all records that it will get, and becomes a cluster of its own: the archive is not needed any more.</summary>
+    /// <summary>A standby that is being promoted. It no longer needs the archive.</summary>
     Settling,
 }
 
 /// <summary>
-/// <c>restore.state</c> in a data folder (docs/formats/state-files.md): what is being made of it. It is the first file of a restore and the last that goes, so a folder with it is not whole: no node
-/// starts there, and the same restore can be gone on with.
+/// The file <c>restore.state</c>, which marks an unfinished restore (docs/formats/state-files.md). It is written first and removed last.
+/// While it exists no node starts on the folder, and the same restore can resume.
 /// </summary>
 public sealed record RestoreMark
 {
@@ -31,13 +31,13 @@ public sealed record RestoreMark
 
     public required ArchiveRoot Root { get; init; }
 
-    /// <summary>As it was asked for; another request is another restore.</summary>
+    /// <summary>The original request. Only an identical request can resume the restore.</summary>
     public required string Request { get; init; }
 
-    /// <summary>Keys that were alive at <see cref="Moment"/> stay for good.</summary>
+    /// <summary>Keys that were live at <see cref="Moment"/> lose their expiry.</summary>
     public required bool KeepExpired { get; init; }
 
-    /// <summary>Of the state that is restored, µs.</summary>
+    /// <summary>The time of the restored state, in µs.</summary>
     public required long Moment { get; init; }
 
     public required RestorePhase Phase { get; init; }
@@ -45,15 +45,14 @@ public sealed record RestoreMark
     public required RestoredCluster Cluster { get; init; }
 
     /// <summary>
-    /// The last record of each shard; of a standby, after its last whole round. What lies behind it was appended for the new cluster, when
-    /// all before was there.
+    /// The last restored record of each shard; for a standby, as of its last complete round. Setup records for the new cluster follow it.
     /// </summary>
     public required IReadOnlyDictionary<int, Lsn> Shards { get; init; }
 
     /// <summary><see cref="Moment"/> on the clock that stamped each shard's last record, µs. Empty for a standby.</summary>
     public IReadOnlyDictionary<int, long> Moments { get; init; } = new Dictionary<int, long>();
 
-    /// <summary>What was accepted as lacking. The run that finishes the restore names it.</summary>
+    /// <summary>The accepted losses, which the run that completes the restore reports.</summary>
     public IReadOnlyList<ArchiveFinding> Lacking { get; init; } = [];
 
     public long MomentOf(int shard) => Moments.GetValueOrDefault(shard, Moment);
@@ -75,7 +74,7 @@ public sealed record RestoreMark
         }
     }
 
-    /// <summary>Throws if the folder is not whole, with what to do about it.</summary>
+    /// <summary>Throws, with instructions, if the folder holds an unfinished restore.</summary>
     public static void CheckWhole(IFileLayer files, string folder)
     {
         if (Read(files, folder) is not { } mark)
@@ -88,7 +87,7 @@ public sealed record RestoreMark
     public void Write(IFileLayer files, string folder, Log.ICrashPoints? crashPoints = null) =>
         StateFile.Write(files, Path.Combine(folder, FileName), Magic, Version, Encode(), crashPoints);
 
-    /// <summary>The folder is whole from now on.</summary>
+    /// <summary>Marks the folder as complete.</summary>
     public static void Remove(IFileLayer files, string folder)
     {
         files.Delete(Path.Combine(folder, FileName));
@@ -167,5 +166,5 @@ public sealed record RestoreMark
     private static string Text(JsonElement root, string name) => root.GetProperty(name).GetString() ?? throw new FormatException($"{name} is no text");
 }
 
-/// <summary>A data folder is not whole yet. The message says what to do.</summary>
+/// <summary>A data folder holds an unfinished restore. The message says what to do.</summary>
 public sealed class UnfinishedRestoreException(string message) : StorageException(message);

@@ -6,7 +6,7 @@ using Cluster.Storage.Log;
 
 namespace Cluster.Storage.Archive.Restore;
 
-/// <summary>The data folder that is made.</summary>
+/// <summary>The destination of a restore.</summary>
 public record RestoredFolderOptions
 {
     /// <summary>Missing, empty, or what an interrupted run of the same restore has left.</summary>
@@ -20,7 +20,6 @@ public record RestoredFolderOptions
     public required StorageEnvironment Environment { get; init; }
 }
 
-/// <summary>From where, to where, and how.</summary>
 public sealed record RestoreOptions : RestoredFolderOptions
 {
     public required IObjectStore Store { get; init; }
@@ -31,40 +30,46 @@ public sealed record RestoreOptions : RestoredFolderOptions
 
     public RetryPolicy Retries { get; init; } = new();
 
-    /// <summary>Keys that were alive at the moment that is restored stay, without an expiry. Otherwise those whose time is over by now go as soon as a node starts.</summary>
+    /// <summary>
+    /// Removes the expiry from keys that were live at the restore time. Otherwise keys that have expired since are deleted as soon as a
+    /// node starts.
+    /// </summary>
     public bool KeepExpired { get; init; }
 
-    /// <summary>Everything that is archived may be asked for although the newest records cannot be had any more. Otherwise that is refused.</summary>
+    /// <summary>Allows a restore of the latest state although the newest archived records are lost.</summary>
     public bool AcceptGap { get; init; }
 
-    /// <summary>The hash slots of so many shards, as this program has them: keys that were archived under another map would not be found. Null: not compared.</summary>
+    /// <summary>
+    /// This program's hash slot map for a shard count. Keys archived under another map would not be found. Null skips the check.
+    /// </summary>
     public Func<int, IReadOnlyList<ArchivedHashSlots>>? HashSlots { get; init; }
 
     /// <summary>
-    /// For a moment that has just passed: the cluster archives it within some ten seconds, and as long as that may be so the restore waits, up to this long. Zero: it is refused.
+    /// How long to wait for a very recent target time, which a running cluster archives within about ten seconds. Zero rejects it
+    /// immediately.
     /// </summary>
     public TimeSpan Patience { get; init; } = TimeSpan.FromSeconds(30);
 
-    /// <summary>Called once if it waits, with a sentence for people. Any thread.</summary>
+    /// <summary>Called once with a message if the restore waits. Any thread.</summary>
     public Action<string>? Waiting { get; init; }
 
     public int ShardsAtOnce { get; init; } = Math.Max(2, System.Environment.ProcessorCount);
 
-    /// <summary>Copies of archived files that wait to be used, bytes.</summary>
+    /// <summary>The size limit of the download cache.</summary>
     public long CopiesBytesMax { get; init; } = 512L << 20;
 
-    /// <summary>Gets the archived bytes that were dealt with and those there are in all. One call at a time, any thread.</summary>
+    /// <summary>Receives the archived bytes processed and the total. One call at a time, on any thread.</summary>
     public Action<long, long>? Progress { get; init; }
 }
 
 /// <summary>What was restored.</summary>
-/// <param name="Cluster">The new one.</param>
-/// <param name="Shards">With the last record of each, and its moment (µs) where it was looked up.</param>
-/// <param name="Damage">Objects that were done without.</param>
-/// <param name="StoredBytes">Of the archive, used.</param>
+/// <param name="Cluster">The new cluster.</param>
+/// <param name="Shards">Each shard's last record and, if it was looked up, its time in µs.</param>
+/// <param name="Damage">Damaged objects that were bypassed.</param>
+/// <param name="StoredBytes">The stored size of the objects used.</param>
 public sealed record RestoreReport(RestoredCluster Cluster, IReadOnlyList<RestoredShard> Shards, IReadOnlyList<ArchiveFinding> Damage, long StoredBytes)
 {
-    /// <summary>What was accepted to be lacking or uncertain.</summary>
+    /// <summary>The accepted losses and uncertainties.</summary>
     public IReadOnlyList<ArchiveFinding> Lacking { get; init; } = [];
 }
 

@@ -9,16 +9,16 @@ public enum RestoreObstacle
     /// <summary>The shard has nothing to start from.</summary>
     NoStart,
 
-    /// <summary>Before the first moment, or the first record, that can be restored.</summary>
+    /// <summary>The target precedes the first restorable time or record.</summary>
     TooEarly,
 
-    /// <summary>Behind the last that is archived.</summary>
+    /// <summary>The target is beyond the end of the archive.</summary>
     TooLate,
 
-    /// <summary>In a hole.</summary>
+    /// <summary>The target is in a hole.</summary>
     InHole,
 
-    /// <summary>Two objects contradict each other before the target: which one is right cannot be told.</summary>
+    /// <summary>Two objects conflict before the target, and it is unknown which is correct.</summary>
     Forked,
 
     /// <summary>A wrong clock stamped writes that may lie before or after the moment.</summary>
@@ -26,29 +26,30 @@ public enum RestoreObstacle
 }
 
 /// <summary>Why a shard cannot be restored to the target.</summary>
-/// <param name="Kind">What stands in the way.</param>
 /// <param name="Shard">-1 is the meta shard.</param>
-/// <param name="Text">Whole sentence with the range that is possible.</param>
-/// <param name="Hole">If it is one.</param>
+/// <param name="Text">A complete sentence that includes the restorable range.</param>
+/// <param name="Hole">Set if the obstacle is a hole.</param>
 public sealed record RestoreProblem(RestoreObstacle Kind, int Shard, string Text, ArchiveHole? Hole = null);
 
 /// <summary>What to read for one shard.</summary>
 /// <param name="Shard">-1 is the meta shard.</param>
-/// <param name="Start">The snapshot's chain or that from the first record.</param>
-/// <param name="Steps">Of it, in their order; the last one may hold more than is wanted.</param>
-/// <param name="Through">The last record that is wanted; null: it lies in the last step and is found by reading it for <paramref name="Time"/>.</param>
+/// <param name="Start">The chain to restore from.</param>
+/// <param name="Steps">The needed steps, in order. The last may extend past the target.</param>
+/// <param name="Through">
+/// The last record to restore. Null if it must be found by searching the last step for <paramref name="Time"/>.
+/// </param>
 /// <param name="Time">The moment on the clock that stamped the last record, µs; null if it is not known or not asked for.</param>
 public sealed record ShardRestorePlan(int Shard, ArchiveChain Start, IReadOnlyList<ChainStep> Steps, Lsn? Through, long? Time)
 {
-    /// <summary>Of the record <see cref="Through"/>, µs; null until it was looked up.</summary>
+    /// <summary>The timestamp of <see cref="Through"/> in µs; null until it is looked up.</summary>
     public long? ThroughTime { get; init; }
 
-    /// <summary>Of a restore to a moment: what was certainly written by then, and what may have been.</summary>
+    /// <summary>For a restore to a time: the last records definitely and possibly written by then.</summary>
     public (TimeCut Certain, TimeCut Possible)? Cuts { get; init; }
 
     public IfUncertain IfUncertain { get; init; }
 
-    /// <summary>As stored, to be read.</summary>
+    /// <summary>The number of bytes to download.</summary>
     public long StoredBytes
     {
         get
@@ -61,26 +62,28 @@ public sealed record ShardRestorePlan(int Shard, ArchiveChain Start, IReadOnlyLi
     }
 }
 
-/// <summary>Moments that all shards can be restored to.</summary>
-/// <param name="From">µs; all of the shards have a state for it.</param>
-/// <param name="Through">µs; all of the shards are complete up to it.</param>
+/// <summary>A period to which all shards can be restored.</summary>
+/// <param name="From">The earliest time for which every shard has a state, in µs.</param>
+/// <param name="Through">The time up to which every shard is complete, in µs.</param>
 public readonly record struct RestoreRange(long From, long Through)
 {
     public bool IsEmpty => Through < From;
 }
 
-/// <param name="Shards">What to read; only those that can be restored.</param>
-/// <param name="Problems">Empty: it can be done.</param>
-/// <param name="Holes">Of all shards, whether they matter for the target or not: people want to know.</param>
-/// <param name="Possible">Times that can be asked for; null if some shard has nothing at all.</param>
+/// <param name="Shards">The plans of the shards that can be restored.</param>
+/// <param name="Problems">Empty if the restore is possible.</param>
+/// <param name="Holes">All holes, including those that do not affect the target, for the operator's information.</param>
+/// <param name="Possible">The restorable period; null if a shard has no data at all.</param>
 public sealed record RestorePlan(IReadOnlyList<ShardRestorePlan> Shards, IReadOnlyList<RestoreProblem> Problems, IReadOnlyList<ArchiveHole> Holes, RestoreRange? Possible)
 {
     public bool IsPossible => Problems.Count == 0;
 
-    /// <summary>What everything that was archived has and this plan has not (<see cref="RestoreShortfall"/>): to be accepted before it is carried out.</summary>
+    /// <summary>
+    /// Archived records that this plan cannot restore (<see cref="RestoreShortfall"/>). The operator must accept the loss first.
+    /// </summary>
     public IReadOnlyList<ArchiveFinding> Lacking { get; init; } = [];
 
-    /// <summary>Writes that were taken or left out by <see cref="IfUncertain"/>.</summary>
+    /// <summary>Writes that <see cref="IfUncertain"/> included or excluded.</summary>
     public IReadOnlyList<ArchiveFinding> Approximations { get; init; } = [];
 
     /// <summary>The parts of <see cref="Possible"/> that lie in no hole, ascending.</summary>
@@ -94,13 +97,13 @@ public sealed record RestorePlan(IReadOnlyList<ShardRestorePlan> Shards, IReadOn
         return Math.Max(own, shard.Time ?? near.Max());
     }
 
-    /// <summary>To be read.</summary>
+    /// <summary>The number of bytes to download.</summary>
     public long StoredBytes => Objects.Sum(static value => value.StoredBytes);
 
-    /// <summary>About what the restored folder has.</summary>
+    /// <summary>The approximate size of the restored folder.</summary>
     public long PlainBytes => Objects.Sum(static value => value.PlainBytes);
 
-    /// <summary>Each once: several shards use one tail.</summary>
+    /// <summary>Without duplicates, since several shards may share a tail.</summary>
     private IEnumerable<ArchiveObject> Objects =>
         Shards.SelectMany(static shard => shard.Steps.Select(static step => step.Object).Concat(shard.Start.Start is { } snapshot ? [snapshot] : [])).DistinctBy(static value => value.Name);
 }

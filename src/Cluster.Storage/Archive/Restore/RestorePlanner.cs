@@ -5,14 +5,13 @@ using Cluster.Storage.Archive.Layout;
 namespace Cluster.Storage.Archive.Restore;
 
 /// <summary>
-/// What to read for a restore, and whether it can be done. Pure: a function of the chains.
-///
+/// Decides whether a restore is possible and what it must read. A pure function of the chains.
 /// Invariants:
-/// P1. A plan without a problem reads, for every shard, a snapshot or the first record and every record from there through the target, without a hole.
-/// P2. Of the starts that lead to the target the last one is taken: it reads least.
-/// P3. A time is reached by a shard only if the shard's chain has a record of that moment or a later one, or ends with it: a moment up to which it is not known to be complete is
-///     out of range. (Idle shards commit records of the time.)
-/// P4. A moment is true time (<see cref="ShardTimes"/>). Where that leaves a choice of records, the plan reads all of them.
+/// P1 For each shard, a valid plan reads a snapshot or the first record, then every record up to the target.
+/// P2 The latest start that reaches the target is used, because it needs the least reading.
+/// P3 A shard reaches a time only if its chain has a record at or after that time. Otherwise it is not known to be complete, and the time
+///   is out of range. Idle shards commit time records for this purpose.
+/// P4 A target time is true time (<see cref="ShardTimes"/>). If that leaves a choice of records, the plan reads all of them.
 /// </summary>
 public static class RestorePlanner
 {
@@ -50,7 +49,7 @@ public static class RestorePlanner
         }
     }
 
-    /// <summary>Null if a shard has no chain. Holes between are not told here: a time in one is a problem of its own.</summary>
+    /// <summary>The outer bounds of the restorable period; null if a shard has no chain. Holes inside it are reported separately.</summary>
     public static RestoreRange? Possible(IReadOnlyList<ShardChains> shards)
     {
         if (shards.Count == 0)
@@ -61,7 +60,7 @@ public static class RestorePlanner
             if (shard.Chains.Count == 0)
                 return null;
 
-            // Before its first record a shard is empty: that is known as well, so such shards do not narrow the range.
+            // A shard is known to be empty before its first record, so such a shard does not narrow the range.
             var first = shard.Chains.Min(shard.Times.From);
             if (shard.Chains.Any(static chain => chain.Start is null))
                 born = Math.Min(born, first);
@@ -73,7 +72,7 @@ public static class RestorePlanner
         return new RestoreRange(from == long.MinValue ? born : from, through);
     }
 
-    /// <summary>As people read it: UTC with microseconds.</summary>
+    /// <summary>Formats a time as UTC with microseconds.</summary>
     public static string Moment(long microseconds) =>
         DateTime.UnixEpoch.AddTicks(microseconds * TimeSpan.TicksPerMicrosecond).ToString("yyyy-MM-dd'T'HH:mm:ss.ffffff'Z'", CultureInfo.InvariantCulture);
 
@@ -179,7 +178,7 @@ public static class RestorePlanner
         return steps;
     }
 
-    /// <summary>P2.</summary>
+    /// <summary>The matching chain with the latest start (P2).</summary>
     private static ArchiveChain? Last(ShardChains shard, Func<ArchiveChain, bool> fits)
     {
         ArchiveChain? last = null;
@@ -192,7 +191,7 @@ public static class RestorePlanner
         return last;
     }
 
-    /// <summary>A contradiction behind the target does not matter.</summary>
+    /// <summary>Ignores forks after the target.</summary>
     private static RestoreProblem? Forked(IReadOnlyList<ShardChains> shards, ShardRestorePlan plan)
     {
         var shard = shards.First(item => item.Shard == plan.Shard);
@@ -206,7 +205,7 @@ public static class RestorePlanner
         return null;
     }
 
-    /// <summary>The hole that it lies in, or that lies before it.</summary>
+    /// <summary>The hole that contains or precedes the record.</summary>
     private static ArchiveHole? HoleAt(ShardChains shard, Lsn lsn)
     {
         ArchiveHole? last = null;

@@ -7,7 +7,8 @@ using Cluster.Storage.Archive.Verify;
 namespace Cluster.Storage.Archive.Restore;
 
 /// <summary>
-/// Plans for one archive, with everything that was found out about it: an object that turns out to be damaged, now or while it is restored from, is not part of any later plan. Any thread.
+/// Creates restore plans for one archive and remembers damage. An object found damaged during planning or restoring is excluded from all
+/// later plans. Any thread.
 /// </summary>
 public sealed class RestorePlanning(IObjectStore store, ArchiveCatalog catalog, IReadOnlyList<AgeIdentity> identities, RetryPolicy retries)
 {
@@ -23,7 +24,7 @@ public sealed class RestorePlanning(IObjectStore store, ArchiveCatalog catalog, 
 
     public ArchiveCatalog Catalog => _catalog;
 
-    /// <summary>Damage that was met.</summary>
+    /// <summary>The damage found so far.</summary>
     public IReadOnlyList<ArchiveFinding> Damage
     {
         get
@@ -33,16 +34,13 @@ public sealed class RestorePlanning(IObjectStore store, ArchiveCatalog catalog, 
         }
     }
 
-    /// <summary>With the last record of each shard and its moment. Reads the objects in which they lie.</summary>
+    /// <summary>Creates a plan with each shard's exact last record and time. Reads the objects that contain those records.</summary>
     public Task<RestorePlan> PlanAsync(RestoreRequest request, CancellationToken cancellation = default) => PlanAsync(request, exact: true, cancellation);
 
     /// <summary>
-    /// The same, but a moment that has just passed is waited for: a running cluster archives it within some ten seconds. No longer than <paramref name="patience"/> after the moment, by this machine's clock.
+    /// Also waits for a very recent target time, which a running cluster archives within about ten seconds. Waits until at most
+    /// <paramref name="patience"/> after the target, by the local clock. Calls <paramref name="waiting"/> once if it waits.
     /// </summary>
-    /// <param name="request">What is asked for.</param>
-    /// <param name="patience">At most.</param>
-    /// <param name="waiting">Told once, if it waits.</param>
-    /// <param name="cancellation">Nothing is changed.</param>
     public async Task<RestorePlan> PlanSoonAsync(RestoreRequest request, TimeSpan patience, Action<string>? waiting, CancellationToken cancellation)
     {
         var told = false;
@@ -62,15 +60,14 @@ public sealed class RestorePlanning(IObjectStore store, ArchiveCatalog catalog, 
         }
     }
 
-    /// <param name="request">What is asked for.</param>
-    /// <param name="exact">False: what the small objects do not tell is left out.</param>
-    /// <param name="cancellation">Nothing is changed.</param>
+    /// <param name="exact">If false, uses only metadata and omits details that would require reading records.</param>
     public async Task<RestorePlan> PlanAsync(RestoreRequest request, bool exact, CancellationToken cancellation)
     {
         if (!request.IsLatest)
             return await PlanOnceAsync(request, exact, cancellation).ConfigureAwait(false);
 
-        // An archive that is in use grows and merges while it is listed, so what seems to be lacking may only be newer than the listing. What was known before a listing has to be in it.
+        // A live archive grows and merges during a listing, so records that seem missing may just be newer than the listing. Only records
+        // known before a listing must appear in it.
         Dictionary<int, Lsn> ends;
         lock (_gate)
             ends = _catalog.KnownEnds();
@@ -145,14 +142,14 @@ public sealed class RestorePlanning(IObjectStore store, ArchiveCatalog catalog, 
             }
             catch (ArchiveException error)
             {
-                // Without that object there is another way, or none.
+                // Plan again without that object.
                 if (!await LearnAsync(error, cancellation).ConfigureAwait(false))
                     throw;
             }
         }
     }
 
-    /// <summary>For one shard whose last record is known; throws <see cref="RestoreRefusedException"/> if nothing leads there.</summary>
+    /// <summary>Plans one shard up to a known record. Throws <see cref="RestoreRefusedException"/> if no chain reaches it.</summary>
     public ShardRestorePlan PlanShard(int shard, Lsn through)
     {
         ShardChains chains;
@@ -162,7 +159,10 @@ public sealed class RestorePlanning(IObjectStore store, ArchiveCatalog catalog, 
         return plan.IsPossible ? plan.Shards[0] : throw new RestoreRefusedException(plan.Problems, Damage);
     }
 
-    /// <summary>All that is archived of a shard of which some records are there already: goes on with them if that leads as far as anything. Null if nothing can be restored.</summary>
+    /// <summary>
+    /// Plans the rest of a partly restored shard. Continues from its existing records if that reaches as far as any chain. Returns null if
+    /// nothing can be restored.
+    /// </summary>
     public ShardRestorePlan? PlanOn(int shard, Lsn last)
     {
         ShardChains chains;
@@ -175,8 +175,8 @@ public sealed class RestorePlanning(IObjectStore store, ArchiveCatalog catalog, 
     }
 
     /// <summary>
-    /// Notes what an error tells of an object; the next plan does without it. An archive that is in use merges its objects: what is missing is looked for in a new listing first.
-    /// False if trying again would not help.
+    /// Excludes the object named in an error from later plans. A missing object first triggers a new listing, because a live archive merges
+    /// objects. Returns false if a retry would not help.
     /// </summary>
     public async Task<bool> LearnAsync(ArchiveException error, CancellationToken cancellation)
     {
@@ -201,7 +201,8 @@ public sealed class RestorePlanning(IObjectStore store, ArchiveCatalog catalog, 
             if (Find(error.Name) is not { } value)
                 return false;
 
-            // Another shard may have met it first, with a plan as old as this one's. No plan from now on uses it, so each error of it ends a plan that did.
+            // Another shard may have reported it first. No new plan uses the object, so each such error ends an old plan and the retries
+            // are finite.
             if (_reported.ContainsKey(value.Name))
                 return true;
             var finding = new ArchiveFinding(ArchiveFindingKind.Changed, error.Name, error.Reason);
@@ -244,14 +245,14 @@ public sealed class RestorePlanning(IObjectStore store, ArchiveCatalog catalog, 
         if (request.OnlyShard || shards.Find(item => item.Shard == request.Shard) is not { } shard)
             return RestoreTarget.OnlyRecord(request.Shard, record);
 
-        // Out of range: the planner says it best.
+        // Out of range. The planner gives the best error message.
         if (await _resolver.TimeOfAsync(shard, record, cancellation).ConfigureAwait(false) is not { } stamp)
             return RestoreTarget.OnlyRecord(request.Shard, record);
         var (earliest, latest) = request.IfUncertain == IfUncertain.Stamped ? (stamp, stamp) : shard.Times.Of(record, stamp);
         return RestoreTarget.AtRecord(request.Shard, record, earliest) with { TimeMax = latest };
     }
 
-    /// <summary>By the store's clock or by this machine's. Either can only make a restore refuse, never change what it restores.</summary>
+    /// <summary>Uses the store's clock or the local one. Either can only cause a rejection, never change what is restored.</summary>
     private bool IsAhead(ChainStep step)
     {
         var now = (retries.Time.GetUtcNow() - DateTimeOffset.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond;

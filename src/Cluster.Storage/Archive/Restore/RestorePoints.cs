@@ -5,13 +5,12 @@ using Cluster.Storage.Archive.Verify;
 
 namespace Cluster.Storage.Archive.Restore;
 
-/// <summary>To which states an archive leads, by its small objects alone.</summary>
-/// <param name="Root">Which archive.</param>
-/// <param name="ShardCount">Data shards of the cluster; null if no object says so.</param>
-/// <param name="Possible">Moments that all shards can be restored to; holes between are told by the shards.</param>
-/// <param name="Shards">By number, the meta shard first.</param>
-/// <param name="Snapshots">By time.</param>
-/// <param name="StoredBytes">Of all objects.</param>
+/// <summary>The states that an archive can restore, according to its metadata alone.</summary>
+/// <param name="ShardCount">The number of data shards; null if no object records it.</param>
+/// <param name="Possible">The period to which all shards can be restored. The shards list any holes inside it.</param>
+/// <param name="Shards">Sorted by number, the meta shard first.</param>
+/// <param name="Snapshots">Sorted by time.</param>
+/// <param name="StoredBytes">The size of all objects.</param>
 public sealed record RestorePoints(
     ArchiveRoot Root, int? ShardCount, RestoreRange? Possible, IReadOnlyList<ShardChains> Shards, IReadOnlyList<ArchiveObject> Snapshots, long StoredBytes)
 {

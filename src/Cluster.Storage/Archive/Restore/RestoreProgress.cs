@@ -27,7 +27,7 @@ internal sealed class RestoreProgress(Action<long, long>? tell)
     {
         lock (_gate)
         {
-            // A way that was taken instead of another was not expected.
+            // An object from a fallback chain is not in the total yet.
             Expect(value);
             if (!_used.Add(value.Name))
                 return;

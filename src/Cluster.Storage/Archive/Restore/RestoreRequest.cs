@@ -3,19 +3,19 @@ using Cluster.Storage.Archive.Layout;
 
 namespace Cluster.Storage.Archive.Restore;
 
-/// <summary>What somebody asks for; a record's moment is still to be looked up (<see cref="RestorePlanning"/>).</summary>
+/// <summary>The user's restore target, before <see cref="RestorePlanning"/> has looked up a record's time.</summary>
 public sealed record RestoreRequest
 {
     private RestoreRequest()
     {
     }
 
-    /// <summary>All shards as they were then, µs since 1970.</summary>
+    /// <summary>Restores all shards to this time, in µs since 1970.</summary>
     public long? Time { get; private init; }
 
     public int Shard { get; private init; }
 
-    /// <summary>Null: no record is named.</summary>
+    /// <summary>The target record, or null.</summary>
     public Lsn? Record { get; private init; }
 
     /// <summary>Other shards stay empty, instead of being restored to the record's moment.</summary>
@@ -23,7 +23,6 @@ public sealed record RestoreRequest
 
     public IfUncertain IfUncertain { get; init; }
 
-    /// <summary>Everything that is archived is asked for.</summary>
     public bool IsLatest => Record is null && Time is null;
 
     /// <summary>Everything that is archived.</summary>

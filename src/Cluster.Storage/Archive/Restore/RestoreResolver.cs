@@ -7,12 +7,12 @@ using Cluster.Storage.Archive.Verify;
 namespace Cluster.Storage.Archive.Restore;
 
 /// <summary>
-/// Reads records for what side objects cannot tell: which record a moment is, which moment a record is, and whether records of
-/// uncertain time change any key.
+/// Reads records to answer what side objects cannot: the record at a time, the time of a record, and whether records of uncertain time
+/// change any key.
 /// </summary>
 public sealed class RestoreResolver(IObjectStore store, ArchiveRoot root, IReadOnlyList<AgeIdentity> identities, RetryPolicy retries)
 {
-    /// <summary>The plan with the last record of every shard and its stamp, or with the problems of an uncertain moment.</summary>
+    /// <summary>Adds each shard's last record and timestamp to the plan, or the problems caused by an uncertain time.</summary>
     public async Task<RestorePlan> ResolveAsync(RestorePlan plan, CancellationToken cancellation = default)
     {
         var shards = new List<ShardRestorePlan>(plan.Shards.Count);
@@ -142,7 +142,7 @@ public sealed class RestoreResolver(IObjectStore store, ArchiveRoot root, IReadO
             await ReadAsync(step, after, through, visit, token).ConfigureAwait(false);
     }
 
-    /// <summary>A transfer that is repeated shows records again.</summary>
+    /// <summary>A retried transfer visits records again.</summary>
     private Task ReadAsync(ChainStep step, Lsn after, Lsn through, ArchivedRecordVisitor visit, CancellationToken cancellation)
     {
         (after, through) = (Lsn.Max(after, step.After), Lsn.Min(through, step.Through));

@@ -4,16 +4,17 @@ using Cluster.Storage.Archive.Verify;
 namespace Cluster.Storage.Archive.Restore;
 
 /// <summary>
-/// What a restore of everything that is archived would lack. A chain whose last object is lost looks whole by itself: only what else tells of its records shows that there were more. Any
-/// other target names a moment or a record, and is out of range if the chain does not lead there (P3).
+/// Finds the records that a restore of the latest state would lack. A chain that has lost its last object looks complete, so only other
+/// references to those records reveal the loss. Explicit targets need no such check: they are out of range if the chain does not reach them
+/// (P3).
 /// </summary>
 internal static class RestoreShortfall
 {
     public const string UnknownShards = "no cluster-*.info object says how many shards the cluster has, so a whole shard may be missing";
 
-    /// <param name="plan">For everything.</param>
+    /// <param name="plan">A plan for the latest state.</param>
     /// <param name="ends">Last records that were archived before the catalog of the plan was read.</param>
-    /// <param name="findings">Of that catalog.</param>
+    /// <param name="findings">That catalog's findings.</param>
     public static List<ArchiveFinding> Find(RestorePlan plan, IReadOnlyDictionary<int, Lsn> ends, IReadOnlyList<ArchiveFinding> findings)
     {
         var lacking = new List<ArchiveFinding>();
@@ -26,7 +27,7 @@ internal static class RestoreShortfall
             }
         }
 
-        // Whatever is damaged may be why. What an object that cannot be read has told of, nobody knows: it may have been the newest.
+        // Any damage may be the cause. An unreadable object has an unknown range and may have been the newest.
         var isShort = lacking.Count > 0;
         foreach (var finding in findings)
         {

@@ -9,7 +9,7 @@ public sealed record RestoreTarget
     {
     }
 
-    /// <summary>µs since 1970: every record up to this moment, in all shards; null if a time is not what is asked for.</summary>
+    /// <summary>Restores every record up to this time (µs since 1970) in all shards. Null for other targets.</summary>
     public long? Time { get; private init; }
 
     /// <summary>If the moment itself is uncertain, its upper bound; <see cref="Time"/> is then the lower one.</summary>
@@ -23,18 +23,18 @@ public sealed record RestoreTarget
     /// <summary>Whether a clock outside the cluster shows that the range's stamps lay in the future.</summary>
     public Func<ChainStep, bool> IsAhead { get; init; } = static _ => false;
 
-    /// <summary>Shards whose last record is given; goes before <see cref="Time"/>.</summary>
+    /// <summary>Explicit last records by shard. Takes precedence over <see cref="Time"/>.</summary>
     public IReadOnlyDictionary<int, Lsn> Records { get; private init; } = new Dictionary<int, Lsn>();
 
     /// <summary>Other shards are left out.</summary>
     public bool OnlyRecords { get; private init; }
 
-    /// <summary>Everything that is archived, of each shard by itself.</summary>
+    /// <summary>Each shard to the end of its own archive.</summary>
     public static RestoreTarget Latest { get; } = new();
 
     public static RestoreTarget AtTime(long microseconds) => new() { Time = microseconds };
 
-    /// <summary>That shard to that record, the others to its moment; whoever asks has read the record's timestamp.</summary>
+    /// <summary>One shard to a record, and the others to that record's timestamp, which the caller supplies.</summary>
     public static RestoreTarget AtRecord(int shard, Lsn lsn, long microseconds) =>
         new() { Time = microseconds, Records = new Dictionary<int, Lsn> { [shard] = lsn } };
 

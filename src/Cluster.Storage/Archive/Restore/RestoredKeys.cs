@@ -3,24 +3,19 @@ using Cluster.Storage.Log;
 
 namespace Cluster.Storage.Archive.Restore;
 
-/// <summary>Sees a key of a restored shard. The bytes are valid during the call.</summary>
-/// <param name="key">Its name.</param>
-/// <param name="value">Its value.</param>
-/// <param name="timeToLive">What it had left at the restored moment, µs; 0 if it never expires.</param>
+/// <summary>Receives a key of a restored shard. The spans are valid only during the call.</summary>
+/// <param name="timeToLive">The time remaining at the restore time, in µs; 0 if the key never expires.</param>
 public delegate void RestoredKeyVisitor(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long timeToLive);
 
-/// <summary>Reads keys out of a folder that was restored and on which no node runs, to bring some of them back elsewhere.</summary>
+/// <summary>Reads keys from a restored folder on which no node is running, so that they can be copied elsewhere.</summary>
 public static class RestoredKeys
 {
     private const int KeysPerRound = 1024;
 
-    /// <param name="environment">Of the process.</param>
-    /// <param name="folder">Of the shard.</param>
-    /// <param name="shard">As it was restored. Keys that had expired at its moment are left out.</param>
-    /// <param name="cluster">Whose it is since the restore.</param>
-    /// <param name="wants">Decides by the name, before the value is read.</param>
-    /// <param name="visitor">Gets each that is wanted.</param>
-    /// <param name="cancellation">Ends it between two keys.</param>
+    /// <param name="folder">The shard's folder.</param>
+    /// <param name="shard">Keys that had expired at its restore time are skipped.</param>
+    /// <param name="cluster">The cluster id assigned by the restore.</param>
+    /// <param name="wants">Filters by key, before the value is read.</param>
     public static void Read(StorageEnvironment environment, string folder, RestoredShard shard, Guid cluster,
         Func<ReadOnlyMemory<byte>, bool> wants, RestoredKeyVisitor visitor, CancellationToken cancellation)
     {

@@ -4,14 +4,14 @@ using Cluster.Storage.Log;
 namespace Cluster.Storage.Archive.Restore;
 
 /// <summary>
-/// The store of a shard that is filled with records from an archive, as that of a replica is with those of its leader: what is appended is checked against the log's end, and all of it is
-/// committed. Whatever a crash leaves opens again with a prefix of the records, and is gone on with from there. One user at a time, who may block.
+/// A shard store that is filled from an archive, as a follower is from its leader. Each append is checked against the end of the log, and
+/// all records are committed. After a crash it reopens with a prefix of the records and resumes. One caller at a time. Blocks.
 /// </summary>
 internal sealed class RestoringShard : ILogListener, IDisposable
 {
     private const int ChunkBytes = 1 << 20;
 
-    /// <summary>Nobody reads behind the writer.</summary>
+    /// <summary>Small, because nothing reads the records back.</summary>
     private const long BufferBytes = 1 << 20;
 
     private readonly ManualResetEventSlim _news = new();
@@ -27,16 +27,14 @@ internal sealed class RestoringShard : ILogListener, IDisposable
 
     public ShardStore Store => _store!;
 
-    /// <summary>The newest record, appended or gathered.</summary>
+    /// <summary>The newest record, appended or buffered.</summary>
     public Lsn Last { get; private set; }
 
-    /// <summary>Opens what is there, or creates an empty shard. Blocks.</summary>
-    /// <param name="folder">Of the shard.</param>
+    /// <summary>Opens the shard, or creates an empty one. Blocks.</summary>
     /// <param name="shard">-1 is the meta shard.</param>
-    /// <param name="cluster">The new one.</param>
-    /// <param name="environment">Of the process.</param>
-    /// <param name="isLasting">The store stays open for long: garbage is collected, and hints are written for the next opening.</param>
-    /// <param name="cancellation">Ends waiting for the disk.</param>
+    /// <param name="cluster">The new cluster's id.</param>
+    /// <param name="isLasting">Enables garbage collection and hints, for a store that stays open for a long time.</param>
+    /// <param name="cancellation">Cancels waits for the disk.</param>
     public static RestoringShard Open(string folder, int shard, Guid cluster, StorageEnvironment environment, bool isLasting, CancellationToken cancellation)
     {
         var result = new RestoringShard(cancellation);
@@ -74,8 +72,8 @@ internal sealed class RestoringShard : ILogListener, IDisposable
         Last = record.Lsn;
     }
 
-    /// <summary>Appends what was gathered. Waits while the disk does not keep pace.</summary>
-    /// <exception cref="StorageFailedException">The disk is full or fails: what is there stays, and can be gone on with.</exception>
+    /// <summary>Appends the buffered records. Waits while the disk cannot keep up.</summary>
+    /// <exception cref="StorageFailedException">The disk is full or failing. The restore can resume from the existing records.</exception>
     public void Append()
     {
         if (_length == 0)
@@ -92,7 +90,7 @@ internal sealed class RestoringShard : ILogListener, IDisposable
         Commit();
     }
 
-    /// <summary>Everything that was appended is committed: it was, where it comes from.</summary>
+    /// <summary>Commits all appended records, since they were committed in the source cluster.</summary>
     public void Commit()
     {
         Store.AdvanceCommit(Store.LastLsn);
@@ -122,7 +120,7 @@ internal sealed class RestoringShard : ILogListener, IDisposable
             throw cause as StorageException ?? new StorageFailedException(StorageFailure.Io, "close", $"shard {Store.Log.Shard}", inner: cause);
     }
 
-    /// <summary>What was gathered is dropped, what was appended may become durable. When it returns nobody writes to the folder any more.</summary>
+    /// <summary>Drops buffered records; appended ones may become durable. Nothing writes to the folder after this returns.</summary>
     public void Dispose() => End();
 
     private Exception? End()
@@ -164,7 +162,7 @@ internal sealed class RestoringShard : ILogListener, IDisposable
 
     void ILogListener.WorkForOwner() => _hasWork = true;
 
-    /// <summary>Until the next attempt to append is worth it. Throws if it never will be.</summary>
+    /// <summary>Waits until an append is worth retrying. Throws if the rejection is permanent.</summary>
     public void Wait(AppendRefusal refusal)
     {
         if (_failure is { } failure)

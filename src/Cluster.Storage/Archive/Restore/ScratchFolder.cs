@@ -28,7 +28,7 @@ public sealed partial class ScratchFolder : IDisposable
         _root = root;
         ArchiveFileModes.CreatePrivateFolder(root);
 
-        // The file gets its name when it is locked, so no other process takes the folder for abandoned.
+        // Rename the file only after locking it, so that no other process treats the folder as abandoned.
         var path = Path.Combine(root, LockName);
         _lock = ArchiveFileModes.OpenPrivate(path + ".new", FileMode.CreateNew);
         File.Move(path + ".new", path);

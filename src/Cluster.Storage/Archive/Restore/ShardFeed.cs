@@ -8,13 +8,11 @@ using Cluster.Storage.Log;
 namespace Cluster.Storage.Archive.Restore;
 
 /// <summary>
-/// Brings one shard's folder along a chain to a record, from wherever it is: nowhere, or at any record of the chain.
-///
+/// Advances one shard folder along a chain to a target record, starting empty or at any record of the chain. One caller at a time.
 /// Invariants:
-/// F1. A record is appended only behind one whose digest is what the object says it was there: what is in the folder and what comes are one history.
-/// F2. What turns out not to be what the archive said leaves nothing behind: the folder is deleted, and the shard begins anew on another way.
-/// F3. What a crash leaves is a prefix of the chain. A shard that a snapshot replaces stays until the snapshot is durable.
-/// One caller at a time.
+/// F1 A record is appended only if the shard's digest matches the object's digest at that point, so both have the same history.
+/// F2 If applied data turns out not to match the archive's metadata, the folder is deleted and the shard restarts on another chain.
+/// F3 A crash leaves a prefix of the chain. A shard that a snapshot replaces is kept until the snapshot is durable.
 /// </summary>
 internal sealed class ShardFeed(StorageEnvironment environment, IReadOnlyList<AgeIdentity> identities, string folder, int shard, Guid cluster, bool isLasting) : IDisposable
 {
@@ -23,7 +21,7 @@ internal sealed class ShardFeed(StorageEnvironment environment, IReadOnlyList<Ag
 
     public int Shard => shard;
 
-    /// <summary>The newest record that is here; none if nothing is.</summary>
+    /// <summary>The newest restored record, or None.</summary>
     public Lsn Last => _open?.Last ?? Lsn.None;
 
     /// <summary>Opens what an earlier run has left. Blocks.</summary>
@@ -36,15 +34,14 @@ internal sealed class ShardFeed(StorageEnvironment environment, IReadOnlyList<Ag
             _open = RestoringShard.Open(folder, shard, cluster, environment, isLasting, cancellation);
     }
 
-    /// <summary>For what a new cluster needs to append.</summary>
+    /// <summary>Opens the shard, so that the new cluster's setup records can be appended.</summary>
     public RestoringShard Opened(CancellationToken cancellation) => _open ??= RestoringShard.Open(folder, shard, cluster, environment, isLasting, cancellation);
 
-    /// <param name="copies">Where its files come from.</param>
-    /// <param name="plan">Its chain leads to <paramref name="through"/>.</param>
-    /// <param name="through">The last record that is wanted.</param>
-    /// <param name="done">Told of each object that was used, or was not needed any more.</param>
-    /// <param name="cancellation">What was appended stays.</param>
-    /// <exception cref="ArchiveException">An object is missing or damaged; it is named. Another plan without it may be run at once.</exception>
+    /// <param name="plan">Its chain must reach <paramref name="through"/>.</param>
+    /// <param name="through">The last record to restore.</param>
+    /// <param name="done">Called for each object that was applied or is no longer needed.</param>
+    /// <param name="cancellation">Cancelling keeps the appended records.</param>
+    /// <exception cref="ArchiveException">The named object is missing or damaged. A plan without it can be run immediately.</exception>
     public async Task RunAsync(LocalCopies copies, ShardRestorePlan plan, Lsn through, Action<ArchiveObject> done, CancellationToken cancellation)
     {
         OpenExisting(cancellation);
@@ -84,7 +81,7 @@ internal sealed class ShardFeed(StorageEnvironment environment, IReadOnlyList<Ag
         open?.Close();
     }
 
-    /// <summary>Without an orderly end; what is there opens again.</summary>
+    /// <summary>Stops without a clean close. The shard can be reopened.</summary>
     public void Dispose()
     {
         _open?.Dispose();
@@ -93,7 +90,7 @@ internal sealed class ShardFeed(StorageEnvironment environment, IReadOnlyList<Ag
 
     private async Task RunAsync(LocalCopies copies, RestoringShard open, ChainStep step, Lsn through, CancellationToken cancellation)
     {
-        // Whatever is wrong with the file is known before this returns: nothing was appended then.
+        // This verifies the file, so damage is found before anything is appended.
         using var copy = await copies.TakeAsync(step.Object.Files[0], cancellation).ConfigureAwait(false);
         var before = open.Last;
         try
@@ -116,14 +113,14 @@ internal sealed class ShardFeed(StorageEnvironment environment, IReadOnlyList<Ag
         }
     }
 
-    /// <summary>F2.</summary>
+    /// <summary>Deletes the shard (F2).</summary>
     private void Discard()
     {
         Dispose();
         _replacement.Discard();
     }
 
-    /// <summary>F3.</summary>
+    /// <summary>Replaces the shard with a snapshot (F3).</summary>
     private void Replace(LocalCopies copies, ArchiveObject snapshot, CancellationToken cancellation)
     {
         new SnapshotUnpacking(environment, _replacement.Staging, cluster).Run(copies, snapshot, identities, cancellation);
@@ -131,7 +128,7 @@ internal sealed class ShardFeed(StorageEnvironment environment, IReadOnlyList<Ag
         _replacement.Commit();
     }
 
-    /// <summary>F1: follows the object's digest up to the record that is the shard's last.</summary>
+    /// <summary>Computes the object's digest up to the shard's last record and compares the two (F1).</summary>
     private sealed class Joint(RestoringShard open, ChainStep step, Lsn through)
     {
         private readonly Lsn _last = open.Last;

@@ -3,7 +3,9 @@ using Cluster.Storage.Archive.Layout;
 
 namespace Cluster.Storage.Archive.Restore;
 
-/// <summary>The parts of an archived snapshot as the one stream that they were cut from. The next part comes while one is read. Blocks its reader, who gets the errors of what it decodes.</summary>
+/// <summary>
+/// Concatenates the decoded parts of an archived snapshot, prefetching the next part. Reads block and throw the decoders' errors.
+/// </summary>
 internal sealed class SnapshotParts(LocalCopies copies, ArchiveObject value, IReadOnlyList<AgeIdentity> identities, CancellationToken cancellation) : ForwardStream
 {
     private int _next;

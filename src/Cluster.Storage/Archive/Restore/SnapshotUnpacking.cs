@@ -11,9 +11,8 @@ using Cluster.Storage.State;
 namespace Cluster.Storage.Archive.Restore;
 
 /// <summary>
-/// Makes a shard's folder of an archived snapshot, for another cluster: the files' headers and the manifest name the new one, every other
-/// byte is the old.
-/// The folder is durable when it returns; <see cref="ShardReplacement"/> puts it in place. Blocks.
+/// Unpacks an archived snapshot into a durable shard folder for a new cluster. Only the file headers and the manifest change, to name that
+/// cluster. <see cref="ShardReplacement"/> then installs the folder. Blocks.
 /// </summary>
 internal sealed class SnapshotUnpacking(StorageEnvironment environment, string folder, Guid cluster)
 {
@@ -23,7 +22,7 @@ internal sealed class SnapshotUnpacking(StorageEnvironment environment, string f
     private readonly string _folder = folder;
     private readonly byte[] _buffer = new byte[CopyBytes];
 
-    /// <exception cref="ArchiveException">The content is not what it was said to be.</exception>
+    /// <exception cref="ArchiveException">The content does not match its metadata.</exception>
     public void Run(LocalCopies copies, ArchiveObject value, IReadOnlyList<AgeIdentity> identities, CancellationToken cancellation)
     {
         _files.DeleteFolder(_folder);
@@ -80,7 +79,7 @@ internal sealed class SnapshotUnpacking(StorageEnvironment environment, string f
         var bytes = new byte[file.Length];
         Fill(content, bytes, value);
 
-        // Read back from the disk by whoever knows how; replaced by the new cluster's at the end.
+        // Write it out so that the normal reader can parse it. The new cluster's manifest replaces it at the end.
         using (var target = _files.Open(Path.Combine(_folder, file.Name), FileOpening.Create))
             target.Write(0, bytes);
         return ShardManifestFile.Read(_files, _folder)!;
@@ -96,7 +95,7 @@ internal sealed class SnapshotUnpacking(StorageEnvironment environment, string f
         return header;
     }
 
-    /// <summary>Returns the checksum of the new file; that of the old one is compared on the way.</summary>
+    /// <summary>Verifies the original checksum while copying, and returns the new file's checksum.</summary>
     private uint CopyData(Stream content, SnapshotFile file, ArchiveObject value, uint checksum)
     {
         var header = new byte[DataFileHeader.Bytes];

@@ -2,7 +2,7 @@ using System.Runtime.InteropServices;
 
 namespace Cluster.Storage.Archive.Stores;
 
-/// <summary>The one call that gives a file a second name only if that name is free.</summary>
+/// <summary>Creates a hard link, which fails atomically if the name exists.</summary>
 internal static partial class FolderLink
 {
     public const int EEXIST = 17;

@@ -2,10 +2,10 @@ using System.Buffers;
 
 namespace Cluster.Storage.Archive.Stores;
 
-/// <summary>An answer's body whose reads throw <see cref="TimeoutException"/> when nothing comes. Blocking reads do so too.</summary>
+/// <summary>A response body whose reads, synchronous or not, throw <see cref="TimeoutException"/> when no data arrives.</summary>
 /// <param name="inner">Disposed with this stream.</param>
-/// <param name="policy">Has the limit.</param>
-/// <param name="cancellation">Ends every read.</param>
+/// <param name="policy">Provides the timeout.</param>
+/// <param name="cancellation">Cancels every read.</param>
 internal sealed class IdleLimitStream(Stream inner, RetryPolicy policy, CancellationToken cancellation) : ForwardStream
 {
     public override bool CanRead => true;

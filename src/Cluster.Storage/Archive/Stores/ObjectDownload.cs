@@ -1,15 +1,13 @@
 namespace Cluster.Storage.Archive.Stores;
 
-/// <summary>An object on its way here. Disposing it ends the transfer.</summary>
+/// <summary>A download in progress. Disposing it ends the transfer.</summary>
 public sealed class ObjectDownload : IAsyncDisposable
 {
     private readonly IDisposable? _owner;
 
-    /// <param name="name">Of the object.</param>
-    /// <param name="content">From the offset that was asked for; ends with the object.</param>
-    /// <param name="length">Of what is to come.</param>
-    /// <param name="tag">Of the object.</param>
-    /// <param name="owner">Goes with the stream.</param>
+    /// <param name="content">The object from the requested offset to its end.</param>
+    /// <param name="length">The number of bytes expected.</param>
+    /// <param name="owner">Disposed with the stream.</param>
     public ObjectDownload(string name, Stream content, long length, string? tag, IDisposable? owner = null)
     {
         Content = new ExactStream(name, content, length);
@@ -32,7 +30,9 @@ public sealed class ObjectDownload : IAsyncDisposable
     }
 }
 
-/// <summary>Holds a download to its length (O4): an early end and a broken connection are errors that may pass, more bytes than announced never reach the reader.</summary>
+/// <summary>
+/// Enforces a download's length (O4). An early end or a broken connection is a transient error. Excess bytes never reach the reader.
+/// </summary>
 internal sealed class ExactStream(string name, Stream inner, long length) : ForwardStream
 {
     private long _left = length;

@@ -1,14 +1,15 @@
 namespace Cluster.Storage.Archive.Stores;
 
 /// <summary>
-/// Names of objects: parts of letters, digits and <c>. _ - = + @</c>, joined by slashes. No part begins with a dot: so no name leads out of a folder, and what
-/// a store keeps for itself is no object. Two names never differ only by case in what we write, for some file systems cannot tell them apart.
+/// An object name is a slash-separated list of parts made of letters, digits and <c>. _ - = + @</c>. No part starts with a dot, which
+/// prevents path traversal and hides the store's own files. The archive never writes names that differ only in case, because some file
+/// systems ignore case.
 /// </summary>
 public static class ObjectName
 {
     public const int CharsMax = 900;
 
-    /// <summary>What file systems allow, less what a temporary name adds.</summary>
+    /// <summary>The file system limit, minus the suffix of a temporary name.</summary>
     public const int PartCharsMax = 200;
 
     public static bool IsValid(ReadOnlySpan<char> name)
@@ -37,7 +38,7 @@ public static class ObjectName
             throw new ObjectStoreException(ObjectStoreProblem.Invalid, operation, $"'{name}'", "this is no name of an object");
     }
 
-    /// <summary>A prefix may end anywhere within a name; empty is all.</summary>
+    /// <summary>A prefix may end anywhere within a name. An empty prefix matches everything.</summary>
     internal static void CheckPrefix(string prefix)
     {
         if (prefix.Length > 0 && !IsValid(prefix.EndsWith('/') ? prefix.AsSpan(0, prefix.Length - 1) : prefix))

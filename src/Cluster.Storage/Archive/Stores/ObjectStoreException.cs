@@ -2,7 +2,7 @@ namespace Cluster.Storage.Archive.Stores;
 
 public enum ObjectStoreProblem
 {
-    /// <summary>Time-out, refused or broken connection, a server's own error: trying again may help.</summary>
+    /// <summary>A timeout, connection failure or server error. A retry may help.</summary>
     Unavailable,
 
     NotFound,
@@ -10,23 +10,23 @@ public enum ObjectStoreProblem
     /// <summary>Unknown or wrong credentials, or not allowed to do this.</summary>
     Denied,
 
-    /// <summary>This machine's clock or the server's is wrong: requests are not taken.</summary>
+    /// <summary>Requests are rejected because the local clock or the server's clock is wrong.</summary>
     Clock,
 
     /// <summary>The disk, the quota or the bucket is full.</summary>
     Full,
 
-    /// <summary>What arrived, here or there, is not what was sent.</summary>
+    /// <summary>The data was corrupted in transit, in either direction.</summary>
     Mismatch,
 
-    /// <summary>The store lacks a protection that this needs.</summary>
+    /// <summary>The store lacks a required guarantee.</summary>
     Unsupported,
 
-    /// <summary>A name, a bucket, a folder or a setting that cannot be.</summary>
+    /// <summary>A name, bucket, folder or setting is invalid.</summary>
     Invalid,
 }
 
-/// <summary>An object store did not do what it was asked. The message names the operation and the object, never a secret.</summary>
+/// <summary>An object store operation failed. The message names the operation and the object, never a secret.</summary>
 public sealed class ObjectStoreException(ObjectStoreProblem problem, string operation, string name, string reason, Exception? inner = null)
     : StorageException($"{operation} {name}: {reason}", inner)
 {
@@ -36,6 +36,9 @@ public sealed class ObjectStoreException(ObjectStoreProblem problem, string oper
 
     public string Name { get; } = name;
 
-    /// <summary>Worth trying again at once or a little later. A full store, wrong credentials or a wrong clock last longer: whoever archives comes back to them by himself, with patience.</summary>
+    /// <summary>
+    /// Whether a prompt retry may help. A full store, wrong credentials or a wrong clock last longer; the archiver retries those on its own
+    /// schedule.
+    /// </summary>
     public bool MayPass => Problem is ObjectStoreProblem.Unavailable or ObjectStoreProblem.Mismatch;
 }

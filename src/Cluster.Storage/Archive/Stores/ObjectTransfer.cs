@@ -3,7 +3,7 @@ using System.Security.Cryptography;
 
 namespace Cluster.Storage.Archive.Stores;
 
-/// <summary>Whole objects brought here. A transfer that breaks off goes on where it was, as long as the object is still the same one.</summary>
+/// <summary>Downloads whole objects. An interrupted transfer resumes where it stopped, provided that the object has not changed.</summary>
 public static class ObjectTransfer
 {
     private const int CopyBytes = 128 << 10;
@@ -23,7 +23,9 @@ public static class ObjectTransfer
         return hash.GetHashAndReset();
     }
 
-    /// <summary>Copies the object to <paramref name="target"/> and feeds it to <paramref name="hash"/>, each if given. Returns its length.</summary>
+    /// <summary>
+    /// Copies the object to <paramref name="target"/> and feeds it to <paramref name="hash"/>, each if given. Returns its length.
+    /// </summary>
     public static async Task<long> CopyAsync(
         IObjectStore store,
         string name,
@@ -65,7 +67,7 @@ public static class ObjectTransfer
                 }
                 catch (ObjectStoreException error) when (error.MayPass && (attempt < policy.Attempts || copied > before))
                 {
-                    // Whatever came nearer to the end is no failed attempt.
+                    // An attempt that made progress does not count as failed.
                     if (copied > before)
                         attempt = 1;
                     await Task.Delay(policy.DelayAfter(attempt), policy.Time, cancellation).ConfigureAwait(false);

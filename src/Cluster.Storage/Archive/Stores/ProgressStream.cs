@@ -1,6 +1,6 @@
 namespace Cluster.Storage.Archive.Stores;
 
-/// <summary>A request's body that reports each piece as the connection takes it. The source stays open.</summary>
+/// <summary>A request body that reports progress as the connection consumes it. Leaves the source open.</summary>
 internal sealed class ProgressStream(Stream source, Action<int> taken) : ForwardStream
 {
     private const int PieceBytes = 32 << 10;

@@ -1,22 +1,22 @@
 namespace Cluster.Storage.Archive.Stores;
 
-/// <summary>How often and how fast what may pass is tried again.</summary>
+/// <summary>Retry counts, delays and timeouts for transient errors.</summary>
 public sealed record RetryPolicy
 {
     public int Attempts { get; init; } = 5;
 
-    /// <summary>Before the second attempt; doubles with each.</summary>
+    /// <summary>The delay before the first retry. Doubles with each further retry.</summary>
     public TimeSpan Delay { get; init; } = TimeSpan.FromMilliseconds(200);
 
     public TimeSpan DelayMax { get; init; } = TimeSpan.FromSeconds(5);
 
-    /// <summary>At least so long after a server has asked for a lower rate. Some allow one write a second to a name.</summary>
+    /// <summary>The minimum delay after a server asks to slow down. Some servers allow one write per second to a name.</summary>
     public TimeSpan BusyDelay { get; init; } = TimeSpan.FromSeconds(1.05);
 
-    /// <summary>An attempt is given up when nothing moves for so long.</summary>
+    /// <summary>An attempt is aborted after this long without progress.</summary>
     public TimeSpan AttemptTimeout { get; init; } = TimeSpan.FromSeconds(60);
 
-    /// <summary>Assumed where an upload's progress cannot be seen: a line of 50 kB/s that twelve uploads share.</summary>
+    /// <summary>The rate assumed when progress is not visible: a 50 kB/s link shared by twelve uploads.</summary>
     public long UploadBytesPerSecondMin { get; init; } = 4 << 10;
 
     public TimeProvider Time { get; init; } = TimeProvider.System;

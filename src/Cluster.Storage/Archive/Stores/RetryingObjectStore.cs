@@ -3,8 +3,8 @@ using System.Runtime.CompilerServices;
 namespace Cluster.Storage.Archive.Stores;
 
 /// <summary>
-/// Tries again what may pass. The one thing that makes this more than a loop: after an attempt whose outcome is unknown a conditional put may find
-/// its own object. It is then told from another's by its content: the same bytes under the name are success, whoever wrote them.
+/// Retries transient errors. After an attempt with an unknown outcome, a conditional put may conflict with its own object. The contents are
+/// then compared: identical bytes count as success, whichever process wrote them.
 /// </summary>
 public sealed class RetryingObjectStore(IObjectStore inner, RetryPolicy policy) : IObjectStore
 {
@@ -52,7 +52,7 @@ public sealed class RetryingObjectStore(IObjectStore inner, RetryPolicy policy) 
 
     public async IAsyncEnumerable<StoredObject> ListAsync(string prefix, [EnumeratorCancellation] CancellationToken cancellation = default)
     {
-        // A listing that broke off is begun anew: half of one is worse than none.
+        // Restart an interrupted listing, because a partial one would be misleading.
         var found = await RunAsync(
             "list",
             prefix,
@@ -110,7 +110,7 @@ public sealed class RetryingObjectStore(IObjectStore inner, RetryPolicy policy) 
             }
             catch (ObjectStoreException error) when (error.MayPass && attempt < policy.Attempts)
             {
-                // Again below.
+                // Retried below.
             }
             catch (OperationCanceledException error) when (!cancellation.IsCancellationRequested)
             {

@@ -3,7 +3,7 @@ using Amazon.S3;
 
 namespace Cluster.Storage.Archive.Stores;
 
-/// <summary>Sends requests to one server, and repeats those that it turns away as too early or as signed for another region.</summary>
+/// <summary>Sends requests to one server. Retries those that are throttled or signed for the wrong region.</summary>
 internal sealed class S3Connection : HttpClientFactory, IDisposable
 {
     private const int BusyAttempts = 5;
@@ -29,7 +29,7 @@ internal sealed class S3Connection : HttpClientFactory, IDisposable
 
     public UploadMeter Meter { get; }
 
-    /// <summary>Throws what the SDK throws. <paramref name="send"/> makes a new request for each attempt.</summary>
+    /// <summary><paramref name="send"/> must create a new request for each attempt. SDK exceptions propagate.</summary>
     public async Task<T> SendAsync<T>(Func<AmazonS3Client, Task<T>> send, CancellationToken cancellation)
     {
         for (var attempt = 1; ; attempt++)
@@ -86,7 +86,7 @@ internal sealed class S3Connection : HttpClientFactory, IDisposable
             MaxErrorRetry = 0,
             HttpClientFactory = this,
 
-            // Content-MD5 is the one checksum that all servers take. Some refuse the SDK's x-amz-checksum headers.
+            // Content-MD5 is the only checksum that all servers accept. Some reject the SDK's x-amz-checksum headers.
             RequestChecksumCalculation = RequestChecksumCalculation.WHEN_REQUIRED,
             ResponseChecksumValidation = ResponseChecksumValidation.WHEN_REQUIRED,
         };

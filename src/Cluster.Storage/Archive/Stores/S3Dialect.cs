@@ -1,9 +1,9 @@
 namespace Cluster.Storage.Archive.Stores;
 
-/// <summary>How a server differs from others, as <see cref="S3Probe"/> found it.</summary>
+/// <summary>The server quirks that <see cref="S3Probe"/> detected.</summary>
 /// <param name="ComparesTags">It ignores Content-MD5, but its entity tag is the MD5 of what arrived.</param>
-/// <param name="BareTags">If-Match holds only without the tag's quotes.</param>
-/// <param name="MatchesMissing">If-Match lets a put through when there is no object, so the store looks first.</param>
+/// <param name="BareTags">If-Match works only with an unquoted tag.</param>
+/// <param name="MatchesMissing">If-Match succeeds for a missing object, so the store checks for existence first.</param>
 internal readonly record struct S3Dialect(bool ComparesTags, bool BareTags, bool MatchesMissing)
 {
     public static bool TagIsMd5(string? tag, ReadOnlySpan<byte> md5) =>
@@ -11,7 +11,7 @@ internal readonly record struct S3Dialect(bool ComparesTags, bool BareTags, bool
 
     public string? IfMatch(PutCondition condition) => BareTags ? condition.Tag?.Trim('"') : condition.Tag;
 
-    /// <summary>Returns the tag of an upload's answer, or throws if the answer does not confirm the upload.</summary>
+    /// <summary>Returns the tag from an upload's response, or throws if the response does not confirm the upload.</summary>
     public string Confirm(string name, string? tag, ReadOnlySpan<byte> md5)
     {
         if (string.IsNullOrEmpty(tag))

@@ -3,14 +3,14 @@ using Amazon.S3;
 
 namespace Cluster.Storage.Archive.Stores;
 
-/// <summary>What a server's answer means to us.</summary>
+/// <summary>Classifies S3 errors.</summary>
 internal static class S3Errors
 {
     /// <summary>The condition of a put did not hold.</summary>
     public static bool IsRefusedCondition(Exception error) =>
         error is AmazonS3Exception { ErrorCode: "PreconditionFailed" } || StatusOf(error) == 412;
 
-    /// <summary>The request came too soon or collided with another one. That says nothing about its condition.</summary>
+    /// <summary>The request was throttled or conflicted with another. That says nothing about its precondition.</summary>
     public static bool IsBusy(Exception error) =>
         StatusOf(error) is 409 or 429 || error is AmazonS3Exception { ErrorCode: "SlowDown" or "SlowDownWrite" or "SlowDownRead" };
 
@@ -19,13 +19,13 @@ internal static class S3Errors
         ErrorCode: "AuthorizationHeaderMalformed" or "InvalidRegion" or "InvalidRegionName" or "IllegalLocationConstraintException",
     };
 
-    /// <summary>An upload in parts was completed, aborted or has expired. It has to begin again.</summary>
+    /// <summary>The multipart upload was completed, aborted or has expired, and must be restarted.</summary>
     public static bool IsUploadGone(Exception error) => error is AmazonS3Exception { ErrorCode: "NoSuchUpload" };
 
     public static bool IsNotFound(Exception error) =>
         StatusOf(error) == 404 && error is not AmazonS3Exception { ErrorCode: "NoSuchBucket" or "NoSuchUpload" };
 
-    /// <summary>The range that was asked for begins at or behind the end.</summary>
+    /// <summary>The requested range starts at or beyond the end of the object.</summary>
     public static bool IsEmptyRange(Exception error) => StatusOf(error) == 416;
 
     public static async Task<T> GuardAsync<T>(string operation, string name, Func<Task<T>> action, CancellationToken cancellation)
@@ -51,7 +51,7 @@ internal static class S3Errors
             OperationCanceledException => (ObjectStoreProblem.Unavailable, "no answer in time"),
             AmazonClientException { InnerException: HttpRequestException or IOException } or HttpRequestException or IOException => (ObjectStoreProblem.Unavailable, error.Message),
 
-            // An answer that broke off, or one of something between here and the server.
+            // The response was truncated, or came from a proxy.
             System.Xml.XmlException => (ObjectStoreProblem.Unavailable, $"the answer cannot be read: {error.Message}"),
             AmazonServiceException => (ObjectStoreProblem.Unavailable, error.Message),
             AmazonClientException => (ObjectStoreProblem.Denied, error.Message),

@@ -1,9 +1,9 @@
 namespace Cluster.Storage.Archive.Stores;
 
-/// <summary>Gives a request up when it stands still, never because it takes long. Throws <see cref="TimeoutException"/> then.</summary>
+/// <summary>Aborts a stalled request with a <see cref="TimeoutException"/>. A slow request that makes progress is never aborted.</summary>
 internal sealed class S3HttpHandler(HttpMessageHandler transport, RetryPolicy policy, UploadMeter meter) : DelegatingHandler(transport)
 {
-    /// <summary>Carries a download's ETag. The SDK would take it for an MD5 and fail where it is none.</summary>
+    /// <summary>Carries a download's ETag past the SDK, which would treat it as an MD5 and fail if it is not one.</summary>
     public const string TagHeader = "x-amz-meta-cluster-etag";
 
     /// <summary>A full page of a listing has less than 2 MiB.</summary>

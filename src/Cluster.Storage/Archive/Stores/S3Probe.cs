@@ -3,8 +3,8 @@ using System.Security.Cryptography;
 namespace Cluster.Storage.Archive.Stores;
 
 /// <summary>
-/// Finds out what a server does, on an object of its own: reads and writes at all, conditions on puts, what the server tells of an upload, listings. A server that takes a
-/// condition without looking at it overwrites the probe and is found out. If the probe may not be deleted it stays: a few bytes per start.
+/// Tests a server with a probe object: reads, writes, conditional puts, upload verification and listings. A server that ignores a condition
+/// overwrites the probe and is detected. Without permission to delete, each start leaves a few bytes behind.
 /// </summary>
 internal static class S3Probe
 {
@@ -67,7 +67,7 @@ internal static class S3Probe
             store.PutWholeAsync(name, RandomContent(), RandomNumberGenerator.GetBytes(16), PutCondition.None, cancellation);
     }
 
-    /// <summary>A wrong tag must be refused and the right one taken, with its quotes or else without them.</summary>
+    /// <summary>The server must reject a wrong tag and accept the right one, quoted or else unquoted.</summary>
     private static async Task<bool> ReplacesAsync(S3ObjectStore store, string name, CancellationToken cancellation)
     {
         foreach (var bare in new[] { false, true })
@@ -83,7 +83,7 @@ internal static class S3Probe
         return false;
     }
 
-    /// <summary>Whether it was written. Null: the server says that it does not support the condition.</summary>
+    /// <summary>Returns whether the object was written, or null if the server reports the condition as unsupported.</summary>
     private static async Task<bool?> TryPutAsync(S3ObjectStore store, string name, PutCondition condition, CancellationToken cancellation)
     {
         try
@@ -106,7 +106,7 @@ internal static class S3Probe
         }
         catch (ObjectStoreException error) when (error.Problem is ObjectStoreProblem.Denied)
         {
-            // Credentials that may not delete are a good idea.
+            // Credentials without permission to delete are good practice.
         }
     }
 }

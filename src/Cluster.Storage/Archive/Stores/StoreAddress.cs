@@ -1,14 +1,15 @@
 namespace Cluster.Storage.Archive.Stores;
 
 /// <summary>
-/// Where an archive lies, as people write it: a folder (<c>/backup</c>, <c>file:///backup</c>), or <c>s3://BUCKET/PREFIX</c> with <c>?endpoint=URL&amp;region=NAME&amp;path-style=off</c> as
-/// far as needed. Credentials are no part of it, for addresses are printed: they are found where Amazon's tools look (environment, profile, machine).
+/// An archive location: a folder (<c>/backup</c>, <c>file:///backup</c>) or <c>s3://BUCKET/PREFIX</c>, optionally with
+/// <c>?endpoint=URL&amp;region=NAME&amp;path-style=off</c>. Addresses are printed, so they contain no credentials. Those come from the
+/// standard AWS credential chain (environment, profile, instance).
 /// </summary>
 public sealed record StoreAddress
 {
     private StoreAddress(string text) => Text = text;
 
-    /// <summary>As it was written.</summary>
+    /// <summary>The original text.</summary>
     public string Text { get; }
 
     /// <summary>Full path; null for a bucket.</summary>
@@ -17,10 +18,10 @@ public sealed record StoreAddress
     /// <summary>Null for a folder.</summary>
     public S3Options? Bucket { get; private init; }
 
-    /// <summary>What all names of the archive begin with; empty for a folder.</summary>
+    /// <summary>The prefix of all object names; empty for a folder.</summary>
     public string Prefix { get; private init; } = "";
 
-    /// <exception cref="ObjectStoreException">Invalid: it says what was expected.</exception>
+    /// <exception cref="ObjectStoreException">The address is invalid. The message gives the expected form.</exception>
     public static StoreAddress Parse(string text)
     {
         if (text.Length == 0)
@@ -38,12 +39,12 @@ public sealed record StoreAddress
         };
     }
 
-    /// <summary>Opens it for an archiver. A server is tried out, see <see cref="IObjectStore.Protections"/>.</summary>
+    /// <summary>Opens the store for writing and probes a server's <see cref="IObjectStore.Protections"/>.</summary>
     public async Task<IObjectStore> OpenAsync(RetryPolicy retries, CancellationToken cancellation = default) => new RetryingObjectStore(
         Bucket is null ? FolderObjectStore.Open(Folder!) : await S3ObjectStore.OpenAsync(Bucket with { Retries = retries }, cancellation).ConfigureAwait(false),
         retries);
 
-    /// <summary>Opens it for whoever only reads: nothing is written there, and credentials or a mount that do not allow that will do.</summary>
+    /// <summary>Opens the store without writing to it, so read-only credentials or a read-only mount are enough.</summary>
     public IObjectStore OpenForReading(RetryPolicy retries) => new RetryingObjectStore(
         Bucket is null ? FolderObjectStore.OpenForReading(Folder!) : S3ObjectStore.OpenForReading(Bucket with { Retries = retries }),
         retries);

@@ -1,15 +1,15 @@
 namespace Cluster.Storage.Archive.Stores;
 
-/// <summary>What a store does for us beyond keeping bytes. Found out at its opening by trying, never by what it calls itself.</summary>
-/// <param name="Creates">A put can be refused if the name exists, atomically.</param>
-/// <param name="Replaces">A put can be refused if the object changed, atomically: without it no lease can exclude a second archiver.</param>
-/// <param name="ChecksUploads">What arrived is compared with what was sent before a put returns.</param>
+/// <summary>The guarantees that a store provides. They are probed on open, never inferred from the vendor.</summary>
+/// <param name="Creates">Atomic put-if-absent.</param>
+/// <param name="Replaces">Atomic compare-and-swap. Without it, no lease can exclude a second archiver.</param>
+/// <param name="ChecksUploads">The received bytes are verified before a put returns.</param>
 /// <param name="ListsAfterWrites">A listing shows what was put before it began.</param>
 public sealed record StoreProtections(bool Creates, bool Replaces, bool ChecksUploads, bool ListsAfterWrites)
 {
     public static readonly StoreProtections All = new(true, true, true, true);
 
-    /// <summary>One line for each that is missing, with what it means; empty if none is. To be said at start-up.</summary>
+    /// <summary>One startup warning per missing guarantee, with its consequence.</summary>
     public IReadOnlyList<string> Missing
     {
         get

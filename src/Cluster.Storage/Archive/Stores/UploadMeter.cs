@@ -1,12 +1,12 @@
 namespace Cluster.Storage.Archive.Stores;
 
-/// <summary>The speed of the recent uploads to a store together. Idle time does not count. Any thread.</summary>
+/// <summary>Measures the combined throughput of recent uploads to a store, excluding idle time. Any thread.</summary>
 internal sealed class UploadMeter(TimeProvider time)
 {
-    /// <summary>A shorter upload measures the round trip, not the line.</summary>
+    /// <summary>A smaller upload measures latency, not bandwidth.</summary>
     private const long BytesMin = 64 << 10;
 
-    /// <summary>Earlier uploads weigh no more than so many bytes and seconds.</summary>
+    /// <summary>The weight of earlier uploads is capped in bytes and in seconds.</summary>
     private const double HistoryBytes = 1 << 20;
 
     private const double HistorySeconds = 30;

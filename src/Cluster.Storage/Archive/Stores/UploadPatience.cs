@@ -1,8 +1,8 @@
 namespace Cluster.Storage.Archive.Stores;
 
 /// <summary>
-/// How long an upload may show no progress. Bytes that have left this process may wait in a proxy's buffer, and that looks like a
-/// server that hangs. So the allowance for buffers starts short and doubles with each upload that it cuts off. Any thread.
+/// An adaptive stall timeout for uploads. Bytes waiting in a proxy's buffer look like a hung server, so the allowance for buffering starts
+/// short and doubles with each upload that times out. Any thread.
 /// </summary>
 internal sealed class UploadPatience(RetryPolicy policy)
 {
@@ -24,7 +24,7 @@ internal sealed class UploadPatience(RetryPolicy policy)
             (_learned, _failedBytes) = (Max(_learned, Min(waited * 2, policy.SlowestUpload(sent))), Math.Max(_failedBytes, sent));
     }
 
-    /// <summary>Only an upload as large as those that failed shows that less patience will do.</summary>
+    /// <summary>Only a success as large as the failed uploads shows that a shorter timeout is enough.</summary>
     public void Arrived(long sent, TimeSpan elapsed)
     {
         lock (_lock)

@@ -6,8 +6,8 @@ using Cluster.Storage.Archive.Stores;
 namespace Cluster.Storage.Archive.Verify;
 
 /// <summary>
-/// What an archive says of itself: all its small objects, read once, compared with the listing. Nothing of the contents. Everything that does not fit is a finding
-/// with its name; what a finding tells of is not used for chains, so what is left of it is either whole or a named hole.
+/// All metadata objects of an archive, read once and checked against the listing. Reads no content. Every inconsistency becomes a finding,
+/// and the affected object is excluded from the chains, so any resulting loss shows as a hole.
 /// </summary>
 public sealed class ArchiveCatalog
 {
@@ -18,14 +18,14 @@ public sealed class ArchiveCatalog
     private readonly List<ArchiveFinding> _findings = [];
     private readonly Dictionary<string, long?> _storedAt = new(StringComparer.Ordinal);
 
-    /// <summary>By name, what each small object says, or why it cannot be read.</summary>
+    /// <summary>The parsed content or the error of each metadata object, by name.</summary>
     private readonly ConcurrentDictionary<string, object> _small = new(StringComparer.Ordinal);
 
     private ArchiveCatalog(ArchiveRoot root) => Root = root;
 
     public ArchiveRoot Root { get; }
 
-    /// <summary>By name, with those that cannot be used.</summary>
+    /// <summary>Sorted by name. Includes unusable objects.</summary>
     public IReadOnlyList<ArchiveObject> Objects { get; private set; } = [];
 
     /// <summary>The newest; null if there is none.</summary>
@@ -35,7 +35,7 @@ public sealed class ArchiveCatalog
 
     public IReadOnlyList<ArchiveFinding> Findings => _findings;
 
-    /// <summary>All that must be there or are, the meta shard first.</summary>
+    /// <summary>All expected or present shards, the meta shard first.</summary>
     public IReadOnlyList<int> Shards
     {
         get
@@ -70,8 +70,8 @@ public sealed class ArchiveCatalog
         ReadAsync(store, root, policy, known: null, cancellation);
 
     /// <summary>
-    /// The same for whoever comes back often: what never changes is taken from an earlier catalog of the archive. If objects go while they are read, another one that has taken their
-    /// place may be missing in the listing: then it is made anew.
+    /// Reuses the immutable objects of an earlier catalog. Lists again if objects disappear during the read, because their replacement may
+    /// not be in the listing.
     /// </summary>
     public static async Task<ArchiveCatalog> ReadAsync(IObjectStore store, ArchiveRoot root, RetryPolicy policy, ArchiveCatalog? known, CancellationToken cancellation)
     {
@@ -106,7 +106,7 @@ public sealed class ArchiveCatalog
         return catalog;
     }
 
-    /// <summary>What is told of an object makes it useless: chains do without it from now on.</summary>
+    /// <summary>Records a finding and excludes its object from the chains.</summary>
     public void Report(ArchiveFinding finding, ArchiveObject value)
     {
         _findings.Add(finding);
@@ -115,10 +115,10 @@ public sealed class ArchiveCatalog
 
     public bool IsUsable(ArchiveObject value) => !_unusable.Contains(value.Name);
 
-    /// <summary>So far the archive once led, whatever its leases say.</summary>
+    /// <summary>Adds heads that the archive is known to have reached, regardless of its leases.</summary>
     public void Expect(IReadOnlyList<ArchiveHead> heads) => Heads = [.. Heads, .. heads];
 
-    /// <summary>The last record of each shard that a lease or an object tells of, also one that cannot be used: up to there everything was archived once.</summary>
+    /// <summary>The last record ever archived for each shard, according to all leases and objects, including unusable ones.</summary>
     public Dictionary<int, Lsn> KnownEnds()
     {
         var ends = new Dictionary<int, Lsn>();
@@ -139,7 +139,7 @@ public sealed class ArchiveCatalog
 
     public ShardChains Chains(int shard) => ChainBuilder.Build(shard, Objects.Where(IsUsable), Heads);
 
-    /// <summary>Findings of what the objects that can be used add up to, shard by shard.</summary>
+    /// <summary>The findings from each shard's chains of usable objects.</summary>
     public List<ArchiveFinding> ChainFindings()
     {
         var findings = new List<ArchiveFinding>();

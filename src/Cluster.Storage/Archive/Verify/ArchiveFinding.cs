@@ -5,61 +5,58 @@ public enum ArchiveFindingKind
     /// <summary>A side object names a file that is not there.</summary>
     Missing,
 
-    /// <summary>A file's bytes are not those that its side object tells of.</summary>
+    /// <summary>A file does not match the size or hash in its side object.</summary>
     Changed,
 
-    /// <summary>A side object, a lease or the cluster's object cannot be read.</summary>
+    /// <summary>A side object, lease or cluster description cannot be read.</summary>
     Unreadable,
 
-    /// <summary>A side object lies where it does not say it lies, or tells of another cluster.</summary>
+    /// <summary>A side object is stored under the wrong name, or belongs to another cluster.</summary>
     Misplaced,
 
-    /// <summary>A file that no side object tells of: an upload that is under way or was interrupted, or its side object is missing.</summary>
+    /// <summary>A file has no side object: its upload is in progress or was interrupted, or the side object is lost.</summary>
     WithoutSide,
 
-    /// <summary>A name that is none of an archive's.</summary>
+    /// <summary>The name does not belong to the archive layout.</summary>
     Foreign,
 
-    /// <summary>What a file holds is not what its side object says, although its hash is right.</summary>
+    /// <summary>A file has the correct hash, but its content does not match its side object.</summary>
     Contradicted,
 
-    /// <summary>Its hash is right, and none of the identities opens it: what it holds was not compared.</summary>
+    /// <summary>A file has the correct hash, but no identity decrypts it, so its content was not checked.</summary>
     Locked,
 
-    /// <summary>Records are missing, and nobody said so on purpose.</summary>
+    /// <summary>Records are missing and no gap was recorded.</summary>
     Hole,
 
     /// <summary>Records are missing; a gap was recorded for them when it happened.</summary>
     RecordedGap,
 
-    /// <summary>Two objects tell different things of one record.</summary>
+    /// <summary>Two objects have different digests for the same record.</summary>
     Fork,
 
-    /// <summary>No start leads to it, so no restore can use it.</summary>
+    /// <summary>No chain reaches the object, so no restore can use it.</summary>
     Unreached,
 
     /// <summary>A shard has nothing to start from.</summary>
     NoStart,
 
-    /// <summary>Nobody says how far the archive goes, or which shards there are: a missing end could not be seen.</summary>
+    /// <summary>Nothing records the archive's end or its shards, so a lost end would go undetected.</summary>
     Unconfirmed,
 
-    /// <summary>The identities do not open all that the newest state of a shard needs.</summary>
+    /// <summary>The identities cannot decrypt all objects needed for a shard's latest state.</summary>
     NewestLocked,
 
-    /// <summary>A wrong clock stamped some records. They are whole, but the time at which they were written is uncertain.</summary>
+    /// <summary>Some records were timestamped by a wrong clock. They are intact, but their true time is uncertain.</summary>
     UncertainTime,
 }
 
-/// <summary>Something about an archive that its operator must hear.</summary>
-/// <param name="Kind">What.</param>
+/// <summary>A problem or notice about an archive, for the operator.</summary>
 /// <param name="Name">The object below the root, or the shard's folder.</param>
-/// <param name="Text">Whole sentence, for people.</param>
+/// <param name="Text">A complete sentence for display.</param>
 public sealed record ArchiveFinding(ArchiveFindingKind Kind, string Name, string Text)
 {
-    /// <summary>
-    /// Not by itself a loss: what it tells of is not needed, was said on purpose, or is on its way. If it is a loss there is another finding that names it.
-    /// </summary>
+    /// <summary>Not a loss in itself: the object is unneeded, deliberate or still uploading. Any real loss has its own finding.</summary>
     public bool IsNotice => Kind is ArchiveFindingKind.Locked or ArchiveFindingKind.WithoutSide or ArchiveFindingKind.RecordedGap
         or ArchiveFindingKind.Unreached or ArchiveFindingKind.Foreign
         or ArchiveFindingKind.UncertainTime;

@@ -3,13 +3,13 @@ using Cluster.Storage.Archive.Stores;
 
 namespace Cluster.Storage.Archive.Verify;
 
-/// <summary>Which archives lie in a place: every cluster and every recovery generation has its own folder.</summary>
+/// <summary>Finds the archives under a prefix. Each cluster and recovery generation has its own folder.</summary>
 public static class ArchiveRoots
 {
     private const int ClusterDigits = 32;
     private const int GenerationDigits = 16;
 
-    /// <summary>By cluster, then by generation. Lists every name there is.</summary>
+    /// <summary>Returns the archives sorted by cluster and generation. Lists all objects.</summary>
     public static async Task<IReadOnlyList<ArchiveRoot>> FindAsync(IObjectStore store, string prefix, CancellationToken cancellation = default)
     {
         var path = prefix.Length == 0 ? "" : prefix.TrimEnd('/') + "/";
@@ -23,10 +23,8 @@ public static class ArchiveRoots
         return [.. found.Select(item => new ArchiveRoot(prefix, item.Cluster, item.Generation))];
     }
 
-    /// <summary>
-    /// The one that is meant: of the cluster that was named, or of the only one there is; its newest generation unless another was named.
-    /// </summary>
-    /// <exception cref="ObjectStoreException">There is none, or it is not clear which.</exception>
+    /// <summary>Selects the given cluster, or the only one; and the given generation, or the newest.</summary>
+    /// <exception cref="ObjectStoreException">No archive matches, or the choice is ambiguous.</exception>
     public static ArchiveRoot Choose(IReadOnlyList<ArchiveRoot> roots, string address, Guid? cluster, long? generation)
     {
         var fitting = roots.Where(root => (cluster is null || root.Cluster == cluster) && (generation is null || root.Generation == generation)).ToList();

@@ -10,36 +10,36 @@ public sealed record ArchiveVerifyOptions
 {
     public RetryPolicy Retries { get; init; } = new();
 
-    /// <summary>Needed for what is encrypted; without one its hashes are compared and nothing more.</summary>
+    /// <summary>Without an identity, only the hashes of encrypted objects are checked.</summary>
     public IReadOnlyList<AgeIdentity> Identities { get; init; } = [];
 
-    /// <summary>False: hashes only, also of what is not encrypted.</summary>
+    /// <summary>If false, only hashes are checked, even for unencrypted objects.</summary>
     public bool Decode { get; init; } = true;
 
-    /// <summary>How far shards were archived, as somebody else knows it than the archive's own leases: asked before the verification began.</summary>
+    /// <summary>Archiving progress from a source other than the leases, obtained before verification started.</summary>
     public IReadOnlyList<ArchiveHead> Heads { get; init; } = [];
 
-    /// <summary>Objects read at once.</summary>
+    /// <summary>The number of objects read concurrently.</summary>
     public int Parallel { get; init; } = 4;
 
-    /// <summary>Gets the bytes that were read and those there are in all, after each object. Any thread, one call at a time.</summary>
+    /// <summary>Receives the bytes read and the total after each object. One call at a time, on any thread.</summary>
     public Action<long, long>? Progress { get; init; }
 }
 
 /// <param name="Findings">Empty for a sound archive.</param>
-/// <param name="Shards">What the objects that can be used add up to.</param>
-/// <param name="Objects">How many were looked at.</param>
-/// <param name="Bytes">As stored, read.</param>
-/// <param name="HashesOnly">So many objects were not decoded.</param>
+/// <param name="Shards">The chains of the usable objects.</param>
+/// <param name="Objects">The number of objects checked.</param>
+/// <param name="Bytes">The stored bytes read.</param>
+/// <param name="HashesOnly">The number of objects that were not decoded.</param>
 public sealed record ArchiveVerification(IReadOnlyList<ArchiveFinding> Findings, IReadOnlyList<ShardChains> Shards, int Objects, long Bytes, int HashesOnly)
 {
-    /// <summary>Nothing that was to be there is missing or changed.</summary>
+    /// <summary>No expected object is missing or modified.</summary>
     public bool IsSound => Findings.All(static finding => finding.IsNotice);
 }
 
 /// <summary>
-/// Reads an archive as a restore would and changes nothing: every byte's hash, the chain of digests, and the contents as far as they can be decoded. What it does not report
-/// can be restored; what it reports is named. The archive may be in use.
+/// Verifies an archive without changing it: every file hash, the digest chain, and all content that can be decoded. Anything that it does
+/// not report can be restored. The archive may be in use.
 /// </summary>
 public static class ArchiveVerifier
 {
@@ -55,7 +55,7 @@ public static class ArchiveVerifier
             catalog = await ArchiveCatalog.ReadAsync(store, root, options.Retries, catalog, cancellation).ConfigureAwait(false);
             await CheckAsync(check, [.. catalog.Objects.Where(value => catalog.IsUsable(value) && !found.ContainsKey(value.Name))], found, options, cancellation).ConfigureAwait(false);
 
-            // What was listed whole and is gone was merged or thinned out meanwhile: what took its place is in a new listing.
+            // An object that vanished after the listing was merged or expired. A new listing shows its replacement.
             if (round == ListingsMax || !catalog.Objects.Any(value => found.TryGetValue(value.Name, out var findings) && findings.Exists(static finding => finding.Kind == ArchiveFindingKind.Missing)))
                 break;
         }
@@ -69,7 +69,7 @@ public static class ArchiveVerifier
         {
             foreach (var finding in found.GetValueOrDefault(value.Name) ?? [])
             {
-                // What is only locked is there.
+                // An object that merely cannot be decrypted still counts as present.
                 if (finding.IsNotice)
                     notices.Add(finding);
                 else
@@ -107,7 +107,7 @@ public static class ArchiveVerifier
             }).ConfigureAwait(false);
     }
 
-    /// <summary>A file with another's content was swapped or copied over: that is worth knowing.</summary>
+    /// <summary>Points out when a file has another file's content, which means that it was swapped or overwritten.</summary>
     private static ArchiveFinding Explain(ArchiveFinding finding, string? hash, Dictionary<string, string> hashes) =>
         finding.Kind == ArchiveFindingKind.Changed && hash is not null && hashes.TryGetValue(hash, out var other) && other != finding.Name
             ? finding with { Text = $"{finding.Text}; it has the content of {other}" }

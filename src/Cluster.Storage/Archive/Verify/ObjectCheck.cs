@@ -6,7 +6,7 @@ using Cluster.Storage.Snapshots;
 
 namespace Cluster.Storage.Archive.Verify;
 
-/// <summary>Reads one object's files once: their hashes, and on the same way what they hold, compared with the side object. Memory does not grow with the object.</summary>
+/// <summary>Checks the hashes and content of an object's files against its side object, in one pass and constant memory.</summary>
 internal sealed class ObjectCheck(IObjectStore store, ArchiveRoot root, ArchiveVerifyOptions options)
 {
     private readonly ConcurrentDictionary<string, string> _hashes = new(StringComparer.Ordinal);
@@ -17,7 +17,7 @@ internal sealed class ObjectCheck(IObjectStore store, ArchiveRoot root, ArchiveV
 
     public int HashesOnly => Volatile.Read(ref _hashesOnly);
 
-    /// <summary>What a changed file really has.</summary>
+    /// <summary>The actual hash of a modified file.</summary>
     public string? HashOf(string name) => _hashes.GetValueOrDefault(name);
 
     public async Task<List<ArchiveFinding>> RunAsync(ArchiveObject value, CancellationToken cancellation)
@@ -60,7 +60,9 @@ internal sealed class ObjectCheck(IObjectStore store, ArchiveRoot root, ArchiveV
         return findings;
     }
 
-    /// <summary>The content is judged while it comes; if it is not what was stored the judgement says nothing, so the hash goes first.</summary>
+    /// <summary>
+    /// Checks the content while streaming it. A hash mismatch takes precedence, because it makes the content check meaningless.
+    /// </summary>
     private async Task<(string Hash, long Plain, string? Flaw, bool IsLocked)> ReadAsync(ArchiveObject value, ArchiveFile file, Func<Stream, (long Plain, string? Flaw)>? content, CancellationToken cancellation)
     {
         for (var attempt = 1; ; attempt++)
@@ -96,7 +98,7 @@ internal sealed class ObjectCheck(IObjectStore store, ArchiveRoot root, ArchiveV
             }
         }
 
-        // Whatever the content's reader left: the hash is of every byte.
+        // Read any remaining bytes, because the hash covers the whole file.
         var rest = new byte[64 << 10];
         while (hashed.Read(rest) > 0)
             cancellation.ThrowIfCancellationRequested();
@@ -122,7 +124,7 @@ internal sealed class ObjectCheck(IObjectStore store, ArchiveRoot root, ArchiveV
         return plain.ReadByte() < 0 ? (read, null) : (read, "there are bytes behind its last record");
     }
 
-    /// <summary>The first part begins with the snapshot's manifest. The files in it are judged by whoever restores them.</summary>
+    /// <summary>Checks the manifest at the start of the first part. The snapshot's files are verified during a restore.</summary>
     private static (long Plain, string? Flaw) SnapshotPart(ArchiveObject value, int file, Stream plain)
     {
         string? flaw = null;

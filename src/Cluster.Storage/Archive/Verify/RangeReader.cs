@@ -5,18 +5,15 @@ using Cluster.Storage.Archive.Stores;
 
 namespace Cluster.Storage.Archive.Verify;
 
-/// <summary>Reads one shard's records of an object out of the store, every one checked; memory does not grow with the object.</summary>
+/// <summary>Reads and verifies one shard's records from a stored object, in constant memory.</summary>
 public static class RangeReader
 {
-    /// <param name="store">Where it lies.</param>
-    /// <param name="root">Of the archive.</param>
     /// <param name="value">A segment or a tail.</param>
     /// <param name="range">One of its ranges.</param>
     /// <param name="identities">Needed if it is encrypted.</param>
-    /// <param name="retries">Of transfers that break off.</param>
-    /// <param name="begin">Makes who sees the records; called again for each attempt, which begins with the first record.</param>
-    /// <param name="cancellation">Ends it between two records.</param>
-    /// <exception cref="ArchiveException">It does not hold what its side object says.</exception>
+    /// <param name="retries">Applies to interrupted transfers.</param>
+    /// <param name="begin">Creates the visitor. Called for each attempt, which restarts at the first record.</param>
+    /// <exception cref="ArchiveException">The content does not match its side object.</exception>
     public static async Task ReadAsync(
         IObjectStore store,
         ArchiveRoot root,
@@ -49,7 +46,7 @@ public static class RangeReader
         }
     }
 
-    /// <summary>The same from the stored content, which somebody has opened. Blocks.</summary>
+    /// <summary>Reads from stored content that is already open. Blocks.</summary>
     internal static void Read(Stream stored, ArchiveObject value, ArchiveRange range, IReadOnlyList<AgeIdentity> identities, ArchivedRecordVisitor visitor, CancellationToken cancellation)
     {
         try

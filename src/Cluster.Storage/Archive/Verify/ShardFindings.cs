@@ -3,7 +3,7 @@ using Cluster.Storage.Archive.Layout;
 
 namespace Cluster.Storage.Archive.Verify;
 
-/// <summary>What the chains of a shard mean for its operator, in words.</summary>
+/// <summary>Turns a shard's chains into findings for the operator.</summary>
 internal static class ShardFindings
 {
     public static void Add(List<ArchiveFinding> findings, ShardChains chains, IReadOnlyList<ArchiveHead> heads)
@@ -39,7 +39,7 @@ internal static class ShardFindings
         if (hole.Gap is not { } gap)
             return new(ArchiveFindingKind.Hole, name, $"{records} of {name} are missing; {before}, {behind}");
 
-        // A gap is made with a snapshot behind it. Without that, nothing behind the gap can be restored.
+        // A gap is always followed by a snapshot. Without it, nothing after the gap can be restored.
         return chains.Chains.Any(chain => chain.StartMark.Lsn >= hole.First)
             ? new(ArchiveFindingKind.RecordedGap, gap.Name, $"{records} of {name} were never archived: {gap.Reason}")
             : new(ArchiveFindingKind.Hole, name, $"{records} of {name} were never archived ({gap.Name}: {gap.Reason}), and no snapshot behind them is there");

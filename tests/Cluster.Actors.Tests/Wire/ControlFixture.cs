@@ -20,10 +20,10 @@ public sealed class ControlFixture : IDisposable
 
     public ControlSerializer Serializer { get; }
 
-    /// <summary>What somebody writes who keeps to no list.</summary>
+    /// <summary>A serializer without the type filter.</summary>
     public HyperionSerializer Unfiltered { get; }
 
-    /// <summary>The bytes with one name in the place of another; filled up with blanks, since its length stands in front of it.</summary>
+    /// <summary>Replaces a name in the bytes, padded with spaces to keep its length prefix valid.</summary>
     public static byte[] Rename(byte[] bytes, string from, string to)
     {
         var text = Encoding.Latin1.GetString(bytes);

@@ -6,7 +6,7 @@ using Xunit;
 
 namespace Cluster.Actors.Tests.Wire;
 
-/// <summary>Bytes by somebody who writes whatever he likes, read as a message that the table knows.</summary>
+/// <summary>Invalid payloads under a valid manifest.</summary>
 public sealed class ControlRefusalTests(ControlFixture fixture) : IClassFixture<ControlFixture>
 {
     [Fact]
@@ -67,7 +67,7 @@ public sealed class ControlRefusalTests(ControlFixture fixture) : IClassFixture<
         Refuse(new byte[ControlSerializer.BytesMax + 1]);
     }
 
-    /// <summary>Wherever a length stands: it is believed only as far as there are bytes.</summary>
+    /// <summary>A length at any offset is trusted only as far as the message has bytes.</summary>
     [Fact]
     public void An_announced_length_takes_the_memory_of_the_node()
     {
@@ -88,7 +88,7 @@ public sealed class ControlRefusalTests(ControlFixture fixture) : IClassFixture<
     [Fact]
     public void Values_within_values_without_end_overflow_the_stack_of_the_node()
     {
-        // What one level more adds to the bytes, a hundred thousand times.
+        // Repeat the bytes of one nesting level 100,000 times.
         var (less, more) = (Within(Nested(5)), Within(Nested(6)));
         int at = less.AsSpan().CommonPrefixLength(more);
         var level = more.AsSpan(at, more.Length - less.Length).ToArray();

@@ -48,7 +48,7 @@ public sealed class ControlVersionTests(ControlFixture fixture) : IClassFixture<
         Assert.Throws<SerializationException>(() => Read("topology-committed", (nameof(TopologyCommitted.Content), new ControlFields(null!, null!))));
     }
 
-    /// <summary>The reader decides what a reason means that it has no name for.</summary>
+    /// <summary>The receiver decides how to handle an unknown reason.</summary>
     [Fact]
     public void A_number_of_an_enum_that_a_newer_node_has_added_passes()
     {

@@ -4,8 +4,8 @@ using Xunit;
 namespace Cluster.Actors.Tests.Wire;
 
 /// <summary>
-/// Reads damaged bytes by the thousand: a value or an expected error. Fixed seed; a failure names its round and shows its bytes.
-/// <c>CLUSTER_FUZZ_INPUTS</c> sets how many.
+/// Decodes thousands of damaged inputs, each of which must yield a value or an expected error. The seed is fixed, and a failure prints its
+/// round and bytes. <c>CLUSTER_FUZZ_INPUTS</c> sets the count.
 /// </summary>
 internal static class Damage
 {
@@ -13,9 +13,9 @@ internal static class Damage
 
     private static readonly int[] Extremes = [0, 1, -1, int.MaxValue, int.MinValue, 1 << 20, 1 << 28];
 
-    /// <param name="samples">Sound bytes.</param>
-    /// <param name="read">Gets the number of the sample that the bytes came from.</param>
-    /// <param name="bytesPerByte">Memory that one byte may cost, beside what an error costs.</param>
+    /// <param name="samples">Valid inputs.</param>
+    /// <param name="read">Receives the sample's index and the damaged bytes.</param>
+    /// <param name="bytesPerByte">The allocation allowed per input byte, in addition to the cost of an error.</param>
     public static void Inflict(IReadOnlyList<byte[]> samples, Action<int, byte[]> read, Func<Exception, bool> isExpected, long bytesPerByte)
     {
         for (int i = 0; i < samples.Count; i++) read(i, samples[i]);
@@ -28,7 +28,7 @@ internal static class Damage
             long before = GC.GetAllocatedBytesForCurrentThread();
             var error = Record.Exception(() => read(sample, bytes));
             long taken = GC.GetAllocatedBytesForCurrentThread() - before;
-            // The texts are dear: made for a failure only.
+            // The messages are expensive, so they are built only on failure.
             if (error is not null && !isExpected(error)) Assert.Fail($"round {round}, sample {sample}, {Convert.ToHexString(bytes)}: {error}");
             if (taken > 512 * 1024 + bytesPerByte * bytes.Length) Assert.Fail($"round {round}, sample {sample}: {taken} bytes for {Convert.ToHexString(bytes)}");
         }

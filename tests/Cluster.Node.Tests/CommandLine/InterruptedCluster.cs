@@ -14,17 +14,17 @@ using BootstrapState = Cluster.Actors.Membership.BootstrapState;
 namespace Cluster.Node.Tests.CommandLine;
 
 /// <summary>
-/// What two of five nodes have left on their disks, for an unsafe recovery: of ten shards with three replicas each every fate that a shard can have, on a file system
-/// that stops whenever a test wants. Both nodes lie in one file system, below /node-1 and /node-2.
+/// The disks of two survivors of five nodes, under /node-1 and /node-2 of one crashable file system. Their ten shards of three replicas
+/// cover every outcome of an unsafe recovery.
 /// </summary>
 internal sealed class InterruptedCluster : ILogListener
 {
     public const int Shards = 10;
 
-    /// <summary>Node 1: has another history than its leader had, and is the one to begin it again.</summary>
+    /// <summary>On node 1: diverged from its leader. Node 1 must restart it empty.</summary>
     public const int Diverged = 3;
 
-    /// <summary>Node 2: the machine failed while it did not wait for its disk, and nobody else has it.</summary>
+    /// <summary>On node 2: the only surviving replica, after a machine crash without fsync.</summary>
     public const int Doubtful = 6;
 
     /// <summary>Node 2: a learner with a longer log than node 1, the only voter that is left.</summary>
@@ -39,7 +39,7 @@ internal sealed class InterruptedCluster : ILogListener
 
     public SimulatedFileLayer Files { get; private set; }
 
-    /// <summary>Of the machine; another one after a loss of power.</summary>
+    /// <summary>The machine's boot id. A power loss changes it.</summary>
     public Guid Boot { get; private set; } = new(1, 0, 0, new byte[8]);
 
     public static TopologyContent Topology { get; } = TopologyContent.Initial(new Guid(77, 0, 0, new byte[8]), Shards, 3, Enumerable.Range(1, 5).Select(Node));
@@ -54,7 +54,7 @@ internal sealed class InterruptedCluster : ILogListener
     {
         var cluster = new InterruptedCluster(new SimulatedFileLayer());
         for (int node = 1; node <= 2; node++) cluster.Fill(node);
-        // Nothing says now whether what was not synced is still there.
+        // After a reboot, unsynced data may be missing.
         cluster.Boot = new Guid(2, 0, 0, new byte[8]);
         for (int node = 1; node <= 2; node++) cluster.Command(node).WriteReport(Reports[node - 1]);
         return cluster;
@@ -70,14 +70,14 @@ internal sealed class InterruptedCluster : ILogListener
 
     public bool Recover(int node) => Command(node).Run(GivenUp.Split(','), Reports, acceptLoss: true, CancellationToken.None);
 
-    /// <summary>As an operator does who has not seen the end.</summary>
+    /// <summary>Reruns the command, as an operator would who missed its output.</summary>
     public void Repeat(int node) => Command(node).Run(GivenUp.Split(','), [], acceptLoss: true, CancellationToken.None);
 
     public void Report(int node) => Command(node).WriteReport("/again.report");
 
     public BootstrapState State(int node) => new BootstrapFile(Files, FolderOf(node)).Load();
 
-    /// <summary>All that a node could say or promise with a shard, after a start: from a copy of its disk.</summary>
+    /// <summary>The shard's state after a start, read from a copy of the node's disk.</summary>
     public ShardLook Look(int node, int shard)
     {
         var copy = new InterruptedCluster(Files.Fork()) { Boot = Boot };
@@ -158,16 +158,16 @@ internal sealed class InterruptedCluster : ILogListener
         Merge = new MergeOptions { Enabled = false },
     });
 
-    /// <summary>Nobody is asked at port 0.</summary>
+    /// <summary>Port 0 is never probed.</summary>
     private static NodeEntry Node(int number) => new(IdOf(number), $"node-{number}", "akka.tcp://cluster@127.0.0.1:0", "127.0.0.1:0", "127.0.0.1:0", "");
 }
 
-/// <param name="Promised">Term, vote and incarnation.</param>
-/// <param name="Last">Null: there is no folder.</param>
-/// <param name="LastTerm">Of that record.</param>
-/// <param name="Keys">Pending ones included.</param>
-/// <param name="Terms">That have records.</param>
-/// <param name="Voters">Of the newest configuration record; empty: there is none.</param>
-/// <param name="MayLack">Records that it had acknowledged.</param>
-/// <param name="Diverged">It is marked as having another history.</param>
+/// <param name="Promised">The term, vote and incarnation.</param>
+/// <param name="Last">The last LSN; null without a folder.</param>
+/// <param name="LastTerm">The term of the last record.</param>
+/// <param name="Keys">The key count, including pending keys.</param>
+/// <param name="Terms">The number of terms with records.</param>
+/// <param name="Voters">The voters of the last configuration record, or empty.</param>
+/// <param name="MayLack">It may lack acknowledged records.</param>
+/// <param name="Diverged">It is marked as diverged.</param>
 internal sealed record ShardLook(ShardReplicaState? Promised, Lsn? Last, long LastTerm, long Keys, int Terms, string Voters, bool MayLack, bool Diverged);

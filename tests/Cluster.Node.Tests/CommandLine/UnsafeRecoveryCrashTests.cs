@@ -6,7 +6,7 @@ using Xunit;
 
 namespace Cluster.Node.Tests.CommandLine;
 
-/// <summary>An unsafe recovery is stopped at every call by which it changes a disk, again and again, and repeated until it succeeds.</summary>
+/// <summary>Crashes an unsafe recovery at every mutating disk call and repeats it until it succeeds.</summary>
 public sealed class UnsafeRecoveryCrashTests
 {
     /// <summary>Lives per call and survivor; CLUSTER_CRASH_LIVES sets more for a long run.</summary>
@@ -108,7 +108,7 @@ public sealed class UnsafeRecoveryCrashTests
             }
             else
             {
-                // It had ended, and nobody was told.
+                // The recovery completed, but crashed before reporting it.
                 break;
             }
         }
@@ -140,7 +140,7 @@ public sealed class UnsafeRecoveryCrashTests
                 continue;
             }
 
-            // All that it had, and behind it one record more: that it needs nobody else.
+            // The shard has all its records, plus a configuration with this node as the only voter.
             bool hadNothing = before.Last is null || before.Diverged;
             Assert.Equal(hadNothing ? new Lsn(1) : before.Last!.Value.Next, after.Last);
             Assert.Equal(hadNothing ? 0 : before.Keys, after.Keys);

@@ -57,7 +57,7 @@ public sealed class VerifyVerbTests : IDisposable, ILogListener, IRecordReplay
         Assert.Contains("plugins/journal/log: ", text);
         Assert.Contains("DAMAGED at offset ", text);
 
-        // In use: nothing can be said about it, and that is no success.
+        // A log in use cannot be verified, which counts as a failure.
         using (DataFolderLock.Acquire(Path.Combine(_folder.Path, "plugins/journal")))
         {
             (code, text) = await Run();
@@ -141,7 +141,7 @@ public sealed class VerifyVerbTests : IDisposable, ILogListener, IRecordReplay
         Node(Cluster, shards: [0, 1]);
         WriteLog("shard-0000", 0, Cluster);
 
-        // A transfer that had just begun, a replica that was given up, one that gave way, and an installation between two renames.
+        // A new transfer, a discarded replica, a replaced replica, and an install between its two renames.
         Directory.CreateDirectory(Path.Combine(_folder.Path, "shard-0000.incoming"));
         WriteLog("shard-0000.evidence-00000000000000ff", 0, Cluster);
         WriteLog("shard-0001.replaced", 1, Cluster);

@@ -3,7 +3,7 @@ using Xunit;
 
 namespace Cluster.Node.Tests.Configuration;
 
-/// <summary>Holds hocon/reference.conf against the code.</summary>
+/// <summary>Checks hocon/reference.conf against the code.</summary>
 public class ReferenceConfTests
 {
     [Fact]

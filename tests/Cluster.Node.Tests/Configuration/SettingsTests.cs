@@ -26,7 +26,7 @@ public class SettingsTests
         Assert.Empty(Load().Warnings);
     }
 
-    /// <summary>The number stays for ever: a node that may grow to three begins with as many shards, and a larger cluster has one for each of its nodes.</summary>
+    /// <summary>The shard count is permanent, so a single node starts with three and a larger cluster with one per node.</summary>
     [Theory]
     [InlineData(3)]
     [InlineData(3, "cluster.bootstrap-expect=3")]

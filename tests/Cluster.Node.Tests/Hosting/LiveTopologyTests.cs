@@ -38,7 +38,7 @@ public sealed class LiveTopologyTests
         Assert.Equal(epoch + 1, _live.Current.Epoch);
     }
 
-    /// <summary>Without a majority nobody can record that a node is away, and that is when an operator has to know.</summary>
+    /// <summary>Without a majority the topology cannot record an unreachable node, which is when an operator most needs to know.</summary>
     [Fact]
     public void A_dead_node_is_shown_as_one_that_is_here_and_leads_because_a_majority_is_gone_with_it()
     {

@@ -129,7 +129,7 @@ public class ListenersTests
         await renewed.Task.WaitAsync(TimeSpan.FromSeconds(60));
         Assert.Equal(second, await ShownAsync());
 
-        // The command line speaks it too, and to no certificate that anybody could have made.
+        // The command line uses TLS too, and rejects an untrusted certificate.
         var refusal = await Assert.ThrowsAsync<NodeRefusedException>(() => NodeClient.ConnectAsync($"tls://127.0.0.1:{listeners.RespPort}", CancellationToken.None));
         Assert.Contains("SSL_CERT_FILE", refusal.Message, StringComparison.Ordinal);
 

@@ -7,7 +7,7 @@ using System.Text.RegularExpressions;
 
 namespace Cluster.Node.Tests.Processes;
 
-/// <summary>The program as others run it: a process of its own, known by what it prints.</summary>
+/// <summary>Runs the program as a separate process and reads its output.</summary>
 internal sealed partial class NodeProcess : IDisposable
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);

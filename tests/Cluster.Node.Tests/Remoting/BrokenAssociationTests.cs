@@ -103,7 +103,7 @@ public class BrokenAssociationTests : RemotePair
             }
             catch (Exception) when (attempt < 10)
             {
-                // Somebody else took the port before the system could.
+                // Another process took the port first.
             }
         }
     }

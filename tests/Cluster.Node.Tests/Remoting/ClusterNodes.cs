@@ -8,13 +8,13 @@ namespace Cluster.Node.Tests.Remoting;
 using AkkaCluster = Akka.Cluster.Cluster;
 using static Akka.Cluster.ClusterEvent;
 
-/// <summary>The kit's system and others as nodes of one cluster. Nobody is downed unless the test says so.</summary>
+/// <summary>The kit's system and others as nodes of one cluster. Only the test downs nodes.</summary>
 public abstract class ClusterNodes : Akka.TestKit.Xunit2.TestKit
 {
-    /// <summary>Patience for everything that must come.</summary>
+    /// <summary>The timeout for expected events.</summary>
     protected static readonly TimeSpan Limit = TimeSpan.FromSeconds(30);
 
-    /// <summary>Of gossip and of leader actions: what has not come by then does not come.</summary>
+    /// <summary>Many rounds of gossip and leader actions, for asserting that nothing happens.</summary>
     protected static readonly TimeSpan ManyRounds = TimeSpan.FromMilliseconds(600);
 
     private const string Quick = """
@@ -52,7 +52,7 @@ public abstract class ClusterNodes : Akka.TestKit.Xunit2.TestKit
 
     protected AkkaCluster StartAgain(Address address) => Start("akka.remote.dot-netty.tcp.port = " + address.Port);
 
-    /// <summary>Starts a node and waits until everybody knows that it is up.</summary>
+    /// <summary>Starts a node and waits until all members see it as up.</summary>
     protected async Task<AkkaCluster> Join(string settings = "")
     {
         if (Here.SelfMember.Status != Akka.Cluster.MemberStatus.Up) await Here.JoinAsync(Here.SelfAddress).WaitAsync(Limit);
@@ -62,7 +62,7 @@ public abstract class ClusterNodes : Akka.TestKit.Xunit2.TestKit
         return node;
     }
 
-    /// <summary>Ends a node without a word to the others.</summary>
+    /// <summary>Terminates a node without a leave.</summary>
     protected static Task Crash(AkkaCluster node)
     {
         ((ExtendedActorSystem)node.System).Abort();

@@ -3,7 +3,7 @@ using System.Net.Sockets;
 
 namespace Cluster.Node.Tests.Remoting;
 
-/// <summary>A port on which connections are passed on to another one, until somebody cuts them.</summary>
+/// <summary>A TCP proxy whose connections a test can break.</summary>
 internal sealed class CuttableLink : IDisposable
 {
     private readonly TcpListener _listener = new(IPAddress.Loopback, 0);
@@ -75,7 +75,7 @@ internal sealed class CuttableLink : IDisposable
         }
         catch (SocketException)
         {
-            // Nobody listens there (any more): the near side is closed as well.
+            // The target is not listening, so the near side is closed too.
         }
         finally
         {

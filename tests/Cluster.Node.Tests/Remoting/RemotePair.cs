@@ -24,7 +24,7 @@ public abstract class RemotePair : Akka.TestKit.Xunit2.TestKit
         return system;
     }
 
-    /// <summary>Another system at an address that was given up just now, by us: nobody else may have taken it meanwhile.</summary>
+    /// <summary>Starts a system at an address that this test has just released. It must still be free.</summary>
     protected ActorSystem StartAgain(Address address) => StartOther(address.System, "akka.remote.dot-netty.tcp.port = " + address.Port);
 
     protected static Address AddressOf(ActorSystem system) => ((ExtendedActorSystem)system).Provider.DefaultAddress;

@@ -4,7 +4,7 @@ using Xunit;
 
 namespace Cluster.Node.Tests.Resp;
 
-/// <summary>Every command with arguments that nobody meant: a reply each, and the connection stays.</summary>
+/// <summary>Sends every command with random arguments.</summary>
 public class ArgumentFuzzTests
 {
     private static readonly string[] Interesting =
@@ -15,7 +15,7 @@ public class ArgumentFuzzTests
         "EX", "PX", "EXAT", "PXAT", "KEEPTTL", "PERSIST", "NX", "XX", "GT", "LT", "GET", "MATCH", "COUNT", "TYPE", "ASYNC", "SETNAME", "AUTH", "INFO", "DOCS", "LIST",
     ];
 
-    /// <summary>Those that end the connection, or say as much as they like.</summary>
+    /// <summary>Commands that close the connection.</summary>
     private static readonly string[] NotHere = ["quit"];
 
     [Theory]

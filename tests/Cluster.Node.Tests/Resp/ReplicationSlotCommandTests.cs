@@ -16,7 +16,7 @@ public class ReplicationSlotCommandTests
         Assert.Equal(restart, Number(await client.CallAsync("CLUSTER", "replslot", "create", "1", "changes", "maxbytes", "1000000", "maxidle", "60")));
         Assert.StartsWith("-ERR shard 1 has a replication slot 'changes' of another kind", await client.CallAsync("CLUSTER", "REPLSLOT", "CREATE", "1", "changes", "ARCHIVER"));
 
-        // What lies beyond the log counts as its end, and going back changes nothing.
+        // An LSN past the log is clamped to its end, and moving back has no effect.
         long moved = Number(await client.CallAsync("CLUSTER", "REPLSLOT", "ADVANCE", "1", "changes", "999999", "NOW"));
         Assert.True(moved > restart);
         Assert.True(Number(await client.CallAsync("CLUSTER", "REPLSLOT", "ADVANCE", "1", "changes", "1")) >= moved);

@@ -4,8 +4,8 @@ using Xunit;
 namespace Cluster.Node.Tests.Resp;
 
 /// <summary>
-/// The files in Replies hold what Redis 7.0 answers, command by command; an empty line begins anew with an empty database and a new
-/// connection. A line: the command as one would type it, ` => `, the reply with '|' for line ends.
+/// The files in Replies hold Redis 7.0's reply to each command. A line is the command, ` => `, and the reply with '|' for line ends. An
+/// empty line starts over with an empty database and a new connection.
 /// </summary>
 public class ReplyTableTests
 {

@@ -32,7 +32,7 @@ internal sealed class RespClient : IAsyncDisposable
     {
     }
 
-    /// <summary>At a node with another policy than the usual one.</summary>
+    /// <summary>Connects to a node with that default policy.</summary>
     public RespClient(FakeShards shards, WritePolicy defaultPolicy)
         : this(new RespBackend(shards.Router, shards.Directory), new FixedTopology(), Guid.NewGuid(), Routing.Forward, defaultPolicy)
     {
@@ -82,7 +82,7 @@ internal sealed class RespClient : IAsyncDisposable
         _toClient.Reader.Complete();
     }
 
-    /// <summary>As a node does that stops.</summary>
+    /// <summary>Signals a node shutdown.</summary>
     public void Stop() => _stopping.Cancel();
 
     public async Task SendAsync(string bytes)
@@ -90,7 +90,7 @@ internal sealed class RespClient : IAsyncDisposable
         await _toServer.Writer.WriteAsync(Encoding.Latin1.GetBytes(bytes)).AsTask().WaitAsync(Patience);
     }
 
-    /// <summary>Writes until the server stops taking; true if it did.</summary>
+    /// <summary>Returns false if the server has stopped reading.</summary>
     public bool TrySend(string bytes) => _toServer.Writer.WriteAsync(Encoding.Latin1.GetBytes(bytes)).IsCompleted;
 
     public void CloseInput() => _toClient.Reader.Complete();

@@ -31,7 +31,7 @@ public class ScanTests
         Assert.Equal(20, (await ScanAsync(client, "MATCH", "key:[1-2]5?", "COUNT", "333")).Count);
         Assert.Empty(await ScanAsync(client, "TYPE", "list"));
 
-        // Keys that stay are told although others come and go in between.
+        // Keys that exist throughout are returned, while others are added and deleted.
         string cursor = "0";
         var seen = new HashSet<string>();
         int round = 0;

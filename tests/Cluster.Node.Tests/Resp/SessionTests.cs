@@ -20,7 +20,7 @@ public class SessionTests
             ["SETNX", "{a}n", "1"], ["APPEND", "{a}n", "0"], ["PEXPIRE", "{a}n", "100000"], ["INCRBY", "{a}n", "x"], ["GETDEL", "{a}n"],
         ];
         string[] replies = [":1", "$-1", "$1|v", "$-1", "+OK", ":2", ":0", ":2", ":1", "-ERR value is not an integer or out of range", "$2|10"];
-        // What is refused before it reaches a shard uses no sequence up: the one behind it takes its place.
+        // A command rejected before it reaches a shard uses no sequence, so the next one takes it.
         for (int i = 0, sequence = 0; i < writes.Length; i++)
         {
             if (i != 9) sequence++;
@@ -47,7 +47,7 @@ public class SessionTests
         Assert.Equal("*3|:1|+OK|$1|v", await NamedExecAsync(first, session, 1, ["INCR", "{a}n"], ["SET", "{a}k", "v"], ["GET", "{a}k"]));
         Assert.Equal("*2|+PONG|$1|1", await NamedExecAsync(first, session, 2, ["PING"], ["GET", "{a}n"]));
 
-        // Nobody knows at a repetition what was watched: the first answer stands.
+        // A retry has no watches, but still gets the original reply.
         Assert.Equal("+OK", await first.CallAsync("WATCH", "{a}n"));
         Assert.Equal(":2", await second.CallAsync("INCR", "{a}n"));
         Assert.Equal("*-1", await NamedExecAsync(first, session, 3, ["INCR", "{a}n"]));
@@ -71,7 +71,7 @@ public class SessionTests
         Assert.Equal(":2", await client.CallAsync("INCR", "{a}n"));
         Assert.Equal(":1", await NamedAsync(client, session, 1, "INCR", "{a}n"));
 
-        // What does not take place takes its name along, and uses no sequence up.
+        // A discarded or rejected write clears the pending name and uses no sequence.
         Assert.Equal("+OK", await client.CallAsync("CLUSTER", "SESSION", session, "2"));
         Assert.Equal("+OK", await client.CallAsync("MULTI"));
         Assert.Equal("+QUEUED", await client.CallAsync("INCR", "{a}n"));
@@ -89,7 +89,7 @@ public class SessionTests
         Assert.StartsWith("-ERR CLUSTER SESSION takes", await client.CallAsync("CLUSTER", "SESSION", session));
     }
 
-    /// <summary>Each session has sequences of its own, so nobody behind the connection knows which of two writes came first once their leader is lost.</summary>
+    /// <summary>Sequences order writes only within a session, so a new leader could not order two writes of different sessions.</summary>
     [Fact]
     public async Task A_named_write_is_under_way_together_with_another_one_of_its_connection()
     {

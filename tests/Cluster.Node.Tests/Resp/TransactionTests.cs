@@ -4,7 +4,7 @@ using Xunit;
 
 namespace Cluster.Node.Tests.Resp;
 
-/// <summary>MULTI, EXEC and WATCH where they are not those of a Redis alone: several shards, pipelines, time-outs, other connections.</summary>
+/// <summary>MULTI, EXEC and WATCH beyond single-node Redis: several shards, pipelines, timeouts and concurrent connections.</summary>
 public class TransactionTests
 {
     [Fact]
@@ -90,7 +90,7 @@ public class TransactionTests
         shards.Hold(0);
         await client.SendAsync(RespClient.Encode("MULTI") + RespClient.Encode("EXEC"));
         Assert.True(await shards.ArrivedAsync());
-        // What is on its way to the shard names no leadership.
+        // The token sent to the shard has no term.
         var reader = new TransactionReader(shards.Held(0).Value(0));
         Assert.True(reader.NextWatch());
         Assert.Equal(WatchToken.Unknown, reader.Token);

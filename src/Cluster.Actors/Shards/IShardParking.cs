@@ -1,4 +1,3 @@
-using Akka.Event;
 using Cluster.Actors.Peers.Parking;
 
 namespace Cluster.Actors.Shards;
@@ -20,10 +19,10 @@ public interface IShardParking
 
 /// <summary>A node's heartbeat says that it holds the shard's replica parked in this term. To the shard's actor, from the peer layer.</summary>
 /// <param name="HeardAt">When that heartbeat came, µs of the monotonic clock.</param>
-public sealed record ShardVouched(Guid Node, long Term, long HeardAt) : IDeadLetterSuppression;
+public sealed record ShardVouched(Guid Node, long Term, long HeardAt) : IShardEvent;
 
 /// <summary>The heartbeats with some node no longer speak for this parked shard: it has to go on by itself. To the shard's actor, from the peer layer.</summary>
-public sealed class ShardDoubted : IDeadLetterSuppression
+public sealed class ShardDoubted : IShardEvent
 {
     public static readonly ShardDoubted Instance = new();
 }

@@ -1,5 +1,3 @@
-using Akka.Event;
-
 namespace Cluster.Actors.Shards;
 
 /// <summary>What a shard needs of the peer layer.</summary>
@@ -16,4 +14,4 @@ public interface IShardPeers
 }
 
 /// <summary>From the peer layer to a shard's actor. Local only.</summary>
-public sealed record ShardInbound(Guid From, ShardMessage Message) : IDeadLetterSuppression;
+public sealed record ShardInbound(Guid From, ShardMessage Message) : IShardEvent;

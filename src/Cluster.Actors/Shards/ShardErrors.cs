@@ -37,6 +37,13 @@ internal static class ShardErrors
     public static ReadOnlySpan<byte> NewCopyNeeded => "TRYAGAIN the replica on this node needs a new copy and cannot say what it has"u8;
     public static ReadOnlySpan<byte> NobodyReachable => "NOREPLICAS no other voter of the shard was heard lately: CLUSTER PLACEMENT shows who is silent"u8;
 
+    /// <summary>Completes the batch, with this error for every command that has no reply yet.</summary>
+    public static void Reject(this CommandBatch batch, ReadOnlySpan<byte> error)
+    {
+        batch.RefuseUnanswered(error);
+        batch.Complete();
+    }
+
     public static ReadOnlySpan<byte> Of(AppendRefusal refusal) => refusal switch
     {
         AppendRefusal.PendingFull => PendingFull,

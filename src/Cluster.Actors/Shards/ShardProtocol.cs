@@ -1,3 +1,5 @@
+using System.Collections.Immutable;
+
 namespace Cluster.Actors.Shards;
 
 // Messages that others tell a shard's actor. Local only; what crosses the network is a ShardMessage inside a peer frame, told
@@ -38,3 +40,9 @@ public sealed class ShardHandedOver
 
 /// <summary>Who leads the shard, for an actor that has no replica and hears it from nobody else. From the node's topology actor.</summary>
 public sealed record ShardLedElsewhere(Guid Leader, long Term);
+
+/// <summary>The nodes that should have a replica, the preferred leader first, and the region of each node of the cluster.</summary>
+internal sealed record ShardPlacement(ImmutableArray<Guid> Nodes, IReadOnlyDictionary<Guid, int> Regions);
+
+/// <summary>A message that expects a reply.</summary>
+internal sealed record ShardRequest(object Message, IShardMailbox ReplyTo);

@@ -13,6 +13,7 @@ public sealed class ShardRouter
     public ShardRouter(int shards, ShardSettings settings, TimeProvider time)
     {
         _clock = new MonotonicClock(time);
+        ReplyMemory = new ReplyMemory(time);
         _queues = new ShardQueue[shards];
         _orders = new ShardQueue(ShardId.Meta, batchesMax: 256, bytesMax: 1 << 20);
         for (int i = 0; i < shards; i++) _queues[i] = new ShardQueue(i, settings.QueueBatchesMax, settings.QueueBytesMax);
@@ -21,7 +22,7 @@ public sealed class ShardRouter
     public int Shards => _queues.Length;
 
     /// <summary>One for all shards: their replies share the node's memory and links.</summary>
-    internal ReplyMemory ReplyMemory { get; } = new(TimeProvider.System);
+    internal ReplyMemory ReplyMemory { get; }
 
     /// <summary><see cref="ShardId.Meta"/>: orders to the cluster, which the node's topology actor takes.</summary>
     public ShardQueue QueueOf(int shard) => shard == ShardId.Meta ? _orders : _queues[shard];

@@ -1,9 +1,12 @@
+using Cluster.Actors.Shards.Core;
 using Cluster.Actors.Slots;
 using Cluster.Actors.Time;
 using Cluster.Storage;
 using Cluster.Storage.Time;
 
 namespace Cluster.Actors.Shards;
+
+internal delegate void EffectObserver(in Effect effect);
 
 /// <summary>What all shards of a node share. Owned by the host; an ActorSystem that is rebuilt gets the same again, with its own peers.</summary>
 public sealed record ShardServices
@@ -23,7 +26,7 @@ public sealed record ShardServices
 
     public required ShardTicker Ticker { get; init; }
 
-    public required BlockingWorkers Workers { get; init; }
+    public required IBlockingWorkers Workers { get; init; }
 
     public required NodeTransfers Transfers { get; init; }
 
@@ -43,6 +46,12 @@ public sealed record ShardServices
 
     /// <summary>Seeds of election time-outs. Any thread.</summary>
     public Func<ulong> NextSeed { get; init; } = static () => unchecked((ulong)Random.Shared.NextInt64(long.MinValue, long.MaxValue));
+
+    /// <summary>Lets the simulator change what a core starts with.</summary>
+    internal Func<ReplicaStart, ReplicaStart> AdjustCore { get; init; } = static start => start;
+
+    /// <summary>Shows the simulator each effect before it is executed.</summary>
+    internal EffectObserver? EffectObserver { get; init; }
 
     internal ReplyMemory ReplyMemory => Router.ReplyMemory;
 

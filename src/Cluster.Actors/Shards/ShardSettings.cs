@@ -53,6 +53,9 @@ public sealed record ShardSettings
     /// <summary>What they may append even then, bytes of log per second.</summary>
     public long QuorumWritersBytesPerSecond { get; init; } = 64L << 10;
 
+    /// <summary>The arguments of a batch of this size are sent ahead. Less fits into a few replies to a pull.</summary>
+    internal int LargeBatchBytes { get; init; } = 1 << 20;
+
     /// <summary>Interval of the node's one shard tick.</summary>
     public TimeSpan TickInterval { get; init; } = TimeSpan.FromMilliseconds(20);
 }

@@ -8,6 +8,9 @@ namespace Cluster.Actors.Shards;
 /// </summary>
 public sealed class ShardTicker : IDisposable
 {
+    /// <summary>The tick interval of a shard that has timeouts to check.</summary>
+    internal const long PollMicros = 50_000;
+
     private const long LateMicros = 50_000;
 
     /// <summary>A full disk is noticed within this time.</summary>

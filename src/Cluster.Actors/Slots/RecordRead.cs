@@ -1,11 +1,10 @@
-using Akka.Actor;
 using Cluster.Actors.Shards;
 using Cluster.Storage;
 
 namespace Cluster.Actors.Slots;
 
 /// <summary>Reads committed records for somebody outside the shard, from memory or disk, and answers by itself.</summary>
-internal sealed class RecordRead(int shard, ShardStore store, ReadRecords request, IActorRef asker) : IBlockingWork
+internal sealed class RecordRead(int shard, ShardStore store, ReadRecords request, IShardMailbox asker) : IBlockingWork
 {
     /// <summary>Whoever wants more asks again.</summary>
     private const int BytesMax = 4 << 20;
@@ -21,7 +20,7 @@ internal sealed class RecordRead(int shard, ShardStore store, ReadRecords reques
         {
             answer = new CommittedRecords(shard, ReadVerdict.Done, request.After, request.Tag) { Commit = store.CommitLsn, First = store.FirstLsn, ExpiryOffset = _expiryOffset };
             Read(answer);
-            asker.Tell(answer, ActorRefs.NoSender);
+            asker.Post(answer);
             return;
         }
         catch (LogReleasedException)
@@ -34,7 +33,7 @@ internal sealed class RecordRead(int shard, ShardStore store, ReadRecords reques
         }
 
         answer?.Dispose();
-        asker.Tell(new CommittedRecords(shard, verdict, request.After, request.Tag) { First = store.FirstLsn }, ActorRefs.NoSender);
+        asker.Post(new CommittedRecords(shard, verdict, request.After, request.Tag) { First = store.FirstLsn });
     }
 
     private void Read(CommittedRecords answer)

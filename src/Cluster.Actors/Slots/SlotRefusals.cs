@@ -1,4 +1,3 @@
-using Akka.Actor;
 using Cluster.Actors.Shards;
 using Cluster.Storage;
 
@@ -7,7 +6,7 @@ namespace Cluster.Actors.Slots;
 /// <summary>What a shard's actor answers that has no replica, or none that is running.</summary>
 internal static class SlotRefusals
 {
-    public static void Answer(object request, IActorRef asker, int shard, ShardCell cell)
+    public static void Answer(object request, IShardMailbox asker, int shard, ShardCell cell)
     {
         object answer = request switch
         {
@@ -16,6 +15,6 @@ internal static class SlotRefusals
             SlotRequest other => new SlotAnswer(shard, SlotVerdict.NotLeader, null, cell.Leadership.Leader, other.Tag),
             _ => throw new InvariantViolatedException($"{request.GetType().Name} is no request about slots"),
         };
-        asker.Tell(answer, ActorRefs.NoSender);
+        asker.Post(answer);
     }
 }

@@ -8,11 +8,19 @@ public interface IBlockingWork
     void Run();
 }
 
+/// <summary>Runs blocking work later, never inside the call. Both methods return false if the queue is full.</summary>
+public interface IBlockingWorkers : IDisposable
+{
+    bool TryRun(IBlockingWork work);
+
+    bool TryRunScan(IBlockingWork work);
+}
+
 /// <summary>
 /// The node's threads for reads that miss memory: a bounded number behind a bounded queue. Scans have threads and a queue of their own,
 /// so no read of a value or of the log waits for one. Owned by the host.
 /// </summary>
-public sealed class BlockingWorkers : IDisposable
+public sealed class BlockingWorkers : IBlockingWorkers
 {
     private readonly BlockingCollection<IBlockingWork> _reads;
     private readonly BlockingCollection<IBlockingWork> _scans;

@@ -74,7 +74,7 @@ public sealed class LocalShardTests : IDisposable
         Directory.Delete(_folder, recursive: true);
     }
 
-    private sealed class Sink(LocalShard shard) : ILocalShardSink
+    private sealed class Sink(LocalShard shard) : IShardMailbox
     {
         private int _told;
 
@@ -82,30 +82,9 @@ public sealed class LocalShardTests : IDisposable
 
         public int ToldWhileQuiet { get; private set; }
 
-        public void FlushMoved()
+        public void Post(object message)
         {
-        }
-
-        public void FlushFailed(Exception cause)
-        {
-        }
-
-        public void FlushStalled(Exception? cause)
-        {
-        }
-
-        public void StoreWork()
-        {
-        }
-
-        public void StateSaved(ReplicaState state, Exception? error) => Completed();
-
-        public void CutDone(Exception? error) => Completed();
-
-        public void DivergenceMarked(Exception? error) => Completed();
-
-        private void Completed()
-        {
+            if (message is not (StateSaved or CutFinished)) return;
             if (shard.IsQuiet) ToldWhileQuiet++;
             Interlocked.Increment(ref _told);
         }

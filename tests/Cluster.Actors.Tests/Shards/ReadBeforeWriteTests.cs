@@ -180,7 +180,7 @@ public sealed class ReadBeforeWriteTests : ShardTestKit
         private readonly ManualResetEventSlim _open = new();
         private readonly ManualResetEventSlim _entered = new();
 
-        public Gate(BlockingWorkers workers, bool scans = false)
+        public Gate(IBlockingWorkers workers, bool scans = false)
         {
             Assert.True(scans ? workers.TryRunScan(this) : workers.TryRun(this));
             Assert.True(_entered.Wait(Patience));

@@ -50,7 +50,7 @@ internal sealed class TestShardNode : IDisposable
     public NodeClocks? Clocks { get; private set; }
 
     /// <summary>The node's threads for reads from disk: one.</summary>
-    public BlockingWorkers Workers => _services!.Workers;
+    public IBlockingWorkers Workers => _services!.Workers;
 
     public FaultyFiles Files { get; } = new();
 

@@ -1,4 +1,3 @@
-using Akka.Event;
 using Cluster.Storage;
 using Cluster.Storage.Keys;
 
@@ -9,7 +8,7 @@ namespace Cluster.Actors.Shards;
 /// message. It has its own copy of the keys: the batch may be answered meanwhile. What it brings belongs to the places that it read; whether
 /// these are still the newest is looked up again by whoever uses them.
 /// </summary>
-internal sealed class ValueFetch(ShardStore store) : IBlockingWork, IDeadLetterSuppression
+internal sealed class ValueFetch(ShardStore store) : IBlockingWork, IShardEvent
 {
     /// <summary>Bytes that one fetch reads at most, except that any single value is read.</summary>
     public const long BytesMax = 128L << 20;
@@ -45,7 +44,7 @@ internal sealed class ValueFetch(ShardStore store) : IBlockingWork, IDeadLetterS
     }
 
     /// <summary>False if the workers have too much to do.</summary>
-    public bool TryStart(HeldBatch target, BlockingWorkers workers, IShardMailbox mailbox)
+    public bool TryStart(HeldBatch target, IBlockingWorkers workers, IShardMailbox mailbox)
     {
         For = target;
         _mailbox = mailbox;

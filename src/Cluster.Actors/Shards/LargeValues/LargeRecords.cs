@@ -6,7 +6,7 @@ namespace Cluster.Actors.Shards;
 /// The newest records of a leader whose values went ahead, so that a replica need not be sent them again. One that does not have the value yet asks again after a while;
 /// if it does not get it in that way it is sent the record in parts. Owned by the shard's actor.
 /// </summary>
-internal sealed class LargeRecords
+internal sealed class LargeRecords(int largeBytes)
 {
     private const int CountMax = 32;
 
@@ -26,7 +26,7 @@ internal sealed class LargeRecords
         for (int i = from; i < to; i++)
         {
             ref readonly var command = ref batch[i];
-            if (command.AppendedLsn == 0 || command.Kind != CommandKind.Set || command.ValueLength < LargeWrites.BytesMin / 4) continue;
+            if (command.AppendedLsn == 0 || command.Kind != CommandKind.Set || command.ValueLength < largeBytes / 4) continue;
             int time = (command.Flags & CommandFlags.Expires) != 0 ? sizeof(long) : 0;
             if (_entries.Count == CountMax) _entries.Dequeue();
             _entries.Enqueue(new Entry(new Lsn(command.AppendedLsn), batch.Stamp, command.ValueOffset + time, command.ValueLength - time));

@@ -12,11 +12,8 @@ namespace Cluster.Actors.Shards;
 ///   W2  a batch waits for as long as its bytes get on, and not for longer than <see cref="PatienceMicros"/> without that: then it goes on with them, as any other.
 /// One is on its way at a time. Nothing here is durable: what a crash of this node leaves was never submitted. Owned by the shard's actor.
 /// </summary>
-internal sealed class LargeWrites(int shard, Guid self, IShardPeers peers)
+internal sealed class LargeWrites(int shard, Guid self, IShardPeers peers, int largeBytes)
 {
-    /// <summary>Argument bytes from which on a batch is large: less goes with one or two answers to a pull.</summary>
-    public const int BytesMin = 1 << 20;
-
     /// <summary>More than this that waits here is refused.</summary>
     private const long BytesMax = 512L << 20;
 
@@ -44,7 +41,7 @@ internal sealed class LargeWrites(int shard, Guid self, IShardPeers peers)
     /// <summary>
     /// One that a client has named itself may come again with other arguments under the same name, so it does not go ahead under that.
     /// </summary>
-    private static bool IsLarge(CommandBatch batch) => batch.ArgumentBytes >= BytesMin && batch.HasStamp && !batch.IsExplicit;
+    private bool IsLarge(CommandBatch batch) => batch.ArgumentBytes >= largeBytes && batch.HasStamp && !batch.IsExplicit;
 
     public void Add(CommandBatch batch)
     {

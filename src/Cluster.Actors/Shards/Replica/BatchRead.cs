@@ -1,4 +1,3 @@
-using Akka.Event;
 using Cluster.Actors.Shards.Core;
 using Cluster.Storage;
 
@@ -8,7 +7,7 @@ namespace Cluster.Actors.Shards;
 /// Reads the values and scans of a batch that memory cannot answer, and comes back to the shard as a message. The worker never touches
 /// the batch itself. The shard calls either <see cref="Finish"/> or <see cref="Abandon"/>.
 /// </summary>
-internal sealed class BatchRead(ShardStore store, CommandBatch batch, ColdValue[] values, ReplyDependency dependency, Term term, IShardMailbox mailbox) : IBlockingWork, IDeadLetterSuppression
+internal sealed class BatchRead(ShardStore store, CommandBatch batch, ColdValue[] values, ReplyDependency dependency, Term term, IShardMailbox mailbox) : IBlockingWork, IShardEvent
 {
     private readonly CommandBatch _standIn = batch.LendReplies();
     private Func<bool>? _scansMustEnd;
@@ -27,7 +26,7 @@ internal sealed class BatchRead(ShardStore store, CommandBatch batch, ColdValue[
 
     /// <summary>False if too much waits already. The commands that need the disk are refused then, and the read is over.</summary>
     /// <param name="scansEndAt">Scans end then with the keys that they have, in monotonic µs.</param>
-    public bool TryStart(BlockingWorkers workers, MonotonicClock clock, long scansEndAt)
+    public bool TryStart(IBlockingWorkers workers, MonotonicClock clock, long scansEndAt)
     {
         bool scans = Array.Exists(values, static value => value.Page is not null);
         if (scans) _scansMustEnd = EndOfScans(clock, scansEndAt);

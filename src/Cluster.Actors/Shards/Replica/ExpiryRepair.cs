@@ -10,7 +10,7 @@ namespace Cluster.Actors.Shards;
 /// a key is written only while it has the wrong expiry time.
 /// </summary>
 internal sealed class ExpiryRepair(
-    ShardStore store, HybridClock clock, WatchedKeys watched, BlockingWorkers workers, IShardMailbox mailbox, IShardJournal journal)
+    ShardStore store, HybridClock clock, WatchedKeys watched, IBlockingWorkers workers, IShardMailbox mailbox, IShardJournal journal)
 {
     private const long FailurePauseMicros = 60_000_000;
 

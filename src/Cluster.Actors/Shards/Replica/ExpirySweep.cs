@@ -1,4 +1,3 @@
-using Akka.Event;
 using Cluster.Storage;
 using Cluster.Storage.Keys;
 using Cluster.Storage.Time;
@@ -9,7 +8,7 @@ namespace Cluster.Actors.Shards;
 /// The leader's active expiry (S11): appends deletes of keys past their time that nobody asks for, a bounded number per round. A key whose name has left
 /// memory is read on a thread that may block, one such read at a time. Owned by the shard's actor; what a round appends nobody waits for.
 /// </summary>
-internal sealed class ExpirySweep(ShardStore store, HybridClock clock, WatchedKeys watched, BlockingWorkers workers, IShardMailbox mailbox)
+internal sealed class ExpirySweep(ShardStore store, HybridClock clock, WatchedKeys watched, IBlockingWorkers workers, IShardMailbox mailbox)
 {
     /// <summary>Pause between rounds that find everything done.</summary>
     private const long PauseMicros = 100_000;
@@ -88,7 +87,7 @@ internal sealed class ExpirySweep(ShardStore store, HybridClock clock, WatchedKe
 }
 
 /// <summary>Reads the names of keys past their time. Comes back to the shard as a message.</summary>
-internal sealed class ExpiryRead(ShardStore store, List<ValueLocation> places, Term term, IShardMailbox mailbox) : IBlockingWork, IDeadLetterSuppression
+internal sealed class ExpiryRead(ShardStore store, List<ValueLocation> places, Term term, IShardMailbox mailbox) : IBlockingWork, IShardEvent
 {
     public Term Term => term;
 

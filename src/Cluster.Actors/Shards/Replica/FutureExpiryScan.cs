@@ -1,4 +1,3 @@
-using Akka.Event;
 using Cluster.Storage;
 using Cluster.Storage.Keys;
 using Cluster.Storage.Time;
@@ -12,7 +11,7 @@ internal sealed record FutureExpiry(byte[] Key, long Wrong, long Right, ValueLoc
 /// Searches the log for live keys whose time to live was counted from a future timestamp, one piece per run. Comes back to the shard
 /// as a message. A record does not say how its expiry time came about. In doubt a key keeps it: late is better than early.
 /// </summary>
-internal sealed class FutureExpiryScan(ShardStore store, ClockRecord clock, IShardMailbox mailbox) : IBlockingWork, IDeadLetterSuppression
+internal sealed class FutureExpiryScan(ShardStore store, ClockRecord clock, IShardMailbox mailbox) : IBlockingWork, IShardEvent
 {
     private const int BytesPerRun = 4 << 20;
     private const int KeysPerRun = 512;

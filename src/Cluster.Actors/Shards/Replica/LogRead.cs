@@ -1,4 +1,3 @@
-using Akka.Event;
 using Cluster.Actors.Shards.Core;
 using Cluster.Storage;
 using Cluster.Storage.Log;
@@ -6,7 +5,7 @@ using Cluster.Storage.Log;
 namespace Cluster.Actors.Shards;
 
 /// <summary>Reads records for a pull whose position is older than the log's buffer. Comes back to the shard as a message.</summary>
-internal sealed class LogRead(ShardStore store, Guid to, PullAnswer answer, int maxBytes, IShardMailbox mailbox) : IBlockingWork, IDeadLetterSuppression
+internal sealed class LogRead(ShardStore store, Guid to, PullAnswer answer, int maxBytes, IShardMailbox mailbox) : IBlockingWork, IShardEvent
 {
     public Guid To => to;
 

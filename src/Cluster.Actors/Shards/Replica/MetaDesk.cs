@@ -1,4 +1,3 @@
-using Akka.Actor;
 using Cluster.Actors.Shards.Core;
 using Cluster.Actors.Topology;
 using Cluster.Storage;
@@ -10,11 +9,11 @@ namespace Cluster.Actors.Shards;
 /// What the meta shard does instead of commands: topology proposals, proofs of leadership, and the news of committed topologies.
 /// Part of the meta shard's actor. Rare, so it allocates as it likes.
 /// </summary>
-internal sealed class MetaDesk(HybridClock hybrid, ShardSettings settings, IActorRef self)
+internal sealed class MetaDesk(HybridClock hybrid, ShardSettings settings)
 {
     private readonly ReleaseQueue<Waiter> _release = new();
     private readonly List<Waiter> _waiting = [];
-    private readonly HashSet<IActorRef> _subscribers = [];
+    private readonly HashSet<IShardMailbox> _subscribers = [];
     private readonly long _timeoutMicros = (long)settings.WriteTimeout.TotalMicroseconds;
     private ShardStore? _store;
     private ReplicaCore? _core;
@@ -24,7 +23,7 @@ internal sealed class MetaDesk(HybridClock hybrid, ShardSettings settings, IActo
 
     private sealed class Waiter
     {
-        public required IActorRef ReplyTo { get; init; }
+        public required IShardMailbox ReplyTo { get; init; }
 
         public required object Tag { get; init; }
 
@@ -51,26 +50,26 @@ internal sealed class MetaDesk(HybridClock hybrid, ShardSettings settings, IActo
         _core = null;
     }
 
-    public void Subscribe(IActorRef subscriber)
+    public void Subscribe(IShardMailbox subscriber)
     {
         _subscribers.Add(subscriber);
-        if (_store?.CommittedTopology is { } newest) subscriber.Tell(new TopologyRecordCommitted(newest.Lsn, newest.Payload), self);
+        if (_store?.CommittedTopology is { } newest) subscriber.Post(new TopologyRecordCommitted(newest.Lsn, newest.Payload));
     }
 
-    public void Unsubscribe(IActorRef subscriber) => _subscribers.Remove(subscriber);
+    public void Unsubscribe(IShardMailbox subscriber) => _subscribers.Remove(subscriber);
 
     /// <summary>True if a record was appended: the caller tells the core.</summary>
-    public bool Propose(ProposeTopology proposal, IActorRef from, long now)
+    public bool Propose(ProposeTopology proposal, IShardMailbox from, long now)
     {
         if (!_leading || _core?.CanAppend != true)
         {
-            from.Tell(new TopologyProposed(TopologyProposal.NotLeader, Lsn.None, proposal.Tag), self);
+            from.Post(new TopologyProposed(TopologyProposal.NotLeader, Lsn.None, proposal.Tag));
             return false;
         }
 
         if ((_store!.LastTopology?.Lsn ?? Lsn.None) != proposal.After)
         {
-            from.Tell(new TopologyProposed(TopologyProposal.Superseded, Lsn.None, proposal.Tag), self);
+            from.Post(new TopologyProposed(TopologyProposal.Superseded, Lsn.None, proposal.Tag));
             return false;
         }
 
@@ -79,10 +78,10 @@ internal sealed class MetaDesk(HybridClock hybrid, ShardSettings settings, IActo
         return true;
     }
 
-    public void Confirm(ConfirmMetaLeadership question, IActorRef from, long now)
+    public void Confirm(ConfirmMetaLeadership question, IShardMailbox from, long now)
     {
         if (_leading) Add(new Waiter { ReplyTo = from, Tag = question.Tag, ExpiresAt = now + _timeoutMicros }, ReplyDependency.Look(Lsn.None));
-        else from.Tell(new MetaLeadership(Confirmed: false, question.Tag), self);
+        else from.Post(new MetaLeadership(Confirmed: false, question.Tag));
     }
 
     public void BeginLeading(Term term)
@@ -118,7 +117,7 @@ internal sealed class MetaDesk(HybridClock hybrid, ShardSettings settings, IActo
     {
         if (_store?.CommittedTopology is not { } newest || newest.Lsn <= _told) return;
         _told = newest.Lsn;
-        foreach (var subscriber in _subscribers) subscriber.Tell(new TopologyRecordCommitted(newest.Lsn, newest.Payload), self);
+        foreach (var subscriber in _subscribers) subscriber.Post(new TopologyRecordCommitted(newest.Lsn, newest.Payload));
     }
 
     public void Release()
@@ -127,9 +126,8 @@ internal sealed class MetaDesk(HybridClock hybrid, ShardSettings settings, IActo
         {
             // Not there any more: its time had run out.
             if (!_waiting.Remove(waiter)) continue;
-            waiter.ReplyTo.Tell(
-                waiter.Lsn.IsNone ? new MetaLeadership(Confirmed: true, waiter.Tag) : new TopologyProposed(TopologyProposal.Committed, waiter.Lsn, waiter.Tag),
-                self);
+            waiter.ReplyTo.Post(
+                waiter.Lsn.IsNone ? new MetaLeadership(Confirmed: true, waiter.Tag) : new TopologyProposed(TopologyProposal.Committed, waiter.Lsn, waiter.Tag));
         }
     }
 
@@ -148,7 +146,6 @@ internal sealed class MetaDesk(HybridClock hybrid, ShardSettings settings, IActo
         _release.Add(waiter, dependency);
     }
 
-    private void GiveUp(Waiter waiter) => waiter.ReplyTo.Tell(
-        waiter.Lsn.IsNone ? new MetaLeadership(Confirmed: false, waiter.Tag) : new TopologyProposed(TopologyProposal.Unknown, waiter.Lsn, waiter.Tag),
-        self);
+    private void GiveUp(Waiter waiter) => waiter.ReplyTo.Post(
+        waiter.Lsn.IsNone ? new MetaLeadership(Confirmed: false, waiter.Tag) : new TopologyProposed(TopologyProposal.Unknown, waiter.Lsn, waiter.Tag));
 }

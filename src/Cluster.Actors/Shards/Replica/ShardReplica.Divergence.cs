@@ -46,7 +46,7 @@ internal sealed partial class ShardReplica
             ? $"the digest at LSN {effect.Lsn.Value} is {effect.OwnDigest:x16}, the leader's is {effect.LeaderDigest:x16}"
             : $"the leader asks to cut after LSN {effect.Lsn.Value}, but LSN {_store.CommitLsn.Value} is committed here";
         _journal.Error(null, $"{what}: this replica stops, also after a restart. {NewCopyAdvice}");
-        _local.MarkDiverged(new DivergenceMark(effect.Lsn, effect.OwnDigest, effect.LeaderDigest, effect.Leader ?? Guid.Empty), _services.Workers);
+        _local.MarkDiverged(new DivergenceMark(effect.Lsn, effect.OwnDigest, effect.LeaderDigest, effect.Leader ?? Guid.Empty));
     }
 
     public void DivergenceMarked(Exception? error)

@@ -8,6 +8,7 @@ internal sealed partial class ShardReplica
 {
     private void Execute(in Effect effect, long now)
     {
+        _services.EffectObserver?.Invoke(effect);
         switch (effect.Kind)
         {
             case EffectKind.PersistState:

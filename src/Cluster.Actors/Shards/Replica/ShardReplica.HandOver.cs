@@ -1,4 +1,3 @@
-using Akka.Actor;
 using Cluster.Actors.Shards.Core;
 
 namespace Cluster.Actors.Shards;
@@ -17,7 +16,7 @@ internal sealed partial class ShardReplica
     /// <summary>Who asked for leadership to be given up, by TRANSFER; their target.</summary>
     private readonly List<(CommandBatch Batch, Guid Target)> _transfers = [];
 
-    private readonly List<IActorRef> _handOverAskers = [];
+    private readonly List<IShardMailbox> _handOverAskers = [];
 
     /// <summary>Senders of forwards know that leadership is being handed over.</summary>
     private bool _moving;
@@ -59,7 +58,7 @@ internal sealed partial class ShardReplica
         if (!_core.IsTransferring && NextLeader(now) is { } next) BeginTransfer(next, TransferReason.Leaving, now);
     }
 
-    public void HandOver(IActorRef asker)
+    public void HandOver(IShardMailbox asker)
     {
         long now = _clock.Now;
         var verdict = BeginTransfer(NextLeader(now), TransferReason.Leaving, now);
@@ -73,7 +72,7 @@ internal sealed partial class ShardReplica
             if (verdict == TransferVerdict.NobodyReachable && _core.Configuration.Voters.Length > 1)
                 _journal.Warning("leads, and no other voter was heard lately: leadership cannot be handed over; "
                     + "`cluster placement` lists unreachable nodes");
-            asker.Tell(ShardHandedOver.Instance, ActorRefs.NoSender);
+            asker.Post(ShardHandedOver.Instance);
         }
 
         Settle(now);
@@ -222,7 +221,7 @@ internal sealed partial class ShardReplica
     private void TellHandedOver()
     {
         _handOverEndsAt = long.MaxValue;
-        foreach (var asker in _handOverAskers) asker.Tell(ShardHandedOver.Instance, ActorRefs.NoSender);
+        foreach (var asker in _handOverAskers) asker.Post(ShardHandedOver.Instance);
         _handOverAskers.Clear();
     }
 }

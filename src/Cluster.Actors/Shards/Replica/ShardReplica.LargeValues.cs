@@ -12,7 +12,7 @@ internal sealed partial class ShardReplica
 
     private readonly LargeWrites _large;
     private readonly AheadArguments _ahead = new();
-    private readonly LargeRecords _largeRecords = new();
+    private readonly LargeRecords _largeRecords;
     private readonly List<CommandBatch> _arrived = [];
     private JoinedRecord? _joining;
 

@@ -1,4 +1,3 @@
-using Akka.Actor;
 using Cluster.Actors.Slots;
 using Cluster.Storage;
 
@@ -10,11 +9,11 @@ internal sealed partial class ShardReplica
     private const int ReadersMax = 1024;
 
     /// <summary>They have everything, and wait for more.</summary>
-    private readonly List<(long Until, ReadRecords Request, IActorRef Asker)> _readers = [];
+    private readonly List<(long Until, ReadRecords Request, IShardMailbox Asker)> _readers = [];
 
     private long _readersDueAt = long.MaxValue;
 
-    public void Read(ReadRecords request, IActorRef asker)
+    public void Read(ReadRecords request, IShardMailbox asker)
     {
         long now = _clock.Now;
         if (request.After >= _store.CommitLsn && request.Wait > TimeSpan.Zero && _readers.Count < ReadersMax)
@@ -26,7 +25,7 @@ internal sealed partial class ShardReplica
         }
 
         if (!_services.Workers.TryRun(new RecordRead(_shard, _store, request, asker)))
-            asker.Tell(new CommittedRecords(_shard, ReadVerdict.Unavailable, request.After, request.Tag), ActorRefs.NoSender);
+            asker.Post(new CommittedRecords(_shard, ReadVerdict.Unavailable, request.After, request.Tag));
     }
 
     private void SettleReaders(long now)
@@ -50,7 +49,7 @@ internal sealed partial class ShardReplica
 
     private void RefuseReaders()
     {
-        foreach (var (_, request, asker) in _readers) asker.Tell(new CommittedRecords(_shard, ReadVerdict.Unavailable, request.After, request.Tag), ActorRefs.NoSender);
+        foreach (var (_, request, asker) in _readers) asker.Post(new CommittedRecords(_shard, ReadVerdict.Unavailable, request.After, request.Tag));
         _readers.Clear();
     }
 }

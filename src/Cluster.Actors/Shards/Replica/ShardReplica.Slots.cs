@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Text;
-using Akka.Actor;
 using Cluster.Actors.Shards.Core;
 using Cluster.Actors.Slots;
 using Cluster.Storage;
@@ -23,7 +22,7 @@ internal sealed partial class ShardReplica
     private readonly SlotKeeper _slots = new();
     private readonly List<SlotOperation> _slotOperations = [];
     private readonly List<SlotStanding> _slotNews = [];
-    private readonly List<(Lsn Lsn, IActorRef Asker, SlotAnswer Answer)> _slotAnswers = [];
+    private readonly List<(Lsn Lsn, IShardMailbox Asker, SlotAnswer Answer)> _slotAnswers = [];
     private StoreSlotLog? _slotLog;
     private long _slotsAt;
     private ReplicationSlotTable? _publishedSlots;
@@ -34,13 +33,13 @@ internal sealed partial class ShardReplica
 
     private SlotPolicy SlotPolicy => _services.SlotPolicies.For(_local.Options.WalKeepBytes);
 
-    public void Answer(SlotRequest request, IActorRef asker)
+    public void Answer(SlotRequest request, IShardMailbox asker)
     {
         long now = _clock.Now;
         FlushBurst(now);
         if (request is ListSlots)
         {
-            asker.Tell(new SlotList(_shard, _leading, SlotStandings(), request.Tag), ActorRefs.NoSender);
+            asker.Post(new SlotList(_shard, _leading, SlotStandings(), request.Tag));
             return;
         }
 
@@ -48,7 +47,7 @@ internal sealed partial class ShardReplica
         FlushBurst(now);
         var answer = new SlotAnswer(_shard, verdict, slot, _core.Leader, request.Tag);
         if (lsn > _store.CommitLsn) _slotAnswers.Add((lsn, asker, answer));
-        else asker.Tell(answer, ActorRefs.NoSender);
+        else asker.Post(answer);
         Settle(now);
     }
 
@@ -217,7 +216,7 @@ internal sealed partial class ShardReplica
         while (answered < _slotAnswers.Count && _slotAnswers[answered].Lsn <= _store.CommitLsn)
         {
             var (_, asker, answer) = _slotAnswers[answered++];
-            asker.Tell(answer, ActorRefs.NoSender);
+            asker.Post(answer);
         }
 
         _slotAnswers.RemoveRange(0, answered);
@@ -225,7 +224,7 @@ internal sealed partial class ShardReplica
 
     private void LoseSlotAnswers()
     {
-        foreach (var (_, asker, answer) in _slotAnswers) asker.Tell(answer with { Verdict = SlotVerdict.OutcomeUnknown, Slot = null, Leader = null }, ActorRefs.NoSender);
+        foreach (var (_, asker, answer) in _slotAnswers) asker.Post(answer with { Verdict = SlotVerdict.OutcomeUnknown, Slot = null, Leader = null });
         _slotAnswers.Clear();
     }
 }

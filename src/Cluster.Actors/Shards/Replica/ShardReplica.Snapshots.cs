@@ -132,7 +132,7 @@ internal sealed partial class ShardReplica
     /// <summary>Another leader may have what this replica needs in its log; and a refusal of the last one says nothing about it.</summary>
     private void TermMoved(bool leads, long now)
     {
-        _local.BootstrapBackOff.Cancel();
+        _local.ResyncBackOff.Cancel();
         if (!leads)
         {
             _fetch.Hurry(now);

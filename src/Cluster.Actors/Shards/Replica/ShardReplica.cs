@@ -69,7 +69,8 @@ internal sealed partial class ShardReplica
         {
             Limiter = new ReplyLimiter(_store, services.ReplyMemory),
         };
-        _large = new LargeWrites(local.Shard, services.NodeId, services.Peers);
+        _large = new LargeWrites(local.Shard, services.NodeId, services.Peers, services.Settings.LargeBatchBytes);
+        _largeRecords = new LargeRecords(services.Settings.LargeBatchBytes);
         _sweep = new ExpirySweep(_store, services.Hybrid, _evaluator.Watched, services.Workers, mailbox);
         _waiting = new WaitingBatches(_shard, services.Settings);
         _records = new RecordReceiver(_store);
@@ -86,7 +87,7 @@ internal sealed partial class ShardReplica
         _registry = new ReplicaRegistry(_shard, services.NodeId, services.Peers);
         RestoreClock();
         StayDiverged();
-        _core = new ReplicaCore(StartOf(local, services, _clock.Now));
+        _core = new ReplicaCore(services.AdjustCore(StartOf(local, services, _clock.Now)));
         _inDoubt = _store.Recovery.MayHaveLostAcknowledged && _core.Incarnation < 0;
         _isIncomplete = _store.LastLsn.IsNone || !_core.Configuration.IsVoter(services.NodeId, Math.Abs(_core.Incarnation));
         // New, emptied, or in doubt: it cannot say what it has before it has caught up.

@@ -26,6 +26,9 @@ public sealed class ConnectionSession
         public long Answered;
     }
 
+    /// <summary>The source of session ids.</summary>
+    internal Random Random { get; init; } = Random.Shared;
+
     /// <summary>The next write towards a shard. Allocates at the first one only.</summary>
     internal SessionStamp Next(int shard, HybridClock clock)
     {
@@ -59,7 +62,7 @@ public sealed class ConnectionSession
 
     private Towards Begin(int shard, HybridClock clock)
     {
-        var begun = new Towards(SessionId.Create(clock.NextBirth(), unchecked((ulong)Random.Shared.NextInt64(long.MinValue, long.MaxValue))));
+        var begun = new Towards(SessionId.Create(clock.NextBirth(), unchecked((ulong)Random.NextInt64(long.MinValue, long.MaxValue))));
         lock (_growing)
         {
             var shards = _shards;

@@ -7,9 +7,9 @@ namespace Cluster.Actors.Shards;
 /// Owned by the host. Any thread.
 /// </summary>
 /// <param name="bytesPerSecond">The most that all of them take together; 0: what <see cref="TransferThrottle"/> finds.</param>
-public sealed class NodeTransfers(TimeProvider time, int threads = 2, long bytesPerSecond = 0) : IDisposable
+public sealed class NodeTransfers(TimeProvider time, IBlockingWorkers? workers = null, long bytesPerSecond = 0) : IDisposable
 {
-    public BlockingWorkers Workers { get; } = new(threads);
+    public IBlockingWorkers Workers { get; } = workers ?? new BlockingWorkers(threads: 2);
 
     public TransferThrottle Throttle { get; } = new(time, bytesPerSecond);
 

@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using Akka.Event;
 using Cluster.Storage;
 using Cluster.Storage.Snapshots;
 
@@ -38,7 +37,7 @@ internal sealed class SnapshotFetch(LocalShard local, ShardServices services, IS
 
     private readonly Lock _gate = new();
     private readonly ConcurrentQueue<SnapshotAnswer> _chunks = new();
-    private readonly BlockingWorkers _workers = services.Transfers.Workers;
+    private readonly IBlockingWorkers _workers = services.Transfers.Workers;
     private readonly MonotonicClock _clock = new(services.Time);
 
     // Of the shard's actor.
@@ -124,7 +123,7 @@ internal sealed class SnapshotFetch(LocalShard local, ShardServices services, IS
         switch (answer.Outcome)
         {
             case SnapshotOutcome.Chunk:
-                local.BootstrapBackOff.Cancel();
+                local.ResyncBackOff.Cancel();
                 _cameSince += answer.Chunk!.Length;
                 Interlocked.Add(ref _waitingBytes, answer.Chunk!.Length);
                 _chunks.Enqueue(answer);
@@ -147,7 +146,7 @@ internal sealed class SnapshotFetch(LocalShard local, ShardServices services, IS
     {
         if (!_active) return;
         bool refused = broken.Cause is SnapshotException { Problem: not (SnapshotProblem.Damaged or SnapshotProblem.Incomplete or SnapshotProblem.NotNewer) };
-        if (local.BootstrapBackOff.Cause != broken.Cause.Message) journal.Error(broken.Cause, "the snapshot cannot be received; it is tried again");
+        if (local.ResyncBackOff.Cause != broken.Cause.Message) journal.Error(broken.Cause, "the snapshot cannot be received; it is tried again");
         AskLater(broken.Cause.Message, refused, now);
     }
 
@@ -185,7 +184,7 @@ internal sealed class SnapshotFetch(LocalShard local, ShardServices services, IS
         Schedule();
     }
 
-    private void AskLater(string cause, bool refused, long now) => _askAt = now + (long)local.BootstrapBackOff.Next(cause, refused).TotalMicroseconds;
+    private void AskLater(string cause, bool refused, long now) => _askAt = now + (long)local.ResyncBackOff.Next(cause, refused).TotalMicroseconds;
 
     private void Stop(bool discard)
     {
@@ -421,7 +420,7 @@ internal sealed class SnapshotFetch(LocalShard local, ShardServices services, IS
 
 /// <summary>A snapshot is here, complete, durable and verified. To the shard, from the fetch's worker.</summary>
 /// <param name="ReceivedAt">When its last byte was durable and it began to be verified, monotonic µs.</param>
-internal sealed record SnapshotFetched(SnapshotFetch Fetch, SnapshotManifest Manifest, SnapshotReceiveOptions Options, long ReceivedAt) : IDeadLetterSuppression;
+internal sealed record SnapshotFetched(SnapshotFetch Fetch, SnapshotManifest Manifest, SnapshotReceiveOptions Options, long ReceivedAt) : IShardEvent;
 
 /// <summary>The fetch's worker could not go on.</summary>
-internal sealed record SnapshotBroken(SnapshotFetch Fetch, Exception Cause) : IDeadLetterSuppression;
+internal sealed record SnapshotBroken(SnapshotFetch Fetch, Exception Cause) : IShardEvent;

@@ -1,5 +1,4 @@
 using System.Buffers;
-using Akka.Event;
 using Cluster.Storage;
 using Cluster.Storage.Snapshots;
 
@@ -22,7 +21,7 @@ internal sealed class SnapshotSession(int shard, Guid to, ShardServices services
     private const int ChunksPerTurn = 16;
 
     private readonly Lock _gate = new();
-    private readonly BlockingWorkers _workers = services.Transfers.Workers;
+    private readonly IBlockingWorkers _workers = services.Transfers.Workers;
     private SnapshotLease? _lease;
     private SnapshotReader? _reader;
     private SnapshotPosition? _seek;
@@ -209,4 +208,4 @@ internal sealed class SnapshotSession(int shard, Guid to, ShardServices services
 }
 
 /// <summary>A snapshot cannot be read. From the session's worker to the shard.</summary>
-internal sealed record SnapshotFailed(SnapshotSession Session, Exception Cause) : IDeadLetterSuppression;
+internal sealed record SnapshotFailed(SnapshotSession Session, Exception Cause) : IShardEvent;

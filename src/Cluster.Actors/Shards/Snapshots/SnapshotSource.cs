@@ -1,4 +1,3 @@
-using Akka.Event;
 using Cluster.Actors.Shards.Core;
 using Cluster.Storage;
 using Cluster.Storage.Snapshots;
@@ -219,4 +218,4 @@ internal sealed class SnapshotCompletion(SnapshotStart start, SnapshotSession se
 }
 
 /// <summary>A lease, or null: there is nothing to make a snapshot of yet.</summary>
-internal sealed record SnapshotReady(SnapshotSession Session, long Stream, SnapshotLease? Lease, Exception? Failure) : IDeadLetterSuppression;
+internal sealed record SnapshotReady(SnapshotSession Session, long Stream, SnapshotLease? Lease, Exception? Failure) : IShardEvent;

@@ -1,0 +1,6 @@
+using Akka.Event;
+
+namespace Cluster.Actors.Shards;
+
+/// <summary>A message that may arrive after its replica or actor has ended. It is then dropped without a dead-letter warning.</summary>
+public interface IShardEvent : IDeadLetterSuppression;

@@ -1,0 +1,68 @@
+using Cluster.Storage;
+using Cluster.Storage.Snapshots;
+
+namespace Cluster.Actors.Shards;
+
+/// <summary>Why a replica is closed and reopened while its node runs, and what happens to its folder in between.</summary>
+/// <remarks>
+/// (O1) Between closing and opening, no host is attached and no save, truncation or transfer is in progress.
+/// (O2) A replica that discards its data durably saves its incarnation k as -k first. It never counts as k again (R9).
+/// (O3) Term and vote are stored outside the folder and are kept.
+/// A crash before a rename leaves the old folder. A crash after it leaves the new folder or none.
+/// </remarks>
+internal abstract record Reopening
+{
+    /// <summary>Blocks. Called while the store is closed.</summary>
+    public virtual void Prepare(LocalShard shard)
+    {
+    }
+
+    /// <summary>After a disk failure. The log is read again, and data that may be only in the page cache is rewritten (S2).</summary>
+    public sealed record AsItIs : Reopening;
+
+    /// <summary>A verified snapshot replaces the folder. If that fails, the old replica is reopened and asks again.</summary>
+    public sealed record Install(SnapshotManifest Manifest, SnapshotReceiveOptions Options, IShardJournal Journal) : Reopening
+    {
+        public override void Prepare(LocalShard shard)
+        {
+            try
+            {
+                SnapshotInstall.RunVerified(Options, Manifest, OldReplica.Replace);
+                shard.NoteInstalled();
+            }
+            catch (StorageException e)
+            {
+                Journal.Error(e, $"the snapshot that ends with LSN {Manifest.Last.Value} was not installed");
+            }
+        }
+    }
+
+    /// <summary>
+    /// The data is lost or damaged. The remains are set aside for inspection, and the replica comes back empty.
+    /// It counts in no quorum until the leader gives it a new incarnation.
+    /// </summary>
+    public sealed record GiveUp(IShardJournal Journal) : Reopening
+    {
+        public override void Prepare(LocalShard shard)
+        {
+            if (SnapshotInstall.SetAside(shard.Options.Environment, shard.Options.Folder) is { } aside)
+                Journal.Warning($"its old folder is kept as {aside}; delete it when you no longer need it");
+        }
+    }
+
+    /// <summary>A committed configuration removed this replica. A crash after the rename leaves a folder that is never opened.</summary>
+    public sealed record Vacate(IShardJournal Journal) : Reopening
+    {
+        public override void Prepare(LocalShard shard)
+        {
+            try
+            {
+                SnapshotInstall.Delete(shard.Options.Environment, shard.Options.Folder);
+            }
+            catch (StorageFailedException e)
+            {
+                Journal.Error(e, $"its data could not be deleted; delete {shard.Options.Folder} and its copies with a suffix");
+            }
+        }
+    }
+}

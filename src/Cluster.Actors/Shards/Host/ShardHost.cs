@@ -1,0 +1,385 @@
+using Cluster.Actors.Peers;
+using Cluster.Actors.Shards.Core;
+using Cluster.Actors.Slots;
+using Cluster.Actors.Topology;
+using Cluster.Storage;
+
+namespace Cluster.Actors.Shards;
+
+/// <summary>
+/// One shard on one node. It opens the store, runs a <see cref="ShardReplica"/> on it, and forwards commands while no replica runs.
+/// <code>
+/// phase       the store is                  next phase
+/// Vacant      not on this node              Opening, when a leader addresses this node as a member
+/// Opening     being opened                  Attaching; Vacant after a removal; Reopening, Lost or Fenced after an error
+/// Attaching   open                          Running, when the operations of an earlier host have ended
+/// Running     used by the replica           Reopening after a storage failure, a snapshot or a removal; Fenced after a bug
+/// Reopening   waiting to be closed          Opening, after a back-off and when no operation is in progress
+/// Lost        missing or damaged            Reopening, when a leader on another node is heard
+/// Fenced      in an unknown state           none: the next host reopens the store
+/// </code>
+/// The caller makes one call at a time. Nothing here blocks: the results of disk work come back through the mailbox.
+/// </summary>
+internal sealed class ShardHost
+{
+    private const long ReopenMicrosMin = 1_000_000;
+    private const long ReopenMicrosMax = 30_000_000;
+    private const long ReportLossMicros = 1_000_000;
+
+    /// <summary>A replica that has run for this long resets the back-off.</summary>
+    private const long HealthyMicros = 120_000_000;
+
+    private readonly ShardServices _services;
+    private readonly LocalShard _local;
+    private readonly IShardMailbox _mailbox;
+    private readonly IShardJournal _journal;
+    private readonly ShardProxy _proxy;
+    private readonly ShardCell _cell;
+    private readonly MonotonicClock _clock;
+    private readonly Action _wake;
+
+    private Phase _phase;
+    private ShardTicker.Entry? _ticks;
+    private ShardReplica? _replica;
+    private ShardPlacement _placement;
+    private Reopening? _reopening;
+    private Exception? _loss;
+    private long _nextAttemptAt;
+    private long _reopenDelay = ReopenMicrosMin;
+    private long _startedAt;
+    private bool _gaveUp;
+
+    public ShardHost(ShardServices services, LocalShard local, IShardMailbox mailbox, IShardJournal journal)
+    {
+        (_services, _local, _mailbox, _journal) = (services, local, mailbox, journal);
+        _proxy = new ShardProxy(services, local);
+        _proxy.Sender.SetReplicas([.. local.Initial.Voters.Select(voter => voter.Node)]);
+        _cell = services.Directory[local.Shard];
+        _clock = new MonotonicClock(services.Time);
+        _placement = new ShardPlacement([], services.Regions);
+        _wake = CommandsQueued;
+        Meta = local.Shard == ShardId.Meta ? new MetaDesk(services.Hybrid, services.Settings) : null;
+    }
+
+    private enum Phase { Vacant, Opening, Attaching, Running, Reopening, Lost, Fenced }
+
+    /// <summary>Null for a data shard.</summary>
+    public MetaDesk? Meta { get; }
+
+    /// <summary>Null while no replica runs.</summary>
+    public ReplicaCore? Core => _replica?.Core;
+
+    /// <summary>The exception that fenced this host.</summary>
+    public Exception? Failure { get; private set; }
+
+    /// <summary>When the next tick is due, in monotonic µs. 0 asks for a tick at every interval.</summary>
+    public long DueAt { get => _ticks!.DueAt; private set => _ticks!.DueAt = value; }
+
+    public void Start()
+    {
+        _cell.HasLocalReplica = !_local.IsVacant;
+        _cell.State = ShardState.Recovering;
+        _services.QueueOf(_local.Shard)?.Attach(_wake);
+        _ticks = _services.Ticker.Add(() => _mailbox.Post(ShardTick.Instance));
+        if (!_local.IsVacant) AwaitOpening(_local.OpenAsync());
+    }
+
+    /// <summary>Resigns and replies to everything that waits. The store stays open for the next host.</summary>
+    public void Stop()
+    {
+        _services.QueueOf(_local.Shard)?.Detach(_wake);
+        if (_ticks is not null) _services.Ticker.Remove(_ticks);
+        if (_replica is not null) Attempt(_replica.Resign);
+        CloseReplica();
+        _proxy.Stop();
+        _cell.State = ShardState.Stopping;
+        _cell.HasLocalReplica = false;
+    }
+
+    /// <summary>A tick that does not come from the <see cref="ShardTicker"/>.</summary>
+    public void Tick() => Receive(LateTick.Instance);
+
+    /// <summary>Returns false for an unknown message.</summary>
+    public bool Receive(object message)
+    {
+        // After a bug the replica must not continue, and supervision must not restart it on the same state.
+        try
+        {
+            return Dispatch(message);
+        }
+        catch (StorageFailedException e) when (_replica is not null)
+        {
+            // An append met the failed log before the log's own notice arrived.
+            _journal.Error(e, "storage has failed; this replica stops and will be reopened");
+            Reopen(new Reopening.AsItIs());
+        }
+        catch (Exception e)
+        {
+            Fence(e);
+        }
+
+        return true;
+    }
+
+    /// <summary>Runs on the thread of a connection.</summary>
+    private void CommandsQueued()
+    {
+        if (_cell.Parked && _cell.Leadership.Leader == _services.NodeId) _services.Parking?.Disturb(_local.Shard);
+        _mailbox.Post(Wake.Instance);
+    }
+
+    private bool Dispatch(object message)
+    {
+        switch (message)
+        {
+            case ShardTick when _replica is not null && _ticks!.IsLate(_clock.Now):
+                // After a pause, the messages that arrived meanwhile must be handled before any peer is timed out.
+                _mailbox.Post(LateTick.Instance);
+                message = new HeldUp(_ticks.LatenessAt(_clock.Now));
+                break;
+            case ShardTick or LateTick:
+                _ticks!.Taken();
+                message = ShardTick.Instance;
+                break;
+            case ShardPlacement placement:
+                _placement = placement;
+                _proxy.Sender.SetReplicas([.. placement.Nodes]);
+                break;
+            case ShardLedElsewhere when _replica is not null:
+                return true;
+        }
+
+        bool handled = _replica?.Handle(message) ?? HandleWithoutReplica(message, _clock.Now);
+        if (_replica?.Leaving is { } reopening) Reopen(reopening);
+        else if (_replica is not null) DueAt = _replica.DueAt;
+        else if (_phase == Phase.Vacant) DueAt = _proxy.DueAt(_clock.Now);
+        return handled;
+    }
+
+    private bool HandleWithoutReplica(object message, long now)
+    {
+        switch (message)
+        {
+            case Wake:
+                _proxy.ForwardQueued();
+                break;
+            case ShardTick:
+                _proxy.Sender.Tick(now);
+                ContinuePhase(now);
+                break;
+            case Opened opened when _phase == Phase.Opening:
+                OnOpened(opened.Error);
+                break;
+            case ShardInbound inbound:
+                ReceiveWithoutReplica(inbound.From, inbound.Message, now);
+                inbound.Message.Release();
+                break;
+            case PeerUp up:
+                _proxy.Sender.LinkRestored(up.Node);
+                break;
+            case ShardLedElsewhere led:
+                _proxy.LeaderIs(led.Leader, led.Term, now);
+                break;
+            case ShardRequest request:
+                Reject(request.Message, request.ReplyTo);
+                break;
+            case LogRead read:
+                read.Slice?.Dispose();
+                break;
+            case SnapshotReady ready:
+                ready.Lease?.Dispose();
+                break;
+            default:
+                return message is IShardEvent or PeerBroken or NodeLeaves or ShardPlacement;
+        }
+
+        return true;
+    }
+
+    /// <summary>Only the shard's leader creates and removes replicas, so a late or missing topology never deletes data.</summary>
+    private void ReceiveWithoutReplica(Guid from, ShardMessage message, long now)
+    {
+        switch (message)
+        {
+            case ForwardReply reply:
+                _proxy.Receive(from, reply, now);
+                break;
+            case ForwardRequest request:
+                _proxy.Reject(from, request, hasFailed: _phase == Phase.Fenced);
+                break;
+            case LeaderNoticeMessage { Notice.Resigned: false } when _phase == Phase.Vacant:
+                _journal.Info($"creating a replica on this node, as requested by leader {from}");
+                _cell.HasLocalReplica = true;
+                AwaitOpening(_local.FillAsync());
+                break;
+            case LeaderNoticeMessage { Notice.Resigned: false } when _phase == Phase.Lost:
+                _gaveUp = true;
+                _journal.Error(_loss, "its data is lost or damaged: this replica comes back empty and under a new incarnation, "
+                    + "with a copy from the shard's leader");
+                Reopen(new Reopening.GiveUp(_journal));
+                break;
+            case NotAMemberMessage removed when _phase == Phase.Lost && Math.Abs(_local.LoadState().Incarnation) <= removed.LastIncarnation:
+                _journal.Info($"the configuration at LSN {removed.ConfigurationLsn} removed this replica; deleting its remaining data");
+                Reopen(new Reopening.Vacate(_journal));
+                break;
+        }
+    }
+
+    private void Reject(object request, IShardMailbox replyTo)
+    {
+        if (request is ProposeTopology proposal) replyTo.Post(new TopologyProposed(TopologyProposal.NotLeader, Lsn.None, proposal.Tag));
+        else if (request is ConfirmMetaLeadership question) replyTo.Post(new MetaLeadership(Confirmed: false, question.Tag));
+        else if (request is HandOverShard) replyTo.Post(ShardHandedOver.Instance);
+        else SlotRefusals.Answer(request, replyTo, _local.Shard, _cell);
+    }
+
+    private void ContinuePhase(long now)
+    {
+        if (_phase == Phase.Attaching) TryStartReplica();
+        else if (_phase == Phase.Lost && now >= _nextAttemptAt) ReportLoss(now);
+        else if (_phase == Phase.Reopening && now >= _nextAttemptAt && _local.IsQuiet) AwaitOpening(_local.ReopenAsync(_reopening!)); // O1
+    }
+
+    private void AwaitOpening(Task opening)
+    {
+        _phase = Phase.Opening;
+        DueAt = 0;
+        opening.ContinueWith(
+            opened => _mailbox.Post(new Opened(opened.Exception?.GetBaseException())),
+            CancellationToken.None,
+            TaskContinuationOptions.ExecuteSynchronously | TaskContinuationOptions.NotOnCanceled,
+            TaskScheduler.Default);
+    }
+
+    private void OnOpened(Exception? error)
+    {
+        switch (error)
+        {
+            case null when _local.IsVacant:
+                _cell.HasLocalReplica = false;
+                _cell.SetReplicas([]);
+                _cell.Report = ShardReport.None;
+                Enter(Phase.Vacant, _cell.State);
+                break;
+            case null when _local.IsSuspect:
+                Reopen(new Reopening.AsItIs());
+                break;
+            case null:
+                _phase = Phase.Attaching;
+                TryStartReplica();
+                break;
+            case ShardFolderException { Problem: ShardFolderProblem.Missing or ShardFolderProblem.HalfCreated }
+                or WalCorruptException or StateFileException when !_gaveUp:
+                AwaitLeader(error);
+                break;
+            case StorageFailedException:
+                // The disk may have failed while the lost data was set aside. That step must be possible again.
+                _gaveUp = false;
+                _journal.Error(error, "cannot be opened");
+                Reopen(new Reopening.AsItIs());
+                break;
+            default:
+                Fence(error);
+                break;
+        }
+    }
+
+    private void TryStartReplica()
+    {
+        if (!_local.TryAttach(_mailbox)) return;
+        (_phase, _startedAt, _gaveUp) = (Phase.Running, _clock.Now, false);
+        _replica = new ShardReplica(_services, _local, _proxy.Sender, _proxy.Receiver, Meta, _mailbox, _journal);
+        var store = _local.Store;
+        _journal.Info($"open with LSN {store.FirstLsn.Value} to {store.LastLsn.Value}, committed {store.CommitLsn.Value}");
+        _replica.Handle(_placement);
+        _mailbox.Post(FlushMoved.Instance);
+        _mailbox.Post(Wake.Instance);
+        Meta?.TellAll();
+    }
+
+    /// <summary>
+    /// The unreadable log lists the current voters, so this replica may be the only copy. Neither its folder nor its incarnation changes
+    /// until a leader on another node proves that the shard still exists.
+    /// </summary>
+    private void AwaitLeader(Exception loss)
+    {
+        (_loss, _nextAttemptAt) = (loss, 0);
+        _journal.Error(loss, "cannot go on: its data is missing or damaged. If another node leads the shard, this replica gets a new copy. "
+            + $"Otherwise stop the node and bring the folder back, or check it with {_local.Options.Command("verify")}");
+        Enter(Phase.Lost, ShardState.Fenced);
+    }
+
+    /// <summary>A leader contacts only its members. If it has removed this replica meanwhile, it says so in its reply.</summary>
+    private void ReportLoss(long now)
+    {
+        _nextAttemptAt = now + ReportLossMicros;
+        foreach (var node in _placement.Nodes)
+            if (node != _services.NodeId) _services.Peers.Send(node, _local.Shard, new ReplicaStatusMessage(ShardState.Fenced, 0, 0, 0, 0));
+    }
+
+    private void Reopen(Reopening reopening)
+    {
+        bool hasFailed = reopening is Reopening.AsItIs;
+        if (hasFailed && _replica is not null) _local.Suspect();
+        CloseReplica();
+        (_reopening, _nextAttemptAt) = (reopening, _clock.Now);
+        Enter(Phase.Reopening, hasFailed ? ShardState.Fenced : ShardState.Recovering);
+        if (!hasFailed) return;
+        if (_startedAt != 0 && _clock.Now - _startedAt > HealthyMicros) _reopenDelay = ReopenMicrosMin;
+        _nextAttemptAt += _reopenDelay;
+        _journal.Info($"reopening in {_reopenDelay / 1_000_000} s");
+        _reopenDelay = Math.Min(2 * _reopenDelay, ReopenMicrosMax);
+    }
+
+    private void Fence(Exception cause)
+    {
+        if (_phase == Phase.Fenced)
+        {
+            _journal.Error(cause, "failed again while fenced");
+            return;
+        }
+
+        Failure = cause;
+        _journal.Error(cause, "cannot go on: this replica is fenced until the node restarts. Other replicas serve the shard. "
+            + $"To check its files, stop the node and run {_local.Options.Command("verify")}");
+        bool wasRunning = _replica is not null;
+        if (wasRunning) _local.Suspect();
+        CloseReplica();
+        if (wasRunning) Attempt(_proxy.Sender.CompleteAll);
+        Enter(Phase.Fenced, ShardState.Fenced);
+    }
+
+    private void Enter(Phase phase, ShardState shown)
+    {
+        (_phase, _cell.State, DueAt) = (phase, shown, 0);
+        _mailbox.Post(Wake.Instance);
+    }
+
+    private void CloseReplica()
+    {
+        if (_replica is { } replica)
+        {
+            _replica = null;
+            Attempt(replica.Leave);
+            _cell.Leadership = ShardLeadership.Unknown;
+        }
+
+        _local.Detach(_mailbox);
+    }
+
+    /// <summary>An error in one step of a shutdown must not prevent the later steps.</summary>
+    private void Attempt(Action step)
+    {
+        try
+        {
+            step();
+        }
+        catch (Exception e)
+        {
+            _local.Suspect();
+            _journal.Error(e, "did not stop cleanly; some waiting commands may have no reply");
+        }
+    }
+
+    private sealed record Opened(Exception? Error) : IShardEvent;
+}

@@ -14,6 +14,8 @@ internal static class PathRules
         foreach (string key in Keys)
         {
             string path = reader.Text(key);
+            if (path is "~" or ['~', '/', ..])
+                reader.Warnings.Add($"{key} names a folder '~' in the working directory; write out the path of the home directory");
             if (!path.Any(char.IsControl)) continue;
             // A folder that has such a name already may hold data.
             if (!Path.Exists(path)) throw reader.Wrong(key, @"a path without control characters (in quotes a backslash is written \\)");

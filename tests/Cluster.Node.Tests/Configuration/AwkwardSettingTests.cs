@@ -105,6 +105,10 @@ public class AwkwardSettingTests
         Assert.Single(loaded.Warnings);
     }
 
+    [Fact]
+    public void A_tilde_that_no_shell_expanded_gets_a_warning() =>
+        Assert.Contains(Load("cluster.data-dir=~/data").Warnings, warning => warning.StartsWith("cluster.data-dir names a folder '~'"));
+
     [Theory]
     [InlineData("efd4fd4")]
     [InlineData("fb15458")]

@@ -50,8 +50,9 @@ public sealed class MonitoringScenarios : IDisposable
         await node.StartAsync();
         using var client = node.Connect();
         for (int i = 0; i < 10; i++) Assert.True((await client.CallAsync("SET", $"k{i}", "1")).IsOk);
-        string metrics = await MetricsAsync(node);
-        Assert.Contains("\ncluster_keys 10\n", metrics);
+        // A shard publishes its gauges after its replies.
+        string metrics = "";
+        await Poll.UntilAsync("ten keys", async () => (metrics = await MetricsAsync(node)).Contains("\ncluster_keys 10\n") ? null : metrics);
         Assert.Matches(@"\ncluster_storage_sync_duration_seconds_count [1-9]\d", metrics);
 
         var start = new ProcessStartInfo("promtool", "check metrics") { RedirectStandardInput = true, RedirectStandardError = true };

@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Buffers.Binary;
 using System.Runtime.CompilerServices;
 using Akka.Dispatch;
@@ -26,7 +27,8 @@ internal sealed class FrameReader
     private readonly Action _run;
     private ConfiguredValueTaskAwaitable<int>.ConfiguredValueTaskAwaiter _read;
     private bool _isReading;
-    private byte[] _buffer = new byte[BufferBytesMin];
+    private byte[] _buffer = ArrayPool<byte>.Shared.Rent(BufferBytesMin);
+    private int _capacity = BufferBytesMin;
     private int _start;
     private int _end;
 
@@ -75,7 +77,7 @@ internal sealed class FrameReader
 
             MakeRoom();
             _isReading = true;
-            _read = _stream.ReadAsync(_buffer.AsMemory(_end)).ConfigureAwait(false).GetAwaiter();
+            _read = _stream.ReadAsync(_buffer.AsMemory(_end.._capacity)).ConfigureAwait(false).GetAwaiter();
             if (_read.IsCompleted) continue;
             _read.UnsafeOnCompleted(_run);
             return true;
@@ -98,24 +100,31 @@ internal sealed class FrameReader
 
     private void End(Exception? cause)
     {
-        Replace(0);
+        _start = _end;
+        Resize(0);
         _ended(cause);
     }
 
     /// <summary>Votes, heartbeats and small writes fit into a buffer that is kept, so they need nothing of the budget.</summary>
-    private void Replace(int bytes)
+    private void Resize(int capacity)
     {
-        _budget.Take(Math.Max(bytes, BufferBytesKept) - Math.Max(_buffer.Length, BufferBytesKept));
-        _buffer = new byte[bytes];
+        _budget.Take(Math.Max(capacity, BufferBytesKept) - Math.Max(_capacity, BufferBytesKept));
+        byte[] old = _buffer;
+        MoveUnreadTo(ArrayPool<byte>.Shared.Rent(capacity));
+        _capacity = capacity;
+        ArrayPool<byte>.Shared.Return(old);
     }
 
     private void MakeRoom()
     {
-        var unread = _buffer.AsSpan(_start.._end);
-        if (unread.Length == _buffer.Length) Replace((int)Math.Min(2L * _buffer.Length, _budget.FrameBytesMax + sizeof(int)));
-        else if (unread.IsEmpty && _buffer.Length > BufferBytesKept) Replace(BufferBytesKept);
-        else if (_start == 0) return;
-        unread.CopyTo(_buffer);
-        (_start, _end) = (0, unread.Length);
+        if (_end - _start == _capacity) Resize((int)Math.Min(2L * _capacity, _budget.FrameBytesMax + sizeof(int)));
+        else if (_start == _end && _capacity > BufferBytesKept) Resize(BufferBytesKept);
+        else if (_start > 0) MoveUnreadTo(_buffer);
+    }
+
+    private void MoveUnreadTo(byte[] buffer)
+    {
+        _buffer.AsSpan(_start.._end).CopyTo(buffer);
+        (_buffer, _start, _end) = (buffer, 0, _end - _start);
     }
 }

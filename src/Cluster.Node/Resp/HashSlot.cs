@@ -32,6 +32,9 @@ public static class HashSlot
     {
         ushort[] table = Table;
         int crc = 0;
+        // Slicing-by-4: the four lookups do not wait for each other.
+        for (; bytes.Length >= 4; bytes = bytes[4..])
+            crc = table[768 + (bytes[0] ^ (crc >> 8))] ^ table[512 + (bytes[1] ^ (crc & 0xFF))] ^ table[256 + bytes[2]] ^ table[bytes[3]];
         foreach (byte b in bytes) crc = ((crc << 8) ^ table[((crc >> 8) ^ b) & 0xFF]) & 0xFFFF;
         return (ushort)crc;
     }
@@ -39,10 +42,11 @@ public static class HashSlot
     private static ushort[] BuildTable()
     {
         const int polynomial = 0x1021;
-        var table = new ushort[256];
+        var table = new ushort[4 * 256];
         for (int i = 0; i < table.Length; i++)
         {
-            int crc = i << 8;
+            // Row n holds the CRC of a byte that n zero bytes follow.
+            int crc = i < 256 ? i << 8 : table[i - 256];
             for (int bit = 0; bit < 8; bit++) crc = (crc & 0x8000) != 0 ? (crc << 1) ^ polynomial : crc << 1;
             table[i] = (ushort)crc;
         }

@@ -7,25 +7,28 @@ using Cluster.Node.Resp;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Hosting;
+using Microsoft.AspNetCore.Hosting.Server;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
 using Endpoint = Cluster.Node.Configuration.Endpoint;
 
 namespace Cluster.Node.Hosting;
 
-/// <summary>The two ports for clients and operators, on one Kestrel.</summary>
+/// <summary>The two ports for clients and operators, on one Kestrel. It runs without a host, which saves start-up time and memory.</summary>
 internal sealed class Listeners : IAsyncDisposable
 {
-    private readonly WebApplication _application;
-    private readonly IDisposable[] _owned;
+    private readonly KestrelServer _server;
+    private readonly IDisposable?[] _owned;
     private readonly ClientTransports _transports;
 
-    private Listeners(WebApplication application, ClientTransports transports, IDisposable[] owned, int respPort, int httpPort)
+    private Listeners(KestrelServer server, ClientTransports transports, IDisposable?[] owned, int respPort, int httpPort)
     {
-        _application = application;
+        _server = server;
         _transports = transports;
         _owned = owned;
         RespPort = respPort;
@@ -44,53 +47,45 @@ internal sealed class Listeners : IAsyncDisposable
         ListenOptions? respOptions = null;
         ListenOptions? httpOptions = null;
 
-        var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         var (clientGate, httpGate) = LimitClients(settings, resp);
         var transports = new ClientTransports(clientGate, httpGate, logs);
-        builder.Services.AddSingleton<IConnectionListenerFactory>(transports);
-        builder.Services.AddSingleton(logs);
-        builder.Services.AddSingleton(resp);
-        builder.Services.AddSingleton<RespConnectionHandler>();
-        builder.Services.AddSingleton<IHostLifetime, NoLifetime>();
-        builder.WebHost.UseKestrelCore();
-        builder.WebHost.ConfigureKestrel(kestrel =>
+        var kestrel = new KestrelServerOptions { AddServerHeader = false };
+        var tlsServices = settings.RespTls ? AddTlsServices(kestrel, logs) : null;
+        kestrel.Listen(new ClientEndPoint(respAddress), listen =>
         {
-            kestrel.AddServerHeader = false;
-            kestrel.Listen(new ClientEndPoint(respAddress), listen =>
-            {
-                respOptions = listen;
-                listen.Use(clientGate.Wrap);
-                // Whoever connects sees the certificate of the moment; those that are connected stay.
-                if (settings.RespTls) listen.UseHttps(TlsOf(health.Certificate!));
-                listen.UseConnectionHandler<RespConnectionHandler>();
-            });
-            kestrel.Listen(httpAddress, listen =>
-            {
-                httpOptions = listen;
-                listen.Use(httpGate.Wrap);
-                listen.Protocols = HttpProtocols.Http1;
-            });
+            respOptions = listen;
+            listen.Use(clientGate.Wrap);
+            // New connections get the current certificate. Open ones are not affected by a renewal.
+            if (settings.RespTls) listen.UseHttps(TlsOf(health.Certificate!));
+            listen.Run(new RespConnectionHandler(resp, logs).OnConnectedAsync);
+        });
+        kestrel.Listen(httpAddress, listen =>
+        {
+            httpOptions = listen;
+            listen.Use(httpGate.Wrap);
+            listen.Protocols = HttpProtocols.Http1;
         });
 
-        var application = builder.Build();
+        var server = new KestrelServer(Options.Create(kestrel), transports, logs);
         var topology = new TopologyGatherer(resp.NodeId, resp.Topology, settings.Secret);
         var slots = new SlotsEndpoint(resp, settings.Secret);
         var archive = new ArchiveGatherer(resp, settings.Secret);
         var guard = new HttpGuard(settings.Secret, !SettingsRules.IsLoopback(settings.Http.Host), new BrowserGuard(settings));
-        application.Run(new HttpEndpoints(resp, health, topology, slots, archive, guard).HandleAsync);
+        var endpoints = new HttpEndpoints(resp, health, topology, slots, archive, guard);
         try
         {
-            await application.StartAsync().ConfigureAwait(false);
+            await server.StartAsync(new HttpApplication(endpoints), CancellationToken.None).ConfigureAwait(false);
         }
         catch (Exception e) when (e is IOException or SocketException)
         {
-            await application.DisposeAsync().ConfigureAwait(false);
+            server.Dispose();
+            tlsServices?.Dispose();
             throw Occupied(e, settings);
         }
 
         var ticks = new Timer(_ => resp.Guard.Tick(), null, ClientGuard.TickInterval, ClientGuard.TickInterval);
-        IDisposable[] owned = [topology, slots, archive, ticks];
-        return new Listeners(application, transports, owned, respOptions!.IPEndPoint!.Port, httpOptions!.IPEndPoint!.Port);
+        IDisposable?[] owned = [topology, slots, archive, ticks, tlsServices];
+        return new Listeners(server, transports, owned, respOptions!.IPEndPoint!.Port, httpOptions!.IPEndPoint!.Port);
     }
 
     /// <summary>Those that are connected stay.</summary>
@@ -99,9 +94,9 @@ internal sealed class Listeners : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         using var soon = new CancellationTokenSource(TimeSpan.FromSeconds(1));
-        await _application.StopAsync(soon.Token).ConfigureAwait(false);
-        await _application.DisposeAsync().ConfigureAwait(false);
-        foreach (var owned in _owned) owned.Dispose();
+        await _server.StopAsync(soon.Token).ConfigureAwait(false);
+        _server.Dispose();
+        foreach (var owned in _owned) owned?.Dispose();
     }
 
     private static (ConnectionGate Clients, ConnectionGate Http) LimitClients(ClusterSettings settings, RespServices resp)
@@ -145,11 +140,25 @@ internal sealed class Listeners : IAsyncDisposable
         }
     }
 
-    /// <summary>The node handles signals itself, in its own order.</summary>
-    private sealed class NoLifetime : IHostLifetime
+    /// <summary>Kestrel's TLS needs services that only a host can register. That host is never started.</summary>
+    private static IDisposable? AddTlsServices(KestrelServerOptions kestrel, ILoggerFactory logs)
     {
-        public Task WaitForStartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+        var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
+        builder.Services.AddSingleton(logs);
+        builder.WebHost.UseKestrelCore();
+        kestrel.ApplicationServices = builder.Build().Services;
+        return kestrel.ApplicationServices as IDisposable;
+    }
 
-        public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+    private sealed class HttpApplication(HttpEndpoints endpoints) : IHttpApplication<HttpContext>
+    {
+        public HttpContext CreateContext(IFeatureCollection contextFeatures) => new DefaultHttpContext(contextFeatures);
+
+        public Task ProcessRequestAsync(HttpContext context) => endpoints.HandleAsync(context);
+
+        public void DisposeContext(HttpContext context, Exception? exception)
+        {
+            // The context holds nothing, and Kestrel logs the exception.
+        }
     }
 }

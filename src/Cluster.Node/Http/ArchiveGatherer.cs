@@ -19,7 +19,7 @@ internal sealed class ArchiveGatherer(RespServices resp, SharedSecrets secrets) 
 
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
 
-    private readonly HttpClient _client = NodeHttp.ClientOf(secrets, Patience);
+    private readonly NodeHttp _http = new(secrets, Patience);
 
     /// <param name="to">Gets {"nodes":[…]}.</param>
     /// <param name="order">Everybody is to archive snapshots, and then say how he is.</param>
@@ -54,7 +54,7 @@ internal sealed class ArchiveGatherer(RespServices resp, SharedSecrets secrets) 
         json.WriteEndObject();
     }
 
-    public void Dispose() => _client.Dispose();
+    public void Dispose() => _http.Dispose();
 
     /// <summary>The one node in the answer; null if there is none that can be read.</summary>
     private async Task<byte[]?> AskAsync(string url, bool order)
@@ -62,7 +62,7 @@ internal sealed class ArchiveGatherer(RespServices resp, SharedSecrets secrets) 
         try
         {
             using var request = new HttpRequestMessage(order ? HttpMethod.Post : HttpMethod.Get, url);
-            using var response = await _client.SendAsync(request).ConfigureAwait(false);
+            using var response = await _http.Client.SendAsync(request).ConfigureAwait(false);
             using var answer = JsonDocument.Parse(await response.EnsureSuccessStatusCode().Content.ReadAsByteArrayAsync().ConfigureAwait(false));
             return JsonSerializer.SerializeToUtf8Bytes(answer.RootElement.GetProperty("nodes")[0]);
         }

@@ -2,19 +2,30 @@ using Cluster.Actors.Peers.Security;
 
 namespace Cluster.Node.Http;
 
-/// <summary>How a node asks other nodes over HTTP: in short time, without a proxy, and with the token that the shared secret of the moment gives.</summary>
-internal sealed class NodeHttp : DelegatingHandler
+/// <summary>Requests to other nodes: with a short timeout, without a proxy, and with the token of the current shared secret.</summary>
+internal sealed class NodeHttp(SharedSecrets secrets, TimeSpan timeout) : IDisposable
 {
-    private readonly SharedSecrets _secrets;
+    private readonly Lock _lock = new();
+    private HttpClient? _client;
 
-    private NodeHttp(SharedSecrets secrets, TimeSpan patience)
-        : base(new SocketsHttpHandler { ConnectTimeout = patience, PooledConnectionIdleTimeout = TimeSpan.FromSeconds(30), UseProxy = false }) => _secrets = secrets;
-
-    public static HttpClient ClientOf(SharedSecrets secrets, TimeSpan patience) => new(new NodeHttp(secrets, patience)) { Timeout = patience };
-
-    protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+    /// <summary>Created on first use, so that a start does not load the HTTP client's libraries.</summary>
+    public HttpClient Client
     {
-        request.Headers.Authorization = HttpGuard.TokenOf(_secrets);
-        return base.SendAsync(request, cancellationToken);
+        get
+        {
+            lock (_lock) return _client ??= new HttpClient(new TokenHandler(secrets, timeout)) { Timeout = timeout };
+        }
+    }
+
+    public void Dispose() => _client?.Dispose();
+
+    private sealed class TokenHandler(SharedSecrets secrets, TimeSpan timeout) : DelegatingHandler(
+        new SocketsHttpHandler { ConnectTimeout = timeout, PooledConnectionIdleTimeout = TimeSpan.FromSeconds(30), UseProxy = false })
+    {
+        protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+        {
+            request.Headers.Authorization = HttpGuard.TokenOf(secrets);
+            return base.SendAsync(request, cancellationToken);
+        }
     }
 }

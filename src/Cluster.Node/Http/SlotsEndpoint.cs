@@ -18,9 +18,9 @@ internal sealed class SlotsEndpoint(RespServices resp, SharedSecrets secrets) : 
     private const string LocalView = Path + "?view=local";
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(1);
 
-    private readonly HttpClient _client = NodeHttp.ClientOf(secrets, Patience);
+    private readonly NodeHttp _http = new(secrets, Patience);
 
-    public void Dispose() => _client.Dispose();
+    public void Dispose() => _http.Dispose();
 
     /// <summary>Of a request whose path begins with <see cref="Path"/>. The status, and the document in <paramref name="body"/>.</summary>
     public async Task<int> HandleAsync(HttpContext context, IBufferWriter<byte> body)
@@ -66,7 +66,7 @@ internal sealed class SlotsEndpoint(RespServices resp, SharedSecrets secrets) : 
     {
         try
         {
-            using var response = await _client.PutAsync(address, content: null).ConfigureAwait(false);
+            using var response = await _http.Client.PutAsync(address, content: null).ConfigureAwait(false);
             return response.IsSuccessStatusCode;
         }
         catch (Exception e) when (e is HttpRequestException or OperationCanceledException)
@@ -181,7 +181,7 @@ internal sealed class SlotsEndpoint(RespServices resp, SharedSecrets secrets) : 
     {
         try
         {
-            using var stream = await _client.GetStreamAsync($"http://{http}{LocalView}").ConfigureAwait(false);
+            using var stream = await _http.Client.GetStreamAsync($"http://{http}{LocalView}").ConfigureAwait(false);
             using var json = await JsonDocument.ParseAsync(stream).ConfigureAwait(false);
             return json.RootElement.GetProperty("shards").EnumerateArray().Where(static shard => shard.GetProperty("view").GetString() == "leader")
                 .ToDictionary(static shard => shard.GetProperty("shard").GetInt32(), static shard => shard.Clone());

@@ -18,10 +18,10 @@ internal sealed class TopologyGatherer(Guid self, ITopologyView local, SharedSec
 
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(1);
 
-    private readonly HttpClient _client = NodeHttp.ClientOf(secrets, Patience);
+    private readonly NodeHttp _http = new(secrets, Patience);
 
     /// <summary>Its connections to the other nodes.</summary>
-    public HttpClient Client => _client;
+    public HttpClient Client => _http.Client;
 
     public TopologyView Local => local.Current;
 
@@ -37,7 +37,7 @@ internal sealed class TopologyGatherer(Guid self, ITopologyView local, SharedSec
         return Merge(own, views);
     }
 
-    public void Dispose() => _client.Dispose();
+    public void Dispose() => _http.Dispose();
 
     internal static TopologyView Merge(TopologyView own, IReadOnlyDictionary<Guid, TopologyView> views)
     {
@@ -77,7 +77,7 @@ internal sealed class TopologyGatherer(Guid self, ITopologyView local, SharedSec
     {
         try
         {
-            using var stream = await _client.GetStreamAsync($"http://{node.Http}{LocalView}").ConfigureAwait(false);
+            using var stream = await _http.Client.GetStreamAsync($"http://{node.Http}{LocalView}").ConfigureAwait(false);
             using var json = await JsonDocument.ParseAsync(stream).ConfigureAwait(false);
             return TopologyJson.Read(json.RootElement);
         }

@@ -19,8 +19,7 @@ internal static class NodeLog
             _ => LogLevel.None,
         };
         var filters = new LoggerFilterOptions { MinLevel = least }
-            .AddFilter("Microsoft", least > LogLevel.Warning ? least : LogLevel.Warning)
-            .AddFilter("Microsoft.Extensions.Hosting", LogLevel.None); // a listener that does not start is reported by the node
+            .AddFilter("Microsoft", least > LogLevel.Warning ? least : LogLevel.Warning);
 
         // LoggerFactory.Create would build a service container: a tenth of a node's start.
         var factory = new LoggerFactory([], filters);

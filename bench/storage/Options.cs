@@ -13,7 +13,7 @@ internal sealed record Options
           --seconds S      length of one measurement, 1.5
           --keys N         keys of the large store, 10,000,000
           --dir DIR        where the data goes, a new folder below it; default artifacts/bench of the checkout
-          --report FILE    default docs/reports/storage.md; with names of rows or --quick only if given
+          --report FILE    default artifacts/reports/storage.md; with names of rows or --quick only if given
           --note TEXT      a line for the report
           --minutes N      length of the row "overwrite", 30
           --list           names and aims of the rows

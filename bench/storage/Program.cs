@@ -107,7 +107,7 @@ void Measure(Row row)
 
 void Report()
 {
-    var path = options.Report ?? (options.Rows.Count == 0 && !options.Quick ? Path.Combine(Workplace.Repository, "docs/reports/storage.md") : null);
+    var path = options.Report ?? (options.Rows.Count == 0 && !options.Quick ? Path.Combine(Workplace.Repository, "artifacts/reports/storage.md") : null);
     if (path is null)
         return;
     table.WriteReport(path);

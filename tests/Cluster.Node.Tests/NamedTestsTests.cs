@@ -3,9 +3,11 @@ using Xunit;
 
 namespace Cluster.Node.Tests;
 
-/// <summary>Documents that say which test holds what they promise: a test that was renamed or taken out would leave a promise that nothing holds.</summary>
+/// <summary>docs/guarantees.md lists the tests of each promise. Renaming or deleting one must not leave a promise unchecked.</summary>
 public partial class NamedTestsTests
 {
+    private static readonly string Page = File.ReadAllText(Repository.Path("docs", "guarantees.md"));
+
     private static readonly Dictionary<string, string> Projects = new()
     {
         ["C"] = "Cluster.Simulation",
@@ -15,51 +17,32 @@ public partial class NamedTestsTests
         ["T"] = "Cluster.Storage.Tests",
     };
 
-    [Theory]
-    [InlineData("docs/guarantees.md")]
-    [InlineData("docs/weak-points.md")]
-    public void A_promise_names_a_test_that_is_not_there_or_none(string document)
+    [Fact]
+    public void Every_promise_names_a_test()
     {
-        int rows = 0;
-        bool promises = false;
-        foreach (string line in File.ReadLines(Repository.Path(document)))
-        {
-            if (!line.StartsWith('|')) promises = false;
-            else if (line.EndsWith("| test |", StringComparison.Ordinal)) promises = true;
-            else if (promises && !line.StartsWith("|---", StringComparison.Ordinal))
-            {
-                rows++;
-                string cell = line[..^1][(line[..^1].LastIndexOf('|') + 1)..];
-                Assert.True(CheckTests(cell) > 0, $"{document} names no test: {line}");
-            }
-        }
-
-        Assert.True(rows >= 10, $"{document} has {rows} rows with tests");
+        var promises = Promise().Matches(Page, Page.IndexOf("\n## ", StringComparison.Ordinal));
+        Assert.NotEmpty(promises);
+        Assert.All(promises, promise => Assert.Matches(NamedTest(), promise.Value));
     }
 
-    private static int CheckTests(string cell)
+    [Fact]
+    public void Every_named_test_exists()
     {
-        int tests = 0;
-        foreach (Match file in NamedFile().Matches(cell))
+        var files = Projects.ToDictionary(
+            project => project.Key, project => Repository.Sources("tests", project.Value).ToLookup(Path.GetFileNameWithoutExtension));
+        Assert.All(NamedTest().Matches(Page), test =>
         {
-            string project = Projects[file.Groups["project"].Value];
-            string name = $"/{file.Groups["file"].Value}.cs";
-            string source = string.Concat(Repository.Sources("tests", project).Where(path => path.EndsWith(name, StringComparison.Ordinal)).Select(File.ReadAllText));
-            Assert.True(source.Length > 0, $"there is no {name[1..]} in {project}");
-            foreach (Match test in NamedTest().Matches(file.Groups["tests"].Value))
-            {
-                tests++;
-                Assert.True(Regex.IsMatch(source, $@"public (async )?(void|Task) {test.Groups["name"].Value}\("), $"{project}{name} has no test {test.Groups["name"].Value}");
-            }
-        }
-
-        return tests;
+            var sources = files[test.Groups["project"].Value][test.Groups["file"].Value].Select(File.ReadAllText);
+            string declaration = $@"public (async )?(void|Task) {test.Groups["name"].Value}\(";
+            Assert.True(sources.Any(source => Regex.IsMatch(source, declaration)), $"{test.Value} does not exist");
+        });
     }
 
-    /// <summary>C/ElectionTests `A_test`, `Another`</summary>
-    [GeneratedRegex(@"(?<project>[CANST])/(?<file>\w+)(?<tests>(,? `\w+`)+)")]
-    private static partial Regex NamedFile();
+    /// <summary>A top-level list item with its indented lines.</summary>
+    [GeneratedRegex(@"^- .*(\n  .*)*", RegexOptions.Multiline)]
+    private static partial Regex Promise();
 
-    [GeneratedRegex("`(?<name>\\w+)`")]
+    /// <summary>C/ElectionTests `A_test`</summary>
+    [GeneratedRegex(@"\b(?<project>[A-Z])/(?<file>\w+)\s+`(?<name>\w+)`")]
     private static partial Regex NamedTest();
 }

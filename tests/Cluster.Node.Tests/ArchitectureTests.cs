@@ -10,7 +10,8 @@ public class ArchitectureTests
     [Fact]
     public void Storage_references_neither_Akka_nor_what_is_above_it() =>
         Assert.DoesNotContain(References(typeof(Storage.Lsn)), name => !IsRuntime(name)
-            && name is not ("AWSSDK.Core" or "AWSSDK.S3" or "BouncyCastle.Cryptography" or "K4os.Compression.LZ4.Streams"));
+            && name is not ("AWSSDK.Core" or "AWSSDK.S3" or "BouncyCastle.Cryptography" or "K4os.Compression.LZ4.Streams"
+                or "K4os.Compression.LZ4" or "K4os.Hash.xxHash"));
 
     [Fact]
     public void Actors_reference_Storage_and_Akka_only() =>

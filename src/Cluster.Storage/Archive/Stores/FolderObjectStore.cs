@@ -346,7 +346,7 @@ public sealed class FolderObjectStore : IObjectStore
         }
     }
 
-    private static T Guard<T>(string operation, string name, Func<T> action)
+    internal static T Guard<T>(string operation, string name, Func<T> action)
     {
         try
         {

@@ -54,6 +54,9 @@ public sealed record StoredObject(string Name, long Bytes, string? Tag)
 {
     /// <summary>When it was written, by the store's own clock. Only a listing has it.</summary>
     public DateTimeOffset? Modified { get; init; }
+
+    /// <summary>Its x-amz-meta headers, if it has any. Only a look-up on S3 returns them.</summary>
+    internal IReadOnlyDictionary<string, string>? Metadata { get; init; }
 }
 
 /// <param name="Written">False: the condition did not hold, nothing was changed.</param>

@@ -20,6 +20,9 @@ public sealed class ObjectContent
 
     public ReadOnlyMemory<byte> Sha256 { get; }
 
+    /// <summary>The x-amz-meta headers to store with it. A folder ignores them.</summary>
+    internal IEnumerable<KeyValuePair<string, string>> Metadata { get; private init; } = [];
+
     public static ObjectContent FromBytes(byte[] bytes) =>
         new(bytes.Length, SHA256.HashData(bytes), () => new MemoryStream(bytes, writable: false));
 
@@ -33,4 +36,11 @@ public sealed class ObjectContent
 
     /// <summary>A new stream at its beginning; it can seek.</summary>
     public Stream Open() => _open();
+
+    /// <summary>Reads the content once to hash it. Blocks.</summary>
+    internal static ObjectContent FromStreams(Func<Stream> open, IReadOnlyDictionary<string, string> metadata)
+    {
+        using var content = open();
+        return new(content.Length, SHA256.HashData(content), open) { Metadata = metadata };
+    }
 }

@@ -52,7 +52,7 @@ public sealed class S3ObjectStore : IObjectStore
 
     public Task<PutResult> PutAsync(string name, ObjectContent content, PutCondition condition, CancellationToken cancellation = default)
     {
-        ObjectName.Check("put", name);
+        CheckName("put", name);
         if (condition.IsCreate && !Protections.Creates)
             throw new ObjectStoreException(ObjectStoreProblem.Unsupported, "put", name, "the server does not look at the condition that the name is free");
         if (condition.Tag is not null && !Protections.Replaces)
@@ -82,7 +82,7 @@ public sealed class S3ObjectStore : IObjectStore
 
     public Task<ObjectDownload> OpenAsync(string name, long offset = 0, CancellationToken cancellation = default)
     {
-        ObjectName.Check("open", name);
+        CheckName("open", name);
         return S3Errors.GuardAsync(
             "open",
             name,
@@ -117,7 +117,7 @@ public sealed class S3ObjectStore : IObjectStore
 
     public Task<StoredObject?> FindAsync(string name, CancellationToken cancellation = default)
     {
-        ObjectName.Check("find", name);
+        CheckName("find", name);
         return S3Errors.GuardAsync<StoredObject?>(
             "find",
             name,
@@ -127,7 +127,8 @@ public sealed class S3ObjectStore : IObjectStore
                 {
                     var found = await _connection.SendAsync(
                         client => client.GetObjectMetadataAsync(_options.Bucket, name, cancellation), cancellation).ConfigureAwait(false);
-                    return new StoredObject(name, found.ContentLength, found.ETag);
+                    var metadata = found.Metadata.Keys.ToDictionary(key => key, key => found.Metadata[key], StringComparer.OrdinalIgnoreCase);
+                    return new StoredObject(name, found.ContentLength, found.ETag) { Metadata = metadata.Count > 0 ? metadata : null };
                 }
                 catch (AmazonS3Exception error) when (S3Errors.IsNotFound(error))
                 {
@@ -139,7 +140,8 @@ public sealed class S3ObjectStore : IObjectStore
 
     public async IAsyncEnumerable<StoredObject> ListAsync(string prefix, [EnumeratorCancellation] CancellationToken cancellation = default)
     {
-        ObjectName.CheckPrefix(prefix);
+        if (!_options.AllowsAnyName)
+            ObjectName.CheckPrefix(prefix);
         var request = new ListObjectsV2Request { BucketName = _options.Bucket, Prefix = prefix };
         while (true)
         {
@@ -161,7 +163,7 @@ public sealed class S3ObjectStore : IObjectStore
 
     public Task DeleteAsync(string name, CancellationToken cancellation = default)
     {
-        ObjectName.Check("delete", name);
+        CheckName("delete", name);
         return S3Errors.GuardAsync("delete", name, TryDeleteAsync, cancellation);
 
         async Task<bool> TryDeleteAsync()
@@ -209,6 +211,8 @@ public sealed class S3ObjectStore : IObjectStore
                 IfNoneMatch = condition.IsCreate ? "*" : null,
                 IfMatch = Dialect.IfMatch(condition),
             };
+            foreach (var (header, value) in content.Metadata)
+                request.Metadata.Add(header, value);
             var response = await client.PutObjectAsync(request, cancellation).ConfigureAwait(false);
             return new PutResult(true, Dialect.Confirm(name, response.ETag, md5));
         },
@@ -222,5 +226,11 @@ public sealed class S3ObjectStore : IObjectStore
             throw new ObjectStoreException(ObjectStoreProblem.Mismatch, "put", name, "the content is not what it was announced as");
         body.Position = 0;
         return Md5(body);
+    }
+
+    private void CheckName(string operation, string name)
+    {
+        if (!_options.AllowsAnyName)
+            ObjectName.Check(operation, name);
     }
 }

@@ -32,6 +32,9 @@ public sealed record S3Options
     /// <summary>Under which names the probe at the opening is made; what the archive's own names begin with.</summary>
     public string Prefix { get; init; } = "";
 
+    /// <summary>Lifts the rules of <see cref="ObjectName"/>, for keys that are made from the names of users' files.</summary>
+    internal bool AllowsAnyName { get; init; }
+
     /// <summary>Of the parts of one object. The object itself is retried by <see cref="RetryingObjectStore"/>.</summary>
     public RetryPolicy Retries { get; init; } = new();
 }

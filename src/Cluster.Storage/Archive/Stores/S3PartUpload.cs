@@ -12,13 +12,18 @@ namespace Cluster.Storage.Archive.Stores;
 internal sealed class S3PartUpload(
     S3ObjectStore store, S3Connection connection, S3Options options, string name, CancellationToken cancellation)
 {
+    /// <summary>The limit of S3. A larger object gets larger parts.</summary>
+    private const int PartsMax = 10_000;
+
     public async Task<PutResult> PutAsync(ObjectContent content, PutCondition condition)
     {
         // An earlier attempt may have arrived. Looking saves sending all parts again.
         if (!await HoldsAsync(condition).ConfigureAwait(false))
             return default;
-        var upload = await SendAsync(client => client.InitiateMultipartUploadAsync(options.Bucket, name, cancellation))
-            .ConfigureAwait(false);
+        var start = new InitiateMultipartUploadRequest { BucketName = options.Bucket, Key = name };
+        foreach (var (header, value) in content.Metadata)
+            start.Metadata.Add(header, value);
+        var upload = await SendAsync(client => client.InitiateMultipartUploadAsync(start, cancellation)).ConfigureAwait(false);
         PutResult result = default;
         try
         {
@@ -80,13 +85,14 @@ internal sealed class S3PartUpload(
         await using (body.ConfigureAwait(false))
         {
             using var whole = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
-            var buffer = ArrayPool<byte>.Shared.Rent((int)options.PartBytes);
+            var partBytes = (int)Math.Max(options.PartBytes, (content.Length / PartsMax) + 1);
+            var buffer = ArrayPool<byte>.Shared.Rent(partBytes);
             try
             {
                 long sent = 0;
                 while (true)
                 {
-                    var count = await body.ReadAtLeastAsync(buffer.AsMemory(0, (int)options.PartBytes), (int)options.PartBytes, throwOnEndOfStream: false, cancellation).ConfigureAwait(false);
+                    var count = await body.ReadAtLeastAsync(buffer.AsMemory(0, partBytes), partBytes, throwOnEndOfStream: false, cancellation).ConfigureAwait(false);
                     if (count == 0)
                         break;
                     whole.AppendData(buffer, 0, count);

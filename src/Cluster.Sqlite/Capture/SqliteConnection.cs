@@ -1,0 +1,133 @@
+using System.Runtime.InteropServices;
+using SQLitePCL;
+
+namespace Cluster.Sqlite.Capture;
+
+internal sealed class SqliteException(string path, int code, string reason) : IOException($"{path}: {reason}")
+{
+    /// <summary>SQLite's result code.</summary>
+    public int Code { get; } = code;
+}
+
+/// <summary>A connection through the process's one SQLite library. Two libraries in a process would release each other's locks.</summary>
+internal sealed unsafe class SqliteConnection : IDisposable
+{
+    private const int FilePointerControl = 7;
+    private const int PersistWalControl = 10;
+
+    /// <summary>SQLitePCLRaw does not wrap sqlite3_file_control.</summary>
+    private static readonly Lazy<nint> FileControl = new(() => NativeLibrary.GetExport(
+        NativeLibrary.Load(raw.GetNativeLibraryName(), typeof(raw).Assembly, null), "sqlite3_file_control"));
+
+    private readonly sqlite3 _handle;
+    private readonly string _path;
+
+    static SqliteConnection()
+    {
+        try
+        {
+            _ = raw.GetNativeLibraryName();
+        }
+        catch (Exception)
+        {
+            // A plain Exception is the only sign that the application has not chosen a provider.
+            Batteries_V2.Init();
+        }
+    }
+
+    private SqliteConnection(sqlite3 handle, string path) => (_handle, _path) = (handle, path);
+
+    /// <summary>The path with symbolic links resolved. The -wal and -shm files are next to it.</summary>
+    public string FilePath => raw.sqlite3_db_filename(_handle, "main").utf8_to_string();
+
+    /// <summary>Valid until the connection is closed.</summary>
+    public DatabaseFile File
+    {
+        get
+        {
+            nint file;
+            Control(FilePointerControl, &file);
+            return new DatabaseFile(file, _path);
+        }
+    }
+
+    public static SqliteConnection Open(string path, TimeSpan busyTimeout, bool create = false)
+    {
+        int flags = raw.SQLITE_OPEN_READWRITE | raw.SQLITE_OPEN_PRIVATECACHE | (create ? raw.SQLITE_OPEN_CREATE : 0);
+        int code = raw.sqlite3_open_v2(path, out var handle, flags, null);
+        var connection = new SqliteConnection(handle, path);
+        if (code != raw.SQLITE_OK)
+        {
+            using (connection) throw connection.Error(code);
+        }
+
+        connection.SetBusyTimeout(busyTimeout);
+        return connection;
+    }
+
+    /// <summary>Checks the file's magic. It takes no lock, and leaves the locks of this process's other connections intact.</summary>
+    public static bool IsDatabase(string path)
+    {
+        using var connection = Open(path, TimeSpan.Zero);
+        Span<byte> magic = stackalloc byte[16];
+        connection.File.Read(magic, 0);
+        return magic.SequenceEqual("SQLite format 3\0"u8);
+    }
+
+    public void SetBusyTimeout(TimeSpan timeout) => raw.sqlite3_busy_timeout(_handle, (int)timeout.TotalMilliseconds);
+
+    /// <summary>Runs one statement and returns the first value of its result.</summary>
+    public string? Execute(string sql) => Run(sql, out string? value) ? value : throw Error(raw.SQLITE_BUSY);
+
+    /// <summary>False if the database is locked.</summary>
+    public bool TryExecute(string sql) => Run(sql, out _);
+
+    /// <summary>Starts a read transaction at the newest commit. The pragma takes the lock without parsing the schema.</summary>
+    public void BeginRead()
+    {
+        Rollback();
+        Execute("BEGIN");
+        Execute("PRAGMA schema_version");
+    }
+
+    public void Rollback()
+    {
+        if (raw.sqlite3_get_autocommit(_handle) == 0) Execute("ROLLBACK");
+    }
+
+    /// <summary>If this is the last connection to close, it checkpoints the WAL but does not delete it.</summary>
+    public void PersistWal()
+    {
+        int on = 1;
+        Control(PersistWalControl, &on);
+    }
+
+    public void SkipCheckpointOnClose() => raw.sqlite3_db_config(_handle, raw.SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 1, out _);
+
+    public void Dispose() => _handle.Dispose();
+
+    private bool Run(string sql, out string? value)
+    {
+        value = null;
+        int code = raw.sqlite3_prepare_v2(_handle, sql, out var statement);
+        using (statement)
+        {
+            if (code == raw.SQLITE_OK)
+            {
+                while ((code = raw.sqlite3_step(statement)) == raw.SQLITE_ROW)
+                    value ??= raw.sqlite3_column_text(statement, 0).utf8_to_string();
+            }
+
+            return code is raw.SQLITE_DONE or raw.SQLITE_BUSY ? code == raw.SQLITE_DONE : throw Error(code);
+        }
+    }
+
+    private void Control(int operation, void* argument)
+    {
+        int code = ((delegate* unmanaged<nint, byte*, int, void*, int>)FileControl.Value)(
+            _handle.DangerousGetHandle(), null, operation, argument);
+        if (code != raw.SQLITE_OK) throw new SqliteException(_path, code, $"SQLite rejects file control {operation}");
+    }
+
+    private SqliteException Error(int code) => new(_path, code, raw.sqlite3_errmsg(_handle).utf8_to_string());
+}

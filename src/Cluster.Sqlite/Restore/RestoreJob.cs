@@ -1,0 +1,127 @@
+using Cluster.Sqlite.Capture;
+using Cluster.Storage.Archive.Stores;
+using Cluster.Storage.Files;
+
+namespace Cluster.Sqlite;
+
+/// <summary>
+/// One restore. The output gets its name only when it is complete, checked and synced.
+/// A crash leaves a temporary file, which the next restore to that path deletes.
+/// </summary>
+internal sealed class RestoreJob(IReplicaStore store, string path, SqliteRestoreOptions options, CancellationToken cancellation)
+{
+    /// <summary>Retention on a live replica can delete a planned file. The restore is then planned again.</summary>
+    private const int AttemptsMax = 5;
+
+    private static readonly string[] JournalSuffixes = ["-wal", "-journal"];
+
+    /// <summary>Runs on the finished database, before it gets its name.</summary>
+    public Action<IDataFile, SqliteRestorePlan>? BeforePublish { get; init; }
+
+    public async Task<SqliteRestorePlan> RunAsync()
+    {
+        if (Path.Exists(path))
+            throw OutputExists();
+        for (var attempt = 1; ; attempt++)
+        {
+            var files = await LtxChain.ListAsync(store, cancellation).ConfigureAwait(false);
+            try
+            {
+                return await RestoreFromAsync(files).ConfigureAwait(false);
+            }
+            catch (ObjectStoreException error) when (error.Problem == ObjectStoreProblem.NotFound && attempt < AttemptsMax)
+            {
+                options.Warning?.Invoke($"a file was deleted during the restore, which starts again: {error.Message}");
+            }
+        }
+    }
+
+    /// <summary>Levels repeat each other's content, so other files may lead around a damaged one to the same TXID.</summary>
+    private async Task<SqliteRestorePlan> RestoreFromAsync(List<LtxFileInfo> files)
+    {
+        var plan = await new SqliteRestorePlanner(store, files, options, cancellation).PlanAsync().ConfigureAwait(false);
+        while (true)
+        {
+            try
+            {
+                await BlockingWork.RunAsync(() => Execute(plan), cancellation).ConfigureAwait(false);
+                return plan;
+            }
+            catch (SqliteRestoreException error) when (error.DamagedFile is { } damaged)
+            {
+                files.RemoveAll(file => file == damaged || file.MaxTxId > plan.TxId);
+                var detour = LtxChain.From(default, files);
+                if (detour.Count == 0)
+                    throw;
+                if (detour[^1].MaxTxId != plan.TxId)
+                    throw new SqliteRestoreException(error.Problem, $"{error.Message}; TXID {detour[^1].MaxTxId} does not need it", error);
+                options.Warning?.Invoke($"{error.Message}; using other files instead");
+                plan = new SqliteRestorePlan(detour, [], plan.Timestamp);
+            }
+        }
+    }
+
+    private void Execute(SqliteRestorePlan plan)
+    {
+        var folder = Path.GetDirectoryName(path)!;
+        DurableFolder.Ensure(new PosixFileLayer(), folder);
+        PendingFile.DeleteAbandoned(folder, Path.GetFileName(path));
+        using var output = new PendingFile(path, cancellation);
+        if (store is ObjectReplicaStore objects && plan.LegacyFiles.Count > 0)
+            new LegacyDatabaseBuilder(output, options.Progress).Build(objects, plan.LegacyFiles, options.Parallelism, cancellation);
+        else
+            new DatabaseBuilder(output, options.Progress).Build(store, plan.Files, options.Parallelism, cancellation);
+        if (options.IntegrityCheck != IntegrityCheck.None)
+            CheckIntegrity(output.Content.Path);
+        cancellation.ThrowIfCancellationRequested();
+        if (Path.Exists(path))
+            throw OutputExists();
+        ClearSideFiles();
+        BeforePublish?.Invoke(output.Content, plan);
+        if (!output.Publish(replace: false))
+            throw OutputExists();
+    }
+
+    private void CheckIntegrity(string database)
+    {
+        string? result;
+        try
+        {
+            using var connection = SqliteConnection.Open(database, TimeSpan.Zero);
+            result = connection.Execute($"PRAGMA {(options.IntegrityCheck == IntegrityCheck.Quick ? "quick_check" : "integrity_check")}(1)");
+        }
+        catch (SqliteException error)
+        {
+            result = error.Message.Replace(database + ": ", "", StringComparison.Ordinal);
+        }
+
+        File.Delete(database + "-wal");
+        File.Delete(database + "-shm");
+        if (result != "ok")
+            throw new SqliteRestoreException(SqliteRestoreProblem.Damaged, $"integrity check failed: {result}");
+    }
+
+    /// <summary>SQLite would apply a lost database's journal to the restored file. It is kept, as it may have the last commits.</summary>
+    private void ClearSideFiles()
+    {
+        foreach (var journal in JournalSuffixes.Select(suffix => path + suffix).Where(File.Exists))
+        {
+            var kept = $"{journal}.orphaned-{DateTimeOffset.UtcNow.ToUnixTimeMilliseconds()}";
+            if (new FileInfo(journal).Length == 0)
+            {
+                File.Delete(journal);
+                continue;
+            }
+
+            File.Move(journal, kept);
+            options.Warning?.Invoke($"{journal} belongs to an earlier database and was renamed to {Path.GetFileName(kept)}");
+        }
+
+        File.Delete(path + "-shm");
+        File.Delete(path + ReplicaFollower.PositionSuffix);
+        new PosixFileLayer().SyncFolder(Path.GetDirectoryName(path)!);
+    }
+
+    private SqliteRestoreException OutputExists() =>
+        new(SqliteRestoreProblem.OutputExists, $"cannot restore, output path already exists: {path}");
+}

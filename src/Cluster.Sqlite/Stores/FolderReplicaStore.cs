@@ -1,0 +1,88 @@
+using Cluster.Storage.Archive;
+using Cluster.Storage.Archive.Stores;
+using Cluster.Storage.Files;
+using Cluster.Storage.Sqlite;
+
+namespace Cluster.Sqlite;
+
+/// <summary>A replica in <c>ROOT/ltx/LEVEL/</c>. A file's modification time is the timestamp of its header.</summary>
+internal sealed class FolderReplicaStore(string root, ReplicaKeys? keys = null) : ObjectReplicaStore(keys ?? ReplicaKeys.None)
+{
+    private readonly PosixFileLayer _files = new();
+    private readonly HashSet<string> _prepared = [];
+    private FolderObjectStore? _objects;
+
+    public override string Type => "file";
+
+    public override string Address { get; } = Path.TrimEndingDirectorySeparator(Path.GetFullPath(root));
+
+    public string PathOf(int level, TxId min, TxId max) => Path.Combine(Address, FolderOf(level), LtxFormat.FileName(min, max));
+
+    public override Task DeleteAsync(IReadOnlyList<LtxFileInfo> files, CancellationToken cancellation = default) => RunAsync("delete", () =>
+    {
+        foreach (var level in files.GroupBy(file => Path.Combine(Address, FolderOf(file.Level))).Where(l => _files.FolderExists(l.Key)))
+        {
+            foreach (var file in level)
+                _files.Delete(Path.Combine(Address, NameOf(file)));
+            _files.SyncFolder(level.Key);
+        }
+
+        return files.Count;
+    }, cancellation);
+
+    public override ValueTask DisposeAsync() => ValueTask.CompletedTask;
+
+    public override async Task<IObjectStore> ConnectAsync(CancellationToken cancellation) => _objects ??= await RunAsync("open", () =>
+    {
+        DurableFolder.Ensure(_files, Address);
+        return FolderObjectStore.Open(Address);
+    }, cancellation).ConfigureAwait(false);
+
+    public override async Task<List<StoredObject>> ListObjectsAsync(string folder, CancellationToken cancellation)
+    {
+        if (File.Exists(Address))
+            throw new ObjectStoreException(ObjectStoreProblem.Invalid, "list", Address, "a replica must be a folder, and this is a file");
+        return FolderObjectStore.Guard("list", Address, () => _files.FolderExists(Path.Combine(Address, folder)))
+            ? await FolderObjectStore.OpenForReading(Address).ListAsync(folder, cancellation).ToListAsync(cancellation).ConfigureAwait(false)
+            : [];
+    }
+
+    protected override string FolderOf(int level) => $"ltx/{level}/";
+
+    protected override Stream OpenObject(string name, CancellationToken cancellation) => FolderObjectStore.Guard("open", name,
+        () => new FileStream(PosixFileLayer.OpenHandle(Path.Combine(Address, name), Libc.O_RDONLY), FileAccess.Read, bufferSize: 0));
+
+    protected override Task<(bool Written, long Bytes)> PutAsync(
+        LtxFileInfo file, Action<Stream> write, bool replace, CancellationToken cancellation) => RunAsync("write", () =>
+    {
+        var path = Path.Combine(Address, NameOf(file));
+        Prepare(Path.GetDirectoryName(path)!);
+        using var pending = new PendingFile(path, cancellation);
+        ArchiveFileModes.Share(Address, pending.Content.Path);
+        write(pending);
+        File.SetLastWriteTimeUtc(pending.Content.Path, file.CreatedAt.UtcDateTime);
+        return (pending.Publish(replace), pending.Content.Length);
+    }, cancellation);
+
+    private void Prepare(string folder)
+    {
+        lock (_prepared)
+        {
+            if (_prepared.Contains(folder) && Directory.Exists(folder))
+                return;
+            foreach (var path in new[] { Path.GetDirectoryName(folder)!, folder })
+            {
+                var existed = Directory.Exists(path);
+                DurableFolder.Ensure(_files, path);
+                if (!existed)
+                    ArchiveFileModes.Share(Address, path);
+            }
+
+            PendingFile.DeleteAbandoned(folder);
+            _prepared.Add(folder);
+        }
+    }
+
+    private Task<T> RunAsync<T>(string operation, Func<T> work, CancellationToken cancellation) =>
+        BlockingWork.RunAsync(() => FolderObjectStore.Guard(operation, Address, work), cancellation);
+}

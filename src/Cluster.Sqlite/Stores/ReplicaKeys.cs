@@ -1,0 +1,115 @@
+using Cluster.Storage.Archive;
+using Cluster.Storage.Archive.Age;
+
+namespace Cluster.Sqlite;
+
+/// <summary>The age keys of a replica. Each file is encrypted as a whole and keeps its name.</summary>
+internal sealed class ReplicaKeys
+{
+    private readonly AgeRecipient[] _recipients;
+    private readonly AgeIdentity[] _identities;
+
+    /// <summary>Each text is one key or the content of a key file.</summary>
+    public ReplicaKeys(IReadOnlyList<string> recipients, IReadOnlyList<string> identities)
+    {
+        _identities = Parse(identities, AgeKeyFile.ParseIdentities, "identity", "AGE-SECRET-KEY-1");
+        _recipients = Parse(recipients, AgeKeyFile.ParseRecipients, "recipient", "age1");
+        if (_recipients.Length == 0)
+            _recipients = [.. _identities.Select(identity => identity.Recipient)];
+        if (_identities.Length > 0 && !_identities.Any(identity => _recipients.Contains(identity.Recipient)))
+            throw new AgeException(AgeProblem.NoMatch, "no identity matches a recipient, so the replica could not be read back");
+    }
+
+    public static ReplicaKeys None { get; } = new([], []);
+
+    public bool Encrypts => _recipients.Length > 0;
+
+    public bool CanRead => !Encrypts || _identities.Length > 0;
+
+    public string? Fingerprint => AgeRecipient.Fingerprint(_recipients);
+
+    public static bool IsEncrypted(Stream stored) => new PeekedStream(stored).IsEncrypted;
+
+    public void Encrypt(Stream target, Action<Stream> write)
+    {
+        using var writer = Encrypts ? new AgeWriter(target, _recipients) : null;
+        write(writer ?? target);
+        writer?.Finish();
+    }
+
+    /// <summary>Takes ownership of the stream. A file that is not encrypted is passed through.</summary>
+    public Stream Decrypt(Stream stored)
+    {
+        try
+        {
+            var peeked = new PeekedStream(stored);
+            if (!peeked.IsEncrypted)
+                return new OwningStream(peeked, stored);
+            if (_identities.Length == 0)
+                throw new AgeException(AgeProblem.NoMatch, "the replica is encrypted, and no identity is configured");
+            return new OwningStream(AgeReader.Open(peeked.IsArmored ? new AgeArmorReader(peeked) : peeked, _identities), stored);
+        }
+        catch
+        {
+            stored.Dispose();
+            throw;
+        }
+    }
+
+    private static T[] Parse<T>(IReadOnlyList<string> texts, Func<string, IReadOnlyList<T>> parse, string kind, string prefix)
+    {
+        try
+        {
+            return [.. texts.SelectMany(text => parse(text.TrimStart('\uFEFF')))];
+        }
+        catch (AgeException)
+        {
+            throw new AgeException(AgeProblem.Key, $"invalid {kind}: expected the text of an X25519 key, which starts with {prefix}");
+        }
+    }
+
+    private sealed class PeekedStream : ForwardStream
+    {
+        private readonly Stream _source;
+        private ReadOnlyMemory<byte> _peeked;
+
+        public PeekedStream(Stream source)
+        {
+            var magic = new byte[4];
+            _source = source;
+            _peeked = magic.AsMemory(0, source.ReadAtLeast(magic, magic.Length, throwOnEndOfStream: false));
+            IsArmored = "----"u8.SequenceEqual(magic);
+            IsEncrypted = IsArmored || "age-"u8.SequenceEqual(magic);
+        }
+
+        public bool IsArmored { get; }
+
+        public bool IsEncrypted { get; }
+
+        public override bool CanRead => true;
+
+        public override int Read(Span<byte> buffer)
+        {
+            if (_peeked.IsEmpty)
+                return _source.Read(buffer);
+            var count = Math.Min(buffer.Length, _peeked.Length);
+            _peeked.Span[..count].CopyTo(buffer);
+            _peeked = _peeked[count..];
+            return count;
+        }
+    }
+
+    private sealed class OwningStream(Stream content, Stream stored) : ForwardStream
+    {
+        public override bool CanRead => true;
+
+        public override int Read(Span<byte> buffer) => content.Read(buffer);
+
+        protected override void Dispose(bool disposing)
+        {
+            content.Dispose();
+            stored.Dispose();
+            base.Dispose(disposing);
+        }
+    }
+}

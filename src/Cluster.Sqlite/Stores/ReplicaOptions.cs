@@ -1,0 +1,105 @@
+using Cluster.Storage.Archive.Stores;
+
+namespace Cluster.Sqlite;
+
+/// <summary>Where a replica is and how it is encrypted. Without a <see cref="Bucket"/> it is a folder.</summary>
+public sealed record ReplicaOptions
+{
+    private const long PartBytesMin = 5 << 20;
+    private const long PartBytesMax = 1 << 30;
+
+    private static readonly string[] CredentialPrefixes = ["REPLICATE", "LITESTREAM"];
+
+    /// <summary>The folder, or the key prefix within the bucket.</summary>
+    public string Path { get; init; } = "";
+
+    public string? Bucket { get; init; }
+
+    /// <summary>Null: Amazon S3. Without a scheme, local and private hosts use HTTP and all others HTTPS.</summary>
+    public string? Endpoint { get; init; }
+
+    public string? Region { get; init; }
+
+    /// <summary>Null: the AWS_, REPLICATE_ or LITESTREAM_ACCESS_KEY_ID variable, and then the AWS SDK's default sources.</summary>
+    public string? AccessKeyId { get; init; }
+
+    public string? SecretAccessKey { get; init; }
+
+    /// <summary>Null: true if there is an <see cref="Endpoint"/>.</summary>
+    public bool? ForcePathStyle { get; init; }
+
+    /// <summary>Accepts any TLS certificate.</summary>
+    public bool SkipVerify { get; init; }
+
+    /// <summary>The part size of multipart uploads, from 5 MiB (the default) to 1 GiB.</summary>
+    public long? PartBytes { get; init; }
+
+    /// <summary>Public age keys that files are encrypted to. Empty: those of <see cref="AgeIdentities"/>.</summary>
+    public IReadOnlyList<string> AgeRecipients { get; init; } = [];
+
+    /// <summary>Secret age keys. Restore and compaction of an encrypted replica need one.</summary>
+    public IReadOnlyList<string> AgeIdentities { get; init; } = [];
+
+    /// <summary>Holds a file above 256 KiB while it is uploaded to S3. Null: the system's temporary folder.</summary>
+    public string? TemporaryFolder { get; init; }
+
+    public RetryPolicy Retries { get; init; } = new();
+
+    internal string Type => Bucket is null ? "file" : "s3";
+
+    /// <summary>Parses a folder, a <c>file://</c> URL or an <c>s3://</c> URL.</summary>
+    /// <exception cref="ObjectStoreException">The message names what is wrong.</exception>
+    public static ReplicaOptions Parse(string urlOrPath) => IsUrl(urlOrPath) ? ReplicaUrl.Parse(urlOrPath) : new() { Path = urlOrPath };
+
+    /// <summary>The location, without secrets.</summary>
+    public override string ToString() => Bucket is null ? Path : $"s3://{Bucket}/{Path.Trim('/')}";
+
+    internal static bool IsUrl(string text) => ReplicaUrl.Pattern().IsMatch(text);
+
+    internal ReplicaOptions Below(string relativePath) => this with { Path = System.IO.Path.Join(Path, relativePath) };
+
+    internal S3Options ToS3Options(Func<string, string?> environment)
+    {
+        var segments = Path.Split('/', StringSplitOptions.RemoveEmptyEntries).Where(segment => segment != ".").ToList();
+        if (string.IsNullOrWhiteSpace(Bucket))
+            throw ReplicaUrl.Invalid("the bucket name is empty");
+        if (segments.Contains(".."))
+            throw ReplicaUrl.Invalid("a path in a bucket cannot contain '..'");
+        if (PartBytes is < PartBytesMin or > PartBytesMax)
+            throw ReplicaUrl.Invalid("the part size must be between 5 MiB and 1 GiB");
+        var (key, secret) = (NullIfEmpty(AccessKeyId), NullIfEmpty(SecretAccessKey));
+
+        // The SDK reads the AWS_ variables itself, together with the session token.
+        if ((key ?? secret ?? Variable("AWS_ACCESS_KEY_ID")) is null
+            && CredentialPrefixes.FirstOrDefault(name => Variable($"{name}_ACCESS_KEY_ID") is not null) is { } prefix)
+            (key, secret) = (Variable($"{prefix}_ACCESS_KEY_ID"), Variable($"{prefix}_SECRET_ACCESS_KEY"));
+        if ((key is null) != (secret is null))
+            throw ReplicaUrl.Invalid("the access key id and the secret access key must be set together");
+        var endpoint = NullIfEmpty(Endpoint) ?? Variable("AWS_ENDPOINT_URL_S3") ?? Variable("AWS_ENDPOINT_URL");
+        return new S3Options
+        {
+            Bucket = Bucket,
+            Prefix = string.Join('/', segments),
+            AllowsAnyName = true,
+            Endpoint = endpoint is null ? null : ReplicaUrl.ParseEndpoint(endpoint),
+            Region = NullIfEmpty(Region),
+            AccessKey = key,
+            SecretKey = secret,
+            PathStyle = ForcePathStyle ?? endpoint is not null,
+            PartBytes = PartBytes ?? PartBytesMin,
+            Retries = Retries,
+            Transport = CreateTransport,
+        };
+
+        string? Variable(string name) => NullIfEmpty(environment(name));
+    }
+
+    private static string? NullIfEmpty(string? text) => string.IsNullOrWhiteSpace(text) ? null : text.Trim();
+
+    private HttpClientHandler CreateTransport() => new()
+    {
+        AllowAutoRedirect = false,
+        UseCookies = false,
+        ServerCertificateCustomValidationCallback = SkipVerify ? HttpClientHandler.DangerousAcceptAnyServerCertificateValidator : null,
+    };
+}

@@ -1,0 +1,46 @@
+using Cluster.Storage.Sqlite;
+
+namespace Cluster.Sqlite;
+
+/// <summary>Opens the built-in stores, and has the operations that work on any store.</summary>
+public static class ReplicaStore
+{
+    /// <summary>Opens a folder, a <c>file://</c> URL or an <c>s3://</c> URL.</summary>
+    public static IReplicaStore Open(string urlOrPath) => Open(ReplicaOptions.Parse(urlOrPath));
+
+    /// <summary>Validates the options and the keys. It does not access the replica.</summary>
+    public static IReplicaStore Open(ReplicaOptions options)
+    {
+        var keys = new ReplicaKeys(options.AgeRecipients, options.AgeIdentities);
+        if (options.Bucket is not null)
+            return new S3ReplicaStore(options.ToS3Options(Environment.GetEnvironmentVariable), keys, options.TemporaryFolder);
+        return options.Path.Length > 0 ? new FolderReplicaStore(options.Path, keys) : throw ReplicaUrl.Invalid("the path is empty");
+    }
+
+    /// <summary>The highest TXID on any level, or zero.</summary>
+    public static async Task<TxId> GetPositionAsync(this IReplicaStore store, CancellationToken cancellation = default) =>
+        (await store.ListAllAsync(cancellation).ConfigureAwait(false)).Select(file => file.MaxTxId).DefaultIfEmpty().Max();
+
+    /// <summary>Lists from level 0 upwards. Compaction moves data the same way, so it cannot hide a TXID from the listing.</summary>
+    internal static async Task<List<LtxFileInfo>> ListAllAsync(this IReplicaStore store, CancellationToken cancellation = default)
+    {
+        var files = new List<LtxFileInfo>();
+        for (var level = 0; level <= LtxFileInfo.SnapshotLevel; level++)
+            files.AddRange(await store.ListAsync(level, cancellation).ConfigureAwait(false));
+        return files;
+    }
+
+    /// <summary>Copies a local LTX file to the store. Uploading the same file again succeeds.</summary>
+    /// <exception cref="ReplicaConflictException">A built-in store has a different level-0 file of that name.</exception>
+    internal static async Task<LtxFileInfo> UploadAsync(
+        this IReplicaStore store, int level, string ltxPath, CancellationToken cancellation = default)
+    {
+        using var source = new FileStream(ltxPath, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete, bufferSize: 0);
+        var header = LtxHeader.Read(source);
+        source.Position = 0;
+        var upload = level == 0 && store is ObjectReplicaStore objects
+            ? objects.CreateAsync(new LtxFileInfo(level, header.MinTxId, header.MaxTxId, 0, header.Timestamp), source.CopyTo, cancellation)
+            : store.WriteAsync(level, header.MinTxId, header.MaxTxId, header.Timestamp, source.CopyTo, cancellation);
+        return await upload.ConfigureAwait(false);
+    }
+}

@@ -1,0 +1,207 @@
+using System.Text;
+using Cluster.Storage.Sqlite;
+using Cluster.Storage.Tests.Archive;
+using Xunit;
+using static Cluster.Sqlite.SqliteRestoreProblem;
+using static Cluster.Sqlite.Tests.PageHistory;
+
+namespace Cluster.Sqlite.Tests;
+
+public sealed class SqliteRestoreTests
+{
+    private const string Litestream = "ltx-v3-block";
+    private const string Legacy = "litestream-v03";
+
+    private static readonly byte[] Latest = Fixtures.Database(Litestream, new TxId(13));
+
+    private readonly List<string> _warnings = [];
+
+    [Fact]
+    public async Task A_Litestream_replica_restores_byte_for_byte_at_every_TXID()
+    {
+        using var replica = new ReplicaFolder(Litestream);
+        Assert.Empty(await ReplicaValidator.ValidateAsync(replica.Store, readFiles: true));
+        var plan = await SqliteRestore.PlanAsync(replica.Store);
+        Assert.Equal(["9:1-6", "3:1-12", "0:13-13"], plan.Files.Select(file => $"{file.Level}:{file.MinTxId.Value}-{file.MaxTxId.Value}"));
+        for (var id = TxId.First; id <= plan.TxId; id = id.Next)
+            Assert.Equal(Fixtures.Database(Litestream, id), await replica.RestoreAsync(new() { TxId = id, IntegrityCheck = IntegrityCheck.Full }));
+        Assert.Equal([replica.Output], Directory.GetFiles(replica.Root));
+    }
+
+    [ToolFact("sqlite3")]
+    public async Task The_sqlite3_tool_finds_a_merged_and_restored_database_sound_and_equal()
+    {
+        using var replica = new ReplicaFolder(Litestream);
+        await new ReplicaCompactor(replica.Store).SnapshotAsync();
+        await replica.RestoreAsync();
+        var original = Path.Combine(replica.Root, "original.db");
+        File.WriteAllBytes(original, Latest);
+        Assert.Equal("ok\n", Encoding.UTF8.GetString(Tool.Run("sqlite3", [], replica.Output, "PRAGMA integrity_check")));
+        Assert.Equal(Tool.Run("sqlite3", [], original, ".dump"), Tool.Run("sqlite3", [], replica.Output, ".dump"));
+    }
+
+    [Fact]
+    public async Task A_replica_of_Litestream_03_restores_byte_for_byte_at_every_time()
+    {
+        using var replica = new ReplicaFolder(Legacy);
+        foreach (var row in Fixtures.Table($"{Legacy}/expected.tsv"))
+            Assert.Equal(Fixtures.Database(Legacy, row[1]), await replica.RestoreAsync(new() { Timestamp = Fixtures.Time(row[0]) }));
+        Assert.Equal(Fixtures.Database(Legacy, "delete"), await replica.RestoreAsync());
+        await replica.AssertRejectedAsync(NotAvailable, new() { Timestamp = Second(0) });
+        await replica.AssertRejectedAsync(NotAvailable, new() { TxId = TxId.First });
+    }
+
+    [Theory]
+    [InlineData("00000001_00001038.*", "missing WAL segment")]
+    [InlineData("00000002_00000000.*", "missing WAL segment")]
+    [InlineData("00000001_*", "missing WAL index")]
+    public async Task A_gap_in_a_replica_of_Litestream_03_is_an_error(string pattern, string message)
+    {
+        using var replica = new ReplicaFolder(Legacy);
+        Array.ForEach(Directory.GetFiles(replica.Root, pattern, SearchOption.AllDirectories), File.Delete);
+        Assert.Contains(message, await replica.AssertRejectedAsync(Gap));
+    }
+
+    [Fact]
+    public async Task Of_two_formats_the_one_with_the_later_state_is_restored()
+    {
+        using var replica = new ReplicaFolder(Legacy);
+        Fixtures.CopyReplica(Litestream, replica.Store.Address);
+        Assert.Equal(Fixtures.Database(Legacy, "delete"), await replica.RestoreAsync());
+        Assert.Equal(Latest, await replica.RestoreAsync(new() { Timestamp = Fixtures.Time("2026-11-21T05:07:00Z") }));
+        Assert.Equal(Latest, await replica.RestoreAsync(new() { TxId = new(13) }));
+    }
+
+    [Fact]
+    public async Task A_timestamp_gives_the_state_before_it_even_if_file_times_were_lost()
+    {
+        using var replica = new ReplicaFolder();
+        var history = new PageHistory(1, checksums: true);
+        await history.WriteAsync(replica.Store, 12);
+        await new ReplicaCompactor(replica.Store).CompactAsync(1);
+        foreach (var path in Directory.GetFiles(replica.Root, "*.ltx", SearchOption.AllDirectories))
+            File.SetLastWriteTimeUtc(path, Second(1000).UtcDateTime);
+        Assert.Equal(history.At(new(9)), await replica.RestoreAsync(new() { Timestamp = Second(10) }));
+        Assert.Equal(history.At(new(10)), await replica.RestoreAsync(new() { Timestamp = Second(10.001), Parallelism = 1 }));
+        Assert.Equal(history.Latest, await replica.RestoreAsync(new() { Timestamp = Second(99) }));
+        await replica.AssertRejectedAsync(NotAvailable, new() { Timestamp = Second(1), IfReplicaExists = true });
+    }
+
+    [Fact]
+    public async Task A_gap_fails_every_restore_beyond_it()
+    {
+        using var replica = new ReplicaFolder();
+        var history = new PageHistory(2);
+        await history.WriteAsync(replica.Store, 5);
+        File.Delete(replica.PathOf(0, 3, 3));
+        await replica.AssertRejectedAsync(Gap);
+        await replica.AssertRejectedAsync(Gap, new() { TxId = new(4) });
+        await replica.AssertRejectedAsync(Gap, new() { Timestamp = Second(4.5) });
+        Assert.Equal(history.At(new(2)), await replica.RestoreAsync(new() { TxId = new(2) }));
+        File.Delete(replica.PathOf(0, 1, 1));
+        await replica.AssertRejectedAsync(Gap, new() { IfReplicaExists = true });
+    }
+
+    [Fact]
+    public async Task An_unavailable_TXID_is_rejected_with_the_nearest_ones()
+    {
+        using var replica = new ReplicaFolder(Litestream);
+        await new ReplicaCompactor(replica.Store).ExpireLevel0Async(DateTimeOffset.MaxValue);
+        Assert.EndsWith($"{new TxId(6)} and {new TxId(12)}", await replica.AssertRejectedAsync(NotAvailable, new() { TxId = new(8) }));
+        Assert.EndsWith($"latest is {new TxId(13)}", await replica.AssertRejectedAsync(NotAvailable, new() { TxId = new(14) }));
+    }
+
+    [Fact]
+    public async Task A_damaged_file_is_bypassed_only_if_others_lead_to_the_same_state()
+    {
+        using var replica = new ReplicaFolder(Litestream);
+        replica.Damage(3, 1, 12);
+        Assert.Equal(Latest, await replica.RestoreAsync(new() { Warning = _warnings.Add }));
+        Assert.StartsWith("level 3 file", Assert.Single(_warnings));
+        File.Copy(replica.PathOf(0, 12, 12), replica.PathOf(0, 13, 13), overwrite: true);
+        Assert.Contains("unlike the name", await replica.AssertRejectedAsync(Damaged));
+    }
+
+    [Fact]
+    public async Task A_restore_is_planned_again_when_retention_deletes_its_files()
+    {
+        using var replica = new ReplicaFolder();
+        var history = new PageHistory(3);
+        await history.WriteAsync(replica.Store, 5);
+        await new ReplicaCompactor(replica.Store).CompactAsync(1);
+        var hidden = Path.Combine(replica.Root, "hidden");
+        File.Move(replica.PathOf(1, 1, 5), hidden);
+        Assert.Equal(history.Latest, await replica.RestoreAsync(new() { Parallelism = 1, Progress = Expire, Warning = _warnings.Add }));
+        Assert.Single(_warnings);
+
+        void Expire(long done, long total)
+        {
+            Assert.InRange(done, 0, total);
+            if (File.Exists(hidden))
+                File.Move(hidden, replica.PathOf(1, 1, 5));
+            File.Delete(replica.PathOf(0, 3, 3));
+        }
+    }
+
+    [Fact]
+    public async Task A_page_that_no_file_has_fails_the_restore()
+    {
+        using var replica = new ReplicaFolder();
+        await PutAsync(replica.Store, new RawLtx(Header(1, 1), 1).ToBytes());
+        await PutAsync(replica.Store, new RawLtx(Header(2, 3), 3).ToBytes());
+        Assert.Contains("page 2", await replica.AssertRejectedAsync(Damaged));
+        await PutAsync(replica.Store, new RawLtx(Header(3, 3), 2).ToBytes());
+        Assert.Equal(new byte[3 * 512], await replica.RestoreAsync());
+    }
+
+    [Theory]
+    [InlineData(IntegrityCheck.Quick, 0)]
+    [InlineData(IntegrityCheck.Quick, 4096)]
+    [InlineData(IntegrityCheck.Full, 4096)]
+    public async Task A_failed_integrity_check_leaves_no_file(IntegrityCheck check, int damagedAt)
+    {
+        using var replica = new ReplicaFolder();
+        var database = Latest[..];
+        database[damagedAt] = 99;
+        await PutAsync(replica.Store, LtxFormatTests.Encode(Header(1, 5, 4096), database));
+        Assert.StartsWith("integrity check failed", await replica.AssertRejectedAsync(Damaged, new() { IntegrityCheck = check }));
+    }
+
+    [Fact]
+    public async Task An_empty_replica_or_an_existing_output_is_skipped_only_on_request()
+    {
+        using var replica = new ReplicaFolder();
+        await replica.AssertRejectedAsync(NoBackup);
+        Assert.Null(await SqliteRestore.RestoreAsync(replica.Store, replica.Output, new() { IfReplicaExists = true }));
+        Assert.Empty(Directory.GetFileSystemEntries(replica.Root));
+        Fixtures.CopyReplica(Litestream, replica.Store.Address);
+        var racing = new SqliteRestoreOptions { Progress = (_, _) => File.WriteAllText(replica.Output, "mine") };
+        Assert.Equal(OutputExists, (await Assert.ThrowsAsync<SqliteRestoreException>(() => replica.RestoreAsync(racing))).Problem);
+        Assert.Null(await SqliteRestore.RestoreAsync(replica.Store, replica.Output, new() { IfDatabaseNotExists = true }));
+        Assert.Equal("mine", File.ReadAllText(replica.Output));
+    }
+
+    [Fact]
+    public async Task An_old_WAL_is_moved_aside_and_an_abandoned_restore_is_deleted()
+    {
+        using var replica = new ReplicaFolder(Litestream);
+        foreach (var suffix in new[] { "-wal", "-shm", "-txid", ".0123456789abcdef.tmp" })
+            File.WriteAllText(replica.Output + suffix, suffix);
+        using var running = new PendingFile(replica.Output);
+        Assert.Equal(Latest, await replica.RestoreAsync(new() { Warning = _warnings.Add }));
+        Assert.True(File.Exists(running.Content.Path));
+        var kept = Assert.Single(Directory.GetFiles(replica.Root).Except([replica.Output, running.Content.Path]));
+        Assert.Equal("-wal", File.ReadAllText(kept));
+        Assert.EndsWith(Path.GetFileName(kept), Assert.Single(_warnings));
+    }
+
+    [Fact]
+    public async Task A_cancelled_restore_leaves_no_file()
+    {
+        using var replica = new ReplicaFolder(Litestream);
+        using var stop = new CancellationTokenSource();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(
+            () => SqliteRestore.RestoreAsync(replica.Store, replica.Output, new() { Progress = (_, _) => stop.Cancel() }, stop.Token));
+        Assert.Empty(Directory.GetFiles(replica.Root));
+    }
+}

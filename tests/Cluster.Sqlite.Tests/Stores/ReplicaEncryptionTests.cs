@@ -1,0 +1,89 @@
+using Cluster.Storage.Archive.Age;
+using Cluster.Storage.Sqlite;
+using Cluster.Storage.Tests.Archive;
+using Xunit;
+
+namespace Cluster.Sqlite.Tests;
+
+public sealed class ReplicaEncryptionTests : IDisposable
+{
+    private static readonly string IdentityPath = Fixtures.PathOf("age-cli/identity.txt");
+    private static readonly string Identity = File.ReadAllText(IdentityPath);
+    private static readonly string Recipient = AgeKeyFile.ParseIdentities(Identity)[0].Recipient.ToString();
+
+    private readonly ReplicaFolder _replica = new();
+    private readonly PageHistory _history = new(5);
+
+    public void Dispose() => _replica.Dispose();
+
+    [ToolFact("age")]
+    public async Task No_level_holds_plaintext_and_the_age_tool_decrypts_every_file()
+    {
+        await using var store = Open([Recipient], [Identity]);
+        await store.CheckAsync();
+        await PageHistory.PutAsync(store, _history.Next(600));
+        await _history.WriteAsync(store, 2);
+        var compactor = new ReplicaCompactor(store);
+        await compactor.CompactAsync(1);
+        await compactor.CompactAsync(2);
+        await compactor.SnapshotAsync();
+        foreach (var path in Directory.GetFiles(store.Address, "*", SearchOption.AllDirectories))
+            Assert.Equal(-1, File.ReadAllBytes(path).AsSpan().IndexOf(PageHistory.Marker));
+        var files = await store.ListAllAsync();
+        Assert.Equal([0, 0, 0, 1, 2, 9], files.Select(file => file.Level));
+        foreach (var file in files)
+        {
+            var plain = Tool.Run("age", [], "-d", "-i", IdentityPath, _replica.Store.PathOf(file.Level, file.MinTxId, file.MaxTxId));
+            Assert.NotEqual(-1, plain.AsSpan().IndexOf(PageHistory.Marker));
+            Assert.Equal(file.CreatedAt, LtxDecoder.Verify(new MemoryStream(plain)).Timestamp);
+        }
+
+        Assert.Equal(_history.Latest, await _replica.RestoreAsync(store: store));
+        await Assert.ThrowsAsync<AgeException>(() => _replica.RestoreAsync(new() { IfReplicaExists = true }));
+    }
+
+    [Theory]
+    [InlineData("sample.ltx.age")]
+    [InlineData("sample.ltx.armored.age")]
+    public void Files_of_the_age_tool_are_decrypted(string name)
+    {
+        using var plain = new ReplicaKeys([], ["\uFEFF" + Identity.ReplaceLineEndings("\r\n")]).Decrypt(File.OpenRead(Fixtures.PathOf($"age-cli/{name}")));
+        Assert.Equal(Fixtures.Read($"ltx-v3-block/replica/ltx/0/{3:x16}-{3:x16}.ltx"), plain.ReadAll());
+    }
+
+    [ToolFact("age")]
+    public async Task An_encrypted_replica_of_Litestream_03_is_restored()
+    {
+        Fixtures.CopyReplica("litestream-v03", _replica.Store.Address, file => Tool.Run("age", file, "-r", Recipient));
+        Assert.Equal(Fixtures.Database("litestream-v03", "delete"), await _replica.RestoreAsync(store: Open([], [Identity])));
+    }
+
+    [Fact]
+    public async Task Wrong_keys_are_rejected_before_anything_is_written()
+    {
+        var other = AgeIdentity.Generate();
+        Assert.Throws<AgeException>(() => Open([Recipient[..^1]], []));
+        Assert.Throws<AgeException>(() => Open([""], []));
+        Assert.DoesNotContain(other.ToSecretText(), Assert.Throws<AgeException>(() => Open([other.ToSecretText()], [])).ToString());
+        Assert.Throws<AgeException>(() => Open([Recipient], [other.ToSecretText()]));
+        await using var writeOnly = Open([Recipient], []);
+        await writeOnly.CheckAsync();
+        await _history.WriteAsync(writeOnly, 1);
+        Assert.Null(await new ReplicaCompactor(writeOnly).CompactAsync(1));
+        await Assert.ThrowsAsync<AgeException>(() => Open([], []).CheckAsync());
+        await Assert.ThrowsAsync<AgeException>(() => Open([], [other.ToSecretText()]).CheckAsync());
+        await Assert.ThrowsAsync<AgeException>(() => Open([other.Recipient.ToString()], []).CheckAsync());
+        await writeOnly.CheckAsync();
+        await Open([other.Recipient.ToString()], [other.ToSecretText(), Identity]).CheckAsync();
+    }
+
+    [Fact]
+    public async Task A_replica_with_plaintext_is_not_continued_with_encryption()
+    {
+        await _history.WriteAsync(_replica.Store, 1);
+        Assert.Contains("unencrypted", (await Assert.ThrowsAsync<AgeException>(() => Open([Recipient], []).CheckAsync())).Message);
+    }
+
+    private IReplicaStore Open(string[] recipients, string[] identities) =>
+        ReplicaStore.Open(new ReplicaOptions { Path = _replica.Store.Address, AgeRecipients = recipients, AgeIdentities = identities });
+}

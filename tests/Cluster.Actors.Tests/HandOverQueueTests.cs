@@ -8,7 +8,7 @@ public sealed class HandOverQueueTests
     [InlineData(3, 1)]
     [InlineData(8, 1)]
     [InlineData(341, 11)]
-    public void A_node_that_leaves_hands_over_no_more_than_a_few_shards_at_a_time(int leads, int atOnce)
+    public void A_stopping_node_transfers_only_a_few_leaderships_at_a_time(int leads, int atOnce)
     {
         var queue = new HandOverQueue(Enumerable.Range(0, leads));
         Assert.Equal(atOnce, queue.AtOnce);
@@ -26,7 +26,7 @@ public sealed class HandOverQueueTests
     }
 
     [Fact]
-    public void A_shard_that_finds_no_other_leader_holds_up_no_other()
+    public void An_overdue_transfer_does_not_block_the_next_one()
     {
         var queue = new HandOverQueue([0, 1, 2]);
         Assert.True(queue.TryStart(out _));
@@ -43,5 +43,5 @@ public sealed class HandOverQueueTests
     }
 
     [Fact]
-    public void A_node_that_leads_nothing_has_nothing_to_hand_over() => Assert.True(new HandOverQueue([]).IsDone);
+    public void A_node_that_leads_nothing_has_nothing_to_transfer() => Assert.True(new HandOverQueue([]).IsDone);
 }

@@ -15,7 +15,7 @@ public sealed class ArchiveHeartbeatTests
     };
 
     [Fact]
-    public async Task The_service_hears_that_all_is_well_while_the_archive_fails()
+    public async Task The_heartbeat_is_sent_only_while_archiving_is_healthy()
     {
         await using var archive = Archive(new Uri("http://127.0.0.1:1/beat"));
         using var heartbeat = new ArchiveHeartbeat(archive);
@@ -40,7 +40,7 @@ public sealed class ArchiveHeartbeatTests
     }
 
     [Fact]
-    public async Task A_service_that_nobody_named_is_told()
+    public async Task No_heartbeat_is_sent_without_a_URL()
     {
         await using var archive = Archive(null);
         archive.Report = new ArchiveReport("folder /backup", false, [Well], []);

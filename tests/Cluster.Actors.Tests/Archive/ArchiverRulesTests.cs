@@ -11,7 +11,7 @@ namespace Cluster.Actors.Tests.Archive;
 public sealed class ArchiverRulesTests
 {
     [Fact]
-    public void A_store_that_is_down_is_asked_all_the_time_or_never_again()
+    public void Retries_back_off_to_five_minutes_and_reset_after_a_success()
     {
         var round = new ArchiveRound("test", TimeSpan.FromSeconds(1), static _ => Task.FromResult(false));
         var pauses = new List<double>();
@@ -30,7 +30,7 @@ public sealed class ArchiverRulesTests
     }
 
     [Fact]
-    public void The_newest_records_wait_for_the_end_of_an_upload_and_half_the_target_more()
+    public void Upload_starts_are_half_the_target_apart_and_move_closer_while_the_store_is_slow()
     {
         var round = new ArchiveRound("test", new TailCadence(TimeSpan.FromSeconds(1)).Next, static _ => Task.FromResult(false));
         double now = 0;
@@ -54,7 +54,7 @@ public sealed class ArchiverRulesTests
     }
 
     [Fact]
-    public void An_archive_that_is_far_behind_fills_the_disk_or_stops_writes_for_ever()
+    public void Writes_stop_at_the_backlog_limit_and_resume_at_three_quarters_of_it()
     {
         var directory = new ShardDirectory(1);
         var watch = new BehindWatch(new ArchiveSettings { BehindBytesMax = 1000 }, directory, NoLogger.Instance);
@@ -67,7 +67,7 @@ public sealed class ArchiverRulesTests
     }
 
     [Fact]
-    public void With_gap_writes_stop_or_the_archive_is_kept_at_any_price()
+    public void In_gap_mode_the_backlog_limit_causes_a_gap_and_writes_continue()
     {
         var directory = new ShardDirectory(1);
         var watch = new BehindWatch(new ArchiveSettings { BehindBytesMax = 1000, WhenBehind = WhenBehind.Gap }, directory, NoLogger.Instance);
@@ -77,7 +77,7 @@ public sealed class ArchiverRulesTests
     }
 
     [Fact]
-    public void A_shard_is_archived_before_its_log_is_held_or_its_slot_is_never_got()
+    public void A_shard_is_ready_only_once_its_archive_slot_is_committed_and_slot_requests_are_retried()
     {
         var asked = new List<SlotRequest>();
         var slots = new ArchiveSlots((_, request) => asked.Add(request));
@@ -121,7 +121,7 @@ public sealed class ArchiverRulesTests
     [Theory]
     [InlineData(SlotVerdict.NoSuchSlot)]
     [InlineData(SlotVerdict.Invalidated)]
-    public void A_slot_that_somebody_drops_is_missing_until_the_next_election(SlotVerdict verdict)
+    public void A_dropped_or_invalidated_slot_is_recreated_in_the_same_term(SlotVerdict verdict)
     {
         var asked = new List<SlotRequest>();
         var slots = new ArchiveSlots((_, request) => asked.Add(request));
@@ -146,7 +146,7 @@ public sealed class ArchiverRulesTests
     }
 
     [Fact]
-    public void A_snapshot_that_failed_is_not_made_anew_or_keeps_the_others_waiting()
+    public void A_failed_snapshot_is_retried_after_a_minute_while_other_shards_proceed()
     {
         var queue = new SnapshotQueue(TimeSpan.Zero);
         queue.Plan([Status(0), Status(0) with { Shard = 1 }], all: true, time: 0);
@@ -164,7 +164,7 @@ public sealed class ArchiverRulesTests
     }
 
     [Fact]
-    public void A_snapshot_that_is_due_is_made_twice()
+    public void A_due_snapshot_is_taken_once_unless_a_newer_one_is_requested()
     {
         var queue = new SnapshotQueue(TimeSpan.FromHours(1));
         const long Now = 10_000_000_000;

@@ -10,7 +10,7 @@ namespace Cluster.Actors.Tests.Membership;
 public sealed class BootstrapTests
 {
     [Fact]
-    public void A_single_node_needs_nobody()
+    public void A_single_node_bootstraps_alone()
     {
         var run = new Run(seed: 1, nodes: 1);
         run.Settle(10);
@@ -21,7 +21,7 @@ public sealed class BootstrapTests
     [Theory]
     [InlineData(1)]
     [InlineData(3)]
-    public void Nodes_that_could_found_a_cluster_join_the_one_that_they_hear(int expect)
+    public void Possible_founders_join_an_existing_cluster_that_they_discover(int expect)
     {
         for (int seed = 1; seed <= 30; seed++)
         {
@@ -62,7 +62,7 @@ public sealed class BootstrapTests
     }
 
     [Fact]
-    public void A_node_alone_of_three_forms_nothing_and_says_for_whom_it_waits()
+    public void One_node_of_three_forms_no_cluster_and_reports_what_it_waits_for()
     {
         var run = new Run(seed: 1, nodes: 3);
         run.Nodes[1].Up = run.Nodes[2].Up = false;
@@ -72,7 +72,7 @@ public sealed class BootstrapTests
     }
 
     [Fact]
-    public void Loss_and_crashes_never_make_two_clusters_and_do_not_prevent_the_one()
+    public void Exactly_one_cluster_forms_despite_message_loss_and_crashes()
     {
         for (int seed = 1; seed <= 300; seed++)
         {
@@ -177,7 +177,7 @@ public sealed class BootstrapTests
     }
 
     [Fact]
-    public void A_cluster_is_born_at_a_level_that_one_of_its_nodes_cannot_run_at()
+    public void A_new_cluster_starts_at_the_highest_level_that_all_its_nodes_support()
     {
         var run = new Run(seed: 5, nodes: 3);
         run.Levels["node-2"] = new FeatureRange(1, 1);
@@ -191,7 +191,7 @@ public sealed class BootstrapTests
     }
 
     [Fact]
-    public void Builds_without_a_common_level_form_a_cluster_or_do_not_say_why_not()
+    public void Builds_without_a_common_level_form_no_cluster_and_report_why()
     {
         var run = new Run(seed: 5, nodes: 3);
         run.Levels["node-2"] = new FeatureRange(FeatureRange.OfThisBuild.Highest + 1, FeatureRange.OfThisBuild.Highest + 2);
@@ -203,7 +203,7 @@ public sealed class BootstrapTests
 
     /// <summary>The proposal was made for the build that ran there before.</summary>
     [Fact]
-    public void A_node_restarted_with_another_build_confirms_a_level_that_it_cannot_run_at()
+    public void A_node_restarted_with_an_older_build_confirms_only_a_level_that_it_supports()
     {
         for (int seed = 1; seed <= 100; seed++)
         {

@@ -10,7 +10,7 @@ public sealed class ClusterLineageTests
     private static readonly ClusterLineage Born = new(Guid.NewGuid(), 0, Guid.Empty);
 
     [Fact]
-    public void A_node_that_was_given_up_is_heard()
+    public void A_newer_recovery_generation_supersedes_an_older_one()
     {
         var recovered = Born.Recovered(Guid.NewGuid());
         Assert.Equal(Kinship.GivenUp, recovered.Judge(Born));
@@ -20,15 +20,15 @@ public sealed class ClusterLineageTests
     }
 
     [Fact]
-    public void Two_sides_that_gave_each_other_up_take_each_other_for_one() =>
+    public void Independent_recoveries_have_different_lineages() =>
         Assert.Equal(Kinship.Parted, Born.Recovered(Guid.NewGuid()).Judge(Born.Recovered(Guid.NewGuid())));
 
     [Fact]
-    public void The_recovery_of_another_cluster_supersedes_this_one() =>
+    public void A_recovery_of_another_cluster_does_not_supersede_this_one() =>
         Assert.Equal(Kinship.OtherCluster, Born.Judge((Born with { ClusterId = Guid.NewGuid() }).Recovered(Guid.NewGuid())));
 
     [Fact]
-    public void A_topology_of_the_given_up_side_wins_because_its_epochs_went_on()
+    public void A_given_up_topology_is_not_newer_even_with_a_higher_epoch()
     {
         var own = ControlSamples.Content with { RecoveryGeneration = 1, Recovery = Guid.NewGuid() };
         Assert.False((ControlSamples.Content with { Epoch = own.Epoch + 100 }).IsNewerThan(own));
@@ -37,7 +37,7 @@ public sealed class ClusterLineageTests
     }
 
     [Fact]
-    public void A_node_runs_again_with_data_that_was_given_up_or_is_half_recovered()
+    public void A_node_refuses_to_run_on_given_up_or_partly_recovered_data()
     {
         var content = ControlSamples.Content;
         var state = new BootstrapState(null, [], content);

@@ -15,14 +15,14 @@ public sealed class JoinRuleTests
     private static readonly TopologyContent Topology = TopologyContent.Initial(Guid.NewGuid(), 4, 3, Nodes);
 
     [Fact]
-    public void Nobody_forms_a_cluster_without_a_majority()
+    public void No_Akka_cluster_forms_without_a_majority()
     {
         var core = new JoinCore(Nodes[0]);
         Assert.Equal(JoinStep.Wait, core.Decide(Topology, [], false, 0).Step);
     }
 
     [Fact]
-    public void The_first_seed_gone_for_good_does_not_keep_the_rest_from_starting()
+    public void The_remaining_nodes_form_a_cluster_without_the_first_seed()
     {
         var core = new JoinCore(Nodes[1]);
         core.Heard(Info(2), 0);
@@ -54,7 +54,7 @@ public sealed class JoinRuleTests
     }
 
     [Fact]
-    public void Whoever_knows_a_formed_cluster_grants_nobody_and_joins_it()
+    public void A_node_that_knows_a_formed_cluster_joins_it_and_gives_no_grant()
     {
         var core = new JoinCore(Nodes[0]);
         core.Heard(Info(1, formed: true), 0);
@@ -64,7 +64,7 @@ public sealed class JoinRuleTests
     }
 
     [Fact]
-    public void A_node_beside_the_majoritys_cluster_gives_its_own_up_but_not_at_the_first_sight()
+    public void A_node_outside_the_majority_cluster_rebuilds_after_five_seconds()
     {
         var core = new JoinCore(Nodes[0]);
         ImmutableArray<Guid> alone = [Nodes[0].Id];
@@ -83,7 +83,7 @@ public sealed class JoinRuleTests
     /// it from joining them nor make them leave.
     /// </summary>
     [Fact]
-    public void A_node_that_lists_members_who_have_long_formed_another_cluster_joins_them_and_they_stay()
+    public void A_node_with_a_stale_member_list_joins_the_others_and_they_stay()
     {
         ImmutableArray<Guid> all = [.. Nodes.Select(node => node.Id)];
         ImmutableArray<Guid>[] members = [all, [Nodes[1].Id, Nodes[2].Id], [Nodes[1].Id, Nodes[2].Id]];
@@ -94,7 +94,7 @@ public sealed class JoinRuleTests
     [Theory]
     [InlineData(1)]
     [InlineData(4)]
-    public void A_node_that_has_moved_or_is_new_builds_one_ActorSystem_after_the_other_until_the_topology_has_it(int id)
+    public void A_moved_or_new_node_does_not_rebuild_before_the_topology_lists_it(int id)
     {
         var core = new JoinCore(new NodeEntry(new Guid(id, 0, 0, new byte[8]), $"node-{id}", "akka.tcp://cluster@127.0.0.1:5000", "", "", ""));
         ImmutableArray<Guid> joined = [new Guid(id, 0, 0, new byte[8]), Nodes[1].Id, Nodes[2].Id];
@@ -126,7 +126,7 @@ public sealed class JoinRuleTests
     }
 
     [Fact]
-    public void A_node_whose_welcome_died_with_its_giver_starts_afresh_instead_of_waiting_for_ever()
+    public void A_node_rebuilds_if_the_member_that_welcomed_it_died_before_gossiping()
     {
         var core = new JoinCore(Nodes[0]);
         for (long now = 0; now < 8 * Second; now += Second)

@@ -19,7 +19,7 @@ public sealed class NodeAddressesTests
     }
 
     [Fact]
-    public void A_copy_takes_the_address_only_while_the_listed_node_is_silent()
+    public void A_copy_takes_the_address_only_while_the_listed_node_is_unreachable()
     {
         _addresses.Heard(_node, "listed", now: 0);
         Assert.False(_addresses.Heard(_node, "copy", NodeAddresses.HeldMicros - 1));

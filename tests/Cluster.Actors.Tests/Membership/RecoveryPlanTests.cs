@@ -15,7 +15,7 @@ public sealed class RecoveryPlanTests
     private static readonly TopologyContent Topology = TopologyContent.Initial(Guid.NewGuid(), 5, 3, Enumerable.Range(1, 5).Select(Node));
 
     [Fact]
-    public void A_shard_whose_survivors_can_elect_is_forced()
+    public void Each_shard_keeps_its_quorum_continues_alone_or_is_lost_according_to_its_survivors()
     {
         var plan = RecoveryPlan.Make([Report(0), Report(1)], ["node-3", "node-4", "node-5"]);
         Assert.Equal(ShardFate.KeepsQuorum, Fate(plan, 0)); // on 1, 2, 3
@@ -31,7 +31,7 @@ public sealed class RecoveryPlanTests
 
     /// <summary>The lost nodes may already have used the level, and their records are in the survivors' logs.</summary>
     [Fact]
-    public void A_recovery_in_the_middle_of_a_raise_lets_a_build_in_that_cannot_read_all()
+    public void A_recovery_during_a_raise_keeps_the_required_level()
     {
         string[] givenUp = ["node-3", "node-4", "node-5"];
         var required = Topology with { Epoch = Topology.Epoch + 1, RequiredLevel = 2 };
@@ -41,7 +41,7 @@ public sealed class RecoveryPlanTests
     }
 
     [Fact]
-    public void The_newest_log_goes_on_even_if_it_may_lack_records()
+    public void The_newest_log_is_chosen_even_if_it_may_lack_records()
     {
         var wide = TopologyContent.Initial(Guid.NewGuid(), 1, 5, Topology.Nodes);
         string[] givenUp = ["node-3", "node-4", "node-5"];
@@ -90,7 +90,7 @@ public sealed class RecoveryPlanTests
     }
 
     [Fact]
-    public void Survivors_that_plan_from_the_same_reports_take_each_other_for_strangers()
+    public void Survivors_derive_the_same_lineage_only_from_the_same_reports()
     {
         string[] givenUp = ["node-3", "node-4", "node-5"];
         var here = RecoveryPlan.Make([Report(0), Report(1)], givenUp);
@@ -105,22 +105,22 @@ public sealed class RecoveryPlanTests
     [InlineData("node-3,node-4", "--give-up node-5")]
     [InlineData("node-3,node-4,node-5,node-2", "node-2 cannot be given up")]
     [InlineData("node-3,node-4,node-6", "there is no node node-6")]
-    public void A_recovery_that_nobody_has_thought_through_is_carried_out(string givenUp, string refusal) =>
+    public void An_invalid_list_of_given_up_nodes_is_rejected(string givenUp, string refusal) =>
         Assert.Contains(refusal, Refusal([Report(0), Report(1)], givenUp.Split(',')));
 
     [Fact]
-    public void A_cluster_with_a_quorum_everywhere_is_recovered() =>
+    public void Recovery_is_rejected_if_every_shard_has_a_quorum() =>
         Assert.Contains("a majority of the replicas of every shard is here", Refusal([Report(0), Report(1), Report(2), Report(3)], ["node-5"]));
 
     [Fact]
-    public void Reports_of_different_generations_are_mixed()
+    public void Reports_of_different_generations_are_rejected()
     {
         var newer = Report(1) with { Topology = Topology with { RecoveryGeneration = 1, Recovery = Guid.NewGuid() } };
         Assert.Contains("different clusters or recovery generations", Refusal([Report(0), newer], ["node-3", "node-4", "node-5"]));
     }
 
     [Fact]
-    public void A_damaged_report_costs_a_typed_error_and_no_memory() => Damage.Inflict(
+    public void A_damaged_report_causes_a_typed_error_and_bounded_allocation() => Damage.Inflict(
         [Report(0).Encode()], (_, bytes) => SurvivorReport.Decode(bytes), e => e is WireFormatException, bytesPerByte: 64);
 
     private static string Refusal(SurvivorReport[] reports, string[] givenUp) =>

@@ -50,7 +50,7 @@ public sealed class NodePairTests
     }
 
     [Fact]
-    public void A_lost_change_counts_for_nothing_until_the_list_is_known_again()
+    public void After_a_lost_change_heartbeats_are_ignored_until_the_full_list_arrives()
     {
         BothPark(7, 3);
         Exchange();
@@ -99,7 +99,7 @@ public sealed class NodePairTests
     }
 
     [Fact]
-    public void Silence_makes_every_shard_doubtful_and_a_word_none()
+    public void Missing_heartbeats_make_every_shard_doubtful_until_one_arrives()
     {
         BothPark(7, 3);
         BothPark(8, 1);
@@ -113,7 +113,7 @@ public sealed class NodePairTests
     }
 
     [Fact]
-    public void A_new_process_there_vouches_for_nothing_and_the_credits_of_the_old_one_stay()
+    public void A_restarted_peer_vouches_for_nothing_and_earlier_credits_remain()
     {
         BothPark(7, 3);
         Exchange();
@@ -126,7 +126,7 @@ public sealed class NodePairTests
     }
 
     [Fact]
-    public void The_whole_list_ends_what_it_does_not_name()
+    public void A_full_list_removes_the_shards_that_it_omits()
     {
         BothPark(7, 3);
         BothPark(8, 3);
@@ -139,7 +139,7 @@ public sealed class NodePairTests
     }
 
     [Fact]
-    public void Nothing_parked_needs_no_word()
+    public void No_heartbeat_is_needed_while_nothing_is_parked()
     {
         Assert.False(_a.Speaks);
         BothPark(7, 3);

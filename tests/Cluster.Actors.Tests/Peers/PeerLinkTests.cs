@@ -38,7 +38,7 @@ public sealed partial class PeerLinkTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_message_above_the_frame_limit_arrives_in_one_piece_and_keeps_nothing_but_forwards_waiting()
+    public async Task A_message_above_the_frame_limit_arrives_intact()
     {
         var (a, b) = await Link();
         var value = new byte[12 << 20];
@@ -52,7 +52,7 @@ public sealed partial class PeerLinkTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_large_message_on_its_way_does_not_hold_up_what_replicas_stay_in_touch_by()
+    public async Task Acknowledgements_overtake_large_messages()
     {
         var (a, b) = await Link();
         for (int i = 1; i <= 2; i++)
@@ -78,7 +78,7 @@ public sealed partial class PeerLinkTests : IAsyncLifetime
 
     /// <summary>A 64 MiB value plus its key exceeds the default limit.</summary>
     [Fact]
-    public void A_value_larger_than_all_that_may_wait_is_dropped_by_an_idle_link()
+    public void An_idle_link_accepts_one_message_larger_than_its_queue_limit()
     {
         var port = new LinkPort(ActorRefs.Nobody, waitingBytesMax: 1000);
         for (int i = 0; i < 2; i++)
@@ -96,7 +96,7 @@ public sealed partial class PeerLinkTests : IAsyncLifetime
 
     /// <summary>Dropped pulls and notices would cause an election in every shard.</summary>
     [Fact]
-    public void A_large_value_that_waits_shuts_the_link_to_everything_else()
+    public void A_queued_large_value_does_not_cause_other_messages_to_be_dropped()
     {
         var port = new LinkPort(ActorRefs.Nobody, waitingBytesMax: 1 << 20);
         var batch = CommandBatch.Rent();
@@ -112,7 +112,7 @@ public sealed partial class PeerLinkTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Records_and_replies_wait_behind_a_large_value()
+    public async Task Records_overtake_a_large_value_and_forwards_stay_in_order()
     {
         var (a, b) = await Link();
         var batch = CommandBatch.Rent();
@@ -135,7 +135,7 @@ public sealed partial class PeerLinkTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Chunks_of_a_snapshot_go_when_nothing_else_waits_and_all_arrive()
+    public async Task Snapshot_chunks_yield_to_other_messages_and_all_arrive()
     {
         var (a, b) = await Link();
         const int Chunks = 64;
@@ -156,7 +156,7 @@ public sealed partial class PeerLinkTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_node_that_comes_back_as_a_new_process_is_linked_again_and_its_loss_is_told()
+    public async Task A_restarted_peer_is_reported_lost_and_linked_again()
     {
         var (a, b) = await Link();
         var lost = a.Events.Reader;
@@ -188,7 +188,7 @@ public sealed partial class PeerLinkTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_link_that_had_to_be_proven_carries_less_than_another()
+    public async Task An_authenticated_link_carries_small_and_large_messages()
     {
         var (a, b) = await Link("the-old-secret-of-theirs the-new-secret-of-theirs", "the-new-secret-of-theirs the-old-secret-of-theirs");
         var value = new byte[3 << 20];
@@ -217,7 +217,7 @@ public sealed partial class PeerLinkTests : IAsyncLifetime
     [InlineData("the-secret-of-the-one", "the-secret-of-the-other", "has another shared secret")]
     [InlineData("the-secret-of-the-one", "", "has no shared secret")]
     [InlineData("", "the-secret-of-the-other", "has no shared secret")]
-    public async Task A_node_that_does_not_prove_the_shared_secret_gets_a_link(string ours, string theirs, string refused)
+    public async Task A_node_without_the_shared_secret_gets_no_link(string ours, string theirs, string refused)
     {
         var a = Start(Guid.NewGuid(), 0, ClusterId, secrets: ours);
         var b = Start(Guid.NewGuid(), 0, ClusterId, secrets: theirs);
@@ -235,7 +235,7 @@ public sealed partial class PeerLinkTests : IAsyncLifetime
     [InlineData(1, 0, "is of recovery generation 1, not 0")]
     [InlineData(0, 1, "is of recovery generation 0, not 1")]
     [InlineData(1, 1, "is of another unsafe recovery")]
-    public async Task A_node_of_another_recovery_generation_gets_a_link(long ours, long theirs, string refused)
+    public async Task A_node_of_another_recovery_generation_gets_no_link(long ours, long theirs, string refused)
     {
         var a = Start(Guid.NewGuid(), 0, Recovered(ours));
         var b = Start(Guid.NewGuid(), 0, Recovered(theirs));
@@ -250,7 +250,7 @@ public sealed partial class PeerLinkTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_node_with_another_number_of_shards_gets_a_link()
+    public async Task A_node_with_another_shard_count_gets_no_link()
     {
         var a = Start(Guid.NewGuid(), 0, ClusterId, shards: 64);
         var b = Start(Guid.NewGuid(), 0, ClusterId, shards: 16);
@@ -264,7 +264,7 @@ public sealed partial class PeerLinkTests : IAsyncLifetime
     [Theory]
     [InlineData("")]
     [InlineData("the-secret-of-both")]
-    public async Task A_build_that_cannot_run_at_the_clusters_level_gets_a_link(string secret)
+    public async Task A_build_that_does_not_support_the_cluster_level_gets_no_link(string secret)
     {
         var a = Start(Guid.NewGuid(), 0, ClusterId, secrets: secret, requiredLevel: 2);
         var b = Start(Guid.NewGuid(), 0, ClusterId, secrets: secret, levels: FeatureRange.Unsaid);
@@ -279,7 +279,7 @@ public sealed partial class PeerLinkTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_shard_beyond_the_256th_gets_what_is_meant_for_another()
+    public async Task Large_shard_numbers_are_not_truncated_on_the_wire()
     {
         var (a, b) = await Link();
         a.Peers.Send(b.Node, 7 + 256, Ack(1));

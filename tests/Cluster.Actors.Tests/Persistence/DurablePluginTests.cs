@@ -16,7 +16,7 @@ public sealed class DurablePluginTests : IDisposable
     public void Dispose() => _folder.Dispose();
 
     [Fact]
-    public void Another_system_finds_what_the_one_before_has_left()
+    public void Events_and_snapshots_survive_a_restart_of_the_system()
     {
         InSystem("", kit =>
         {
@@ -37,7 +37,7 @@ public sealed class DurablePluginTests : IDisposable
     }
 
     [Fact]
-    public void What_is_too_large_is_rejected_and_the_next_write_is_not()
+    public void An_oversized_write_is_rejected_and_the_next_write_succeeds()
     {
         InSystem("write-bytes-max = 1000", kit =>
         {

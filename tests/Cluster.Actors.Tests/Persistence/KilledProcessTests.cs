@@ -32,7 +32,7 @@ public sealed class KilledProcessTests : IDisposable
     public void Dispose() => _folder.Dispose();
 
     [Fact]
-    public void Nothing_acknowledged_is_lost_no_batch_is_halved_and_no_number_is_given_twice()
+    public void Kills_lose_no_acknowledged_event_split_no_batch_and_reuse_no_sequence_number()
     {
         for (int i = 0; i < PersistingProcess.Actors; i++) _promises[PersistingProcess.IdOf(i)] = new Promises();
         Random random = new(4711);

@@ -25,7 +25,7 @@ public sealed class OpeningPluginLogTests : IDisposable
     }
 
     [Fact]
-    public async Task Operations_pile_up_without_bound_while_a_log_opens()
+    public async Task The_number_of_operations_queued_while_a_log_opens_is_bounded()
     {
         PluginLog log = Opening();
         List<Task> accepted = [];
@@ -50,7 +50,7 @@ public sealed class OpeningPluginLogTests : IDisposable
     }
 
     [Fact]
-    public async Task Large_writes_fill_the_memory_while_a_log_opens()
+    public async Task The_bytes_queued_while_a_log_opens_are_bounded()
     {
         PluginLog log = Opening();
         const int Bytes = 8 << 20;
@@ -69,7 +69,7 @@ public sealed class OpeningPluginLogTests : IDisposable
     }
 
     [Fact]
-    public async Task A_log_that_cannot_be_opened_keeps_its_lock_and_its_files()
+    public async Task A_log_that_fails_to_open_releases_its_lock_and_files()
     {
         PluginLog log = Opening();
         _mayOpen.SetResult();

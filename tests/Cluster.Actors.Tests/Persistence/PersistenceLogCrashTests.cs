@@ -7,7 +7,7 @@ public class PersistenceLogCrashTests
     private static readonly bool IsLong = Environment.GetEnvironmentVariable("CLUSTER_PERSISTENCE_LONG") == "1";
 
     [Fact]
-    public void Nothing_acknowledged_is_lost_and_no_half_batch_is_there_whenever_the_power_fails()
+    public void A_power_failure_loses_nothing_acknowledged_and_leaves_no_partial_batch()
     {
         int compactions = 0;
         int lives = IsLong ? 5000 : 100;
@@ -25,7 +25,7 @@ public class PersistenceLogCrashTests
     }
 
     [Fact]
-    public void Nothing_acknowledged_is_lost_at_any_operation_of_a_life_at_which_the_machine_stops()
+    public void A_crash_at_any_disk_operation_loses_nothing_acknowledged()
     {
         for (int seed = 0; seed < (IsLong ? 30 : 2); seed++)
         {

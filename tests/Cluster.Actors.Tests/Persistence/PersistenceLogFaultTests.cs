@@ -73,7 +73,7 @@ public class PersistenceLogFaultTests
     }
 
     [Fact]
-    public void A_log_that_a_full_disk_holds_up_is_closed_and_nobody_waits_for_ever()
+    public void Closing_a_log_on_a_full_disk_completes_and_fails_the_pending_write()
     {
         _files.Fault = static operation => operation.Name == "write" ? new StorageFailedException(StorageFailure.NoSpace, "write", operation.Path, 28) : null;
         Task write = _log.Write([Batch(1)]);

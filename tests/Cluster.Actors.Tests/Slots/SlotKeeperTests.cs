@@ -24,7 +24,7 @@ public sealed class SlotKeeperTests
     public SlotKeeperTests() => _keeper.BeginLeading(_now);
 
     [Fact]
-    public void A_new_leader_moves_a_slot_whose_replica_has_not_spoken_to_it()
+    public void A_new_leader_keeps_a_slot_in_place_until_its_replica_reports()
     {
         Decide();
         Assert.Equal(3, _table.Slots.Length);
@@ -48,7 +48,7 @@ public sealed class SlotKeeperTests
     }
 
     [Fact]
-    public void An_advance_is_recorded_for_each_pull_and_ack()
+    public void Advances_are_logged_per_interval_or_segment_and_not_per_acknowledgement()
     {
         Decide();
         int records = 0;
@@ -64,7 +64,7 @@ public sealed class SlotKeeperTests
     }
 
     [Fact]
-    public void An_idle_shard_writes_slot_records_for_ever()
+    public void An_idle_shard_stops_writing_slot_records()
     {
         Decide();
         _log.Write(5);
@@ -77,7 +77,7 @@ public sealed class SlotKeeperTests
     }
 
     [Fact]
-    public void A_slot_is_given_up_without_an_alarm_and_never_becomes_valid_again()
+    public void A_slot_is_at_risk_before_it_is_lost_and_is_replaced_after_a_resync()
     {
         Decide();
         _log.Write(20);
@@ -105,7 +105,7 @@ public sealed class SlotKeeperTests
     }
 
     [Fact]
-    public void A_replica_with_a_new_incarnation_holds_what_its_old_data_needed()
+    public void Replica_slots_follow_incarnation_and_membership_changes()
     {
         Decide();
         _log.Write(300);
@@ -120,7 +120,7 @@ public sealed class SlotKeeperTests
     }
 
     [Fact]
-    public void An_idle_time_out_runs_while_nobody_leads_or_while_nothing_is_held()
+    public void The_idle_timeout_runs_only_while_a_leader_exists_and_the_slot_retains_records()
     {
         _configuration = new Configuration(Lsn.None, [Members[0]], []);
         Decide();

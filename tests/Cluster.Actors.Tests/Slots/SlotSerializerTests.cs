@@ -48,7 +48,7 @@ public sealed class SlotSerializerTests(ControlFixture control) : IClassFixture<
     }
 
     [Fact]
-    public void Cut_payloads_are_refused_and_flipped_bits_cause_only_serialization_errors()
+    public void Truncated_payloads_are_rejected_and_flipped_bits_cause_only_serialization_errors()
     {
         foreach (var (bytes, manifest) in new[] { (TaggedLimits, "slot-limits"), (Convert.FromHexString(StateHex), "slot-manager-2") })
         {

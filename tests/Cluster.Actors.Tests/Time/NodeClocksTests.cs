@@ -173,7 +173,7 @@ public sealed class NodeClocksTests
     }
 
     [Fact]
-    public void A_node_without_a_majority_goes_by_its_own_clock_only_if_told_to()
+    public void A_node_without_a_majority_trusts_its_own_clock_only_if_configured_to()
     {
         var nodes = Form(3);
         nodes.ForEach(Stop);

@@ -16,7 +16,7 @@ public sealed class TopologyActorTests() : TestKit("""
     """)
 {
     [Fact]
-    public async Task A_restarted_actor_keeps_the_newest_topology_and_tells_links_shards_and_disk()
+    public async Task A_restarted_actor_keeps_the_newest_topology_and_republishes_it()
     {
         var first = TopologyContent.Initial(Guid.NewGuid(), 1, 3, [Entry(1)]);
         var grown = first.WithAnnounced(Entry(2))!;

@@ -37,7 +37,7 @@ public sealed class ControlMessageTests(ControlFixture fixture) : IClassFixture<
     }
 
     [Fact]
-    public void What_is_no_control_message_of_this_version_is_not_written()
+    public void Only_registered_control_messages_are_serialized()
     {
         Assert.Throws<ArgumentException>(() => fixture.Serializer.Manifest("text"));
         Assert.Throws<ArgumentException>(() => fixture.Serializer.ToBinary("text"));

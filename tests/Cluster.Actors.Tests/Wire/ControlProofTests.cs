@@ -16,7 +16,7 @@ public sealed class ControlProofTests : IDisposable
     private readonly List<ActorSystem> _systems = [];
 
     [Fact]
-    public void A_message_of_a_node_without_the_secret_is_read()
+    public void A_message_is_read_only_if_both_sides_have_the_same_secret_or_none()
     {
         var (mine, other, none) = (Serializer("0123456789abcdef-mine"), Serializer("0123456789abcdef-other"), Serializer(""));
         var message = new GrantRequest(Guid.NewGuid(), 5);
@@ -28,7 +28,7 @@ public sealed class ControlProofTests : IDisposable
     }
 
     [Fact]
-    public void Bytes_of_one_message_are_taken_for_another_or_a_changed_one_is_read()
+    public void A_relabelled_or_modified_message_fails_authentication()
     {
         var mine = Serializer("0123456789abcdef-mine");
         var bytes = mine.ToBinary(new AbandonProposal(Guid.NewGuid()));
@@ -39,7 +39,7 @@ public sealed class ControlProofTests : IDisposable
     }
 
     [Fact]
-    public void A_stranger_gives_a_shard_its_leaders_messages_by_the_name_of_their_type()
+    public void Messages_cannot_be_serialized_or_deserialized_by_type_name()
     {
         using var system = ActorSystem.Create("closed", ConfigurationFactory.ParseString("""
             akka { loglevel = OFF, stdout-loglevel = OFF, actor.serializers.json = "Cluster.Actors.Wire.NoSerializer, Cluster.Actors" }
@@ -51,7 +51,7 @@ public sealed class ControlProofTests : IDisposable
     }
 
     [Fact]
-    public void Whoever_has_no_secret_is_never_told_so()
+    public void A_secret_rejection_is_readable_without_the_secret()
     {
         var (mine, none) = (Serializer("0123456789abcdef-mine"), Serializer(""));
         var refusal = new SecretRefused(SecretProblem.SenderHasNone);

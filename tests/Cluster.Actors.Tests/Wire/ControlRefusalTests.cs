@@ -29,7 +29,7 @@ public sealed class ControlRefusalTests(ControlFixture fixture) : IClassFixture<
     }
 
     [Fact]
-    public void A_message_itself_is_not_read_but_by_its_fields()
+    public void A_message_serialized_as_an_object_instead_of_fields_is_rejected()
     {
         Refuse(fixture.Unfiltered.ToBinary(new GrantRequest(Guid.NewGuid(), 1)));
     }
@@ -58,7 +58,7 @@ public sealed class ControlRefusalTests(ControlFixture fixture) : IClassFixture<
     }
 
     [Fact]
-    public void Values_that_are_no_fields_are_refused()
+    public void Payloads_that_are_not_valid_fields_are_rejected()
     {
         Refuse(fixture.Unfiltered.ToBinary("text"));
         Refuse(fixture.Unfiltered.ToBinary(new object[] { 1 }));
@@ -69,7 +69,7 @@ public sealed class ControlRefusalTests(ControlFixture fixture) : IClassFixture<
 
     /// <summary>A length at any offset is trusted only as far as the message has bytes.</summary>
     [Fact]
-    public void An_announced_length_takes_the_memory_of_the_node()
+    public void A_false_length_causes_only_bounded_allocation()
     {
         var sound = Within(new object?[] { "term", "a", true, Guid.NewGuid(), new[] { Guid.NewGuid() }, new string('x', 300), new ControlFields(["Term"], [1L]) });
         for (int at = 0; at + 4 <= sound.Length; at++)
@@ -86,7 +86,7 @@ public sealed class ControlRefusalTests(ControlFixture fixture) : IClassFixture<
     }
 
     [Fact]
-    public void Values_within_values_without_end_overflow_the_stack_of_the_node()
+    public void Deep_nesting_is_rejected_without_a_stack_overflow()
     {
         // Repeat the bytes of one nesting level 100,000 times.
         var (less, more) = (Within(Nested(5)), Within(Nested(6)));

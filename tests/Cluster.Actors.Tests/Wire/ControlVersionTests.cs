@@ -27,7 +27,7 @@ public sealed class ControlVersionTests(ControlFixture fixture) : IClassFixture<
     }
 
     [Fact]
-    public void A_field_without_a_default_is_not_made_up()
+    public void A_missing_field_without_a_default_is_rejected()
     {
         Assert.Throws<SerializationException>(() => Read("grant-request", (nameof(GrantRequest.Candidate), Guid.NewGuid())));
     }
@@ -41,7 +41,7 @@ public sealed class ControlVersionTests(ControlFixture fixture) : IClassFixture<
     }
 
     [Fact]
-    public void Nothing_is_null_that_must_not_be()
+    public void Null_is_rejected_for_a_non_nullable_field()
     {
         Assert.Throws<SerializationException>(() => Read("announce-refused", (nameof(AnnounceRefused.Text), null)));
         Assert.Throws<SerializationException>(() => Read("announce", (nameof(Announce.Node), null), (nameof(Announce.ClusterId), Guid.Empty), (nameof(Announce.Forwarded), true)));
@@ -50,7 +50,7 @@ public sealed class ControlVersionTests(ControlFixture fixture) : IClassFixture<
 
     /// <summary>The receiver decides how to handle an unknown reason.</summary>
     [Fact]
-    public void A_number_of_an_enum_that_a_newer_node_has_added_passes()
+    public void An_unknown_enum_value_from_a_newer_node_is_accepted()
     {
         var refused = Read("hello-refused", (nameof(HelloRefused.Reason), 200L), (nameof(HelloRefused.Text), "later"), (nameof(HelloRefused.Attempt), 1L));
 

@@ -11,7 +11,7 @@ namespace Cluster.Actors.Tests.Wire;
 public sealed class DamageTests(ControlFixture fixture) : IClassFixture<ControlFixture>
 {
     [Fact]
-    public void Of_control_messages_costs_a_typed_error_and_no_memory()
+    public void Damaged_control_messages_cause_a_typed_error_and_bounded_allocation()
     {
         var manifests = ControlSamples.All.Select(fixture.Serializer.Manifest).ToArray();
         Damage.Inflict(
@@ -22,7 +22,7 @@ public sealed class DamageTests(ControlFixture fixture) : IClassFixture<ControlF
     }
 
     [Fact]
-    public void Of_the_items_of_a_frame_costs_a_typed_error_and_no_memory()
+    public void Damaged_frame_items_cause_a_typed_error_and_bounded_allocation()
     {
         var samples = PeerItemTests.Samples(new Random(1)).Select(PeerItemTests.Encode).ToArray();
         Damage.Inflict(
@@ -33,7 +33,7 @@ public sealed class DamageTests(ControlFixture fixture) : IClassFixture<ControlF
     }
 
     [Fact]
-    public void Of_a_frames_header_costs_a_typed_error_and_no_memory()
+    public void A_damaged_frame_header_causes_a_typed_error_and_bounded_allocation()
     {
         var header = new byte[PeerFrame.HeaderBytes + (3 * PeerFrame.ItemHeaderBytes)];
         new PeerFrameHeader(1, 2, 3, 4, 5, 6, 3).WriteTo(header);
@@ -41,11 +41,11 @@ public sealed class DamageTests(ControlFixture fixture) : IClassFixture<ControlF
     }
 
     [Fact]
-    public void Of_a_stored_topology_costs_a_typed_error_and_no_memory() => Damage.Inflict(
+    public void A_damaged_topology_causes_a_typed_error_and_bounded_allocation() => Damage.Inflict(
         [ControlSamples.Content.Encode()], (_, bytes) => TopologyContent.Decode(bytes), e => e is WireFormatException, bytesPerByte: 64);
 
     [Fact]
-    public void Of_a_stored_bootstrap_state_costs_a_typed_error_and_no_memory() => Damage.Inflict(
+    public void A_damaged_bootstrap_state_causes_a_typed_error_and_bounded_allocation() => Damage.Inflict(
         [
             new BootstrapState(ControlSamples.Proposal, [Guid.NewGuid()], ControlSamples.Content).Encode(),
             new BootstrapState(null, [], ControlSamples.Content, ControlSamples.Content.Lineage, ControlSamples.Content with { RecoveryGeneration = 3 }).Encode(),

@@ -8,7 +8,7 @@ namespace Cluster.Node.Tests.CommandLine;
 public class ArchiveFindTests
 {
     [Fact]
-    public void The_moment_before_a_flush_has_some_shards_emptied_already()
+    public void The_moment_before_a_flush_precedes_its_record_in_every_shard()
     {
         ArchivedChange[] changes =
         [
@@ -20,11 +20,11 @@ public class ArchiveFindTests
     }
 
     [Fact]
-    public void A_second_flush_shortly_after_the_first_is_taken_for_the_same() =>
+    public void Two_flushes_in_quick_succession_are_distinguished() =>
         Assert.Equal(1_999, ArchiveFindVerb.MomentBefore([Flush(0, 1_000), Flush(1, 1_001), Flush(0, 2_000), Flush(1, 2_001)]));
 
     [Fact]
-    public void The_moment_before_a_keys_last_change_is_before_an_earlier_one() =>
+    public void The_moment_before_the_last_change_of_a_key_keeps_its_earlier_changes() =>
         Assert.Equal(1_999, ArchiveFindVerb.MomentBefore([new ArchivedChange(0, new Lsn(1), 1_000, ArchivedChangeKind.Set, 1, 0), new ArchivedChange(0, new Lsn(2), 2_000, ArchivedChangeKind.Delete, 0, 0)]));
 
     private static ArchivedChange Flush(int shard, long time) => new(shard, new Lsn(time), time, ArchivedChangeKind.FlushAll, 0, 0);

@@ -52,7 +52,7 @@ public class CommandLineTests
     [Theory]
     [InlineData(4, 9, 2, "was written by a newer build")]
     [InlineData(0, 9, 1, "does not start with its magic number")]
-    public async Task A_node_with_a_state_file_that_it_cannot_read_ends_with_a_stack_trace(int at, byte value, int code, string named)
+    public async Task An_unreadable_state_file_ends_the_node_with_one_line_and_no_stack_trace(int at, byte value, int code, string named)
     {
         using var folder = new TemporaryFolder();
         new BootstrapFile(new PosixFileLayer(), folder.Path).Save(BootstrapState.Empty);

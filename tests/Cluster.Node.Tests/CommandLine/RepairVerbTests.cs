@@ -20,7 +20,7 @@ public sealed class RepairVerbTests : IDisposable, ILogListener, IRecordReplay
     }
 
     [Fact]
-    public async Task Damage_is_neither_told_nor_cut_by_command_and_no_copy_is_kept()
+    public async Task Verify_reports_damage_and_repair_truncates_it_and_keeps_a_copy()
     {
         WriteLog(records: 3000);
         var (code, text) = await Run("verify", "--data", _folder.Path, "--shard", "3");
@@ -71,7 +71,7 @@ public sealed class RepairVerbTests : IDisposable, ILogListener, IRecordReplay
     }
 
     [Fact]
-    public async Task A_shard_that_is_not_there_is_repaired()
+    public async Task Repair_of_a_missing_shard_is_rejected()
     {
         WriteLog(records: 1);
         var errors = new StringWriter();

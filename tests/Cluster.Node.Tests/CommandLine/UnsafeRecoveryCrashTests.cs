@@ -20,7 +20,7 @@ public sealed class UnsafeRecoveryCrashTests
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
-    public void A_node_runs_with_shards_of_which_some_have_gone_on_alone_and_some_have_not(int node)
+    public void A_node_never_runs_with_only_some_of_its_shards_recovered(int node)
     {
         var whole = Before.Fork();
         int first = whole.Files.OperationCount;
@@ -48,7 +48,7 @@ public sealed class UnsafeRecoveryCrashTests
     }
 
     [Fact]
-    public void Two_survivors_that_were_interrupted_take_each_other_for_strangers()
+    public void Two_interrupted_survivors_end_with_the_same_topology()
     {
         var cluster = Before.Fork();
         for (int node = 1; node <= 2; node++)
@@ -63,7 +63,7 @@ public sealed class UnsafeRecoveryCrashTests
     }
 
     [Fact]
-    public void Another_recovery_is_planned_from_what_an_interrupted_one_has_left()
+    public void No_report_can_be_written_during_an_interrupted_recovery()
     {
         var cluster = Before.Fork();
         for (int call = 0; cluster.State(1).Recovering is null; call++)

@@ -38,7 +38,7 @@ public sealed class VerifyVerbTests : IDisposable, ILogListener, IRecordReplay
     }
 
     [Fact]
-    public async Task The_state_files_of_a_node_and_the_logs_of_its_plugins_are_not_looked_at()
+    public async Task Verify_checks_the_state_files_and_the_plugin_logs()
     {
         Node(Cluster, shards: [0, 1]);
         WriteLog("shard-0000", 0, Cluster);
@@ -72,7 +72,7 @@ public sealed class VerifyVerbTests : IDisposable, ILogListener, IRecordReplay
     [InlineData("shard-0000/shard.state")]
     [InlineData("shard-0000/cut.intent")]
     [InlineData("shard-0000/shard.manifest")]
-    public async Task An_unreadable_state_file_passes(string name)
+    public async Task An_unreadable_state_file_is_reported_and_left_unchanged(string name)
     {
         Node(Cluster, shards: [0]);
         WriteLog("shard-0000", 0, Cluster);
@@ -87,7 +87,7 @@ public sealed class VerifyVerbTests : IDisposable, ILogListener, IRecordReplay
     }
 
     [Fact]
-    public async Task A_shard_whose_folder_is_gone_is_not_missed()
+    public async Task A_missing_shard_folder_is_reported()
     {
         Node(Cluster, shards: [0, 1]);
         WriteLog("shard-0000", 0, Cluster);
@@ -136,7 +136,7 @@ public sealed class VerifyVerbTests : IDisposable, ILogListener, IRecordReplay
     }
 
     [Fact]
-    public async Task What_a_snapshot_has_left_is_taken_for_damage()
+    public async Task Snapshot_leftovers_are_listed_and_fail_verification_only_if_damaged()
     {
         Node(Cluster, shards: [0, 1]);
         WriteLog("shard-0000", 0, Cluster);
@@ -158,7 +158,7 @@ public sealed class VerifyVerbTests : IDisposable, ILogListener, IRecordReplay
     }
 
     [Fact]
-    public void Progress_is_written_where_no_terminal_shows_it()
+    public void Progress_appears_after_a_delay_and_is_erased_at_the_end()
     {
         using (var none = new ProgressLine(new StringWriter())) none.Show("shard-0000", 1, 2);
         var text = new StringWriter();

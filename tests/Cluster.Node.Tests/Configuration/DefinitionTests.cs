@@ -21,14 +21,14 @@ public class DefinitionTests
     [InlineData("\"open")]
     [InlineData("back\\slash\"quote")]
     [InlineData("")]
-    public void A_value_that_is_no_HOCON_compound_is_the_text_itself(string value) =>
+    public void A_value_that_is_not_a_HOCON_compound_is_literal_text(string value) =>
         Assert.Equal(value, Definition.Of("k", value).GetString("k"));
 
     [Fact]
     public void A_quoted_string_loses_its_quotes() => Assert.Equal("a b, \"c\"", Definition.Of("k", "\"a b, \\\"c\\\"\"").GetString("k"));
 
     [Fact]
-    public void A_list_and_an_object_are_what_they_say()
+    public void Lists_and_objects_are_parsed_as_HOCON()
     {
         Assert.Equal(["a", "b]"], Definition.Of("k", "[a, \"b]\"]").GetStringList("k"));
         Assert.Equal(7, Definition.Of("k", "{ a = { b = 7 }, c = [1] }").GetInt("k.a.b"));

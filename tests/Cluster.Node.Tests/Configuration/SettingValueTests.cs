@@ -51,7 +51,7 @@ public class SettingValueTests
     [InlineData("cluster.resp.password = null")]
     [InlineData("cluster.secret = #0123456789abcdef\n")]
     [InlineData("cluster.secret = \"# 0123456789abcdef\"")]
-    public void A_credential_that_comes_to_nothing_is_refused(string hocon)
+    public void An_effectively_empty_credential_is_rejected(string hocon)
     {
         using var folder = new TemporaryFolder();
         Assert.Throws<SettingsException>(() => SettingsLoader.Load([folder.File("a.conf", hocon)], [], null));

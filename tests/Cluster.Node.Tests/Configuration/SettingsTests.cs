@@ -32,7 +32,7 @@ public class SettingsTests
     [InlineData(3, "cluster.bootstrap-expect=3")]
     [InlineData(5, "cluster.bootstrap-expect=5")]
     [InlineData(2, "cluster.bootstrap-expect=5", "cluster.shards=2")]
-    public void A_node_of_a_new_cluster_has_no_shard_to_lead(int shards, params string[] definitions) =>
+    public void The_default_shard_count_is_one_per_founding_node_and_at_least_three(int shards, params string[] definitions) =>
         Assert.Equal(shards, Load(["akka.cluster.seed-nodes=[\"akka.tcp://cluster@127.0.0.1:4053\"]", .. definitions]).Settings.Shards);
 
     [Fact]
@@ -123,7 +123,7 @@ public class SettingsTests
     }
 
     [Fact]
-    public void Nodes_with_a_shared_secret_may_be_reached_and_nobody_is_warned_for_nothing()
+    public void A_valid_shared_secret_allows_exposed_ports_and_invalid_security_settings_are_rejected()
     {
         using var folder = new TemporaryFolder();
         string file = Path.Combine(folder.Path, "secret");

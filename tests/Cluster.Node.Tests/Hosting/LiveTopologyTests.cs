@@ -27,7 +27,7 @@ public sealed class LiveTopologyTests
     }
 
     [Fact]
-    public async Task Who_has_waited_for_a_newer_topology_is_given_the_one_that_he_has()
+    public async Task A_caller_that_waited_for_a_newer_topology_gets_it()
     {
         Hear(_ids);
         long epoch = _live.Current.Epoch;
@@ -40,7 +40,7 @@ public sealed class LiveTopologyTests
 
     /// <summary>Without a majority the topology cannot record an unreachable node, which is when an operator most needs to know.</summary>
     [Fact]
-    public void A_dead_node_is_shown_as_one_that_is_here_and_leads_because_a_majority_is_gone_with_it()
+    public void A_dead_node_is_shown_as_unreachable_and_leading_nothing_even_without_a_majority()
     {
         _node.Members.Take(new NodeReport(_ids[1], 1, 1, 0, 5, [new LedShard(ShardId.Meta, 1, true, [.. _ids], []), new LedShard(0, 1, true, [.. _ids], [])]), 1, (_, _) => { });
         Hear(_ids);

@@ -13,7 +13,7 @@ public class NodeCertificateTests
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
 
     [Fact]
-    public async Task A_certificate_that_is_replaced_before_its_key_is_not_taken_up()
+    public async Task A_replaced_certificate_is_loaded_only_once_its_key_is_replaced_too()
     {
         using var folder = new TemporaryFolder();
         var (certificate, key, _) = Issue();

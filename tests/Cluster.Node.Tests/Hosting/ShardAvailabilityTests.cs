@@ -21,7 +21,7 @@ public sealed class ShardAvailabilityTests
     [InlineData(true, ShardState.Recovering, true, null)]
     [InlineData(true, ShardState.Replicating, false, null)]
     [InlineData(true, ShardState.Fenced, true, "the replica on this node has failed (shard 0)")]
-    public void Only_a_running_replica_vouches_for_a_silent_leader(bool hasReplica, ShardState state, bool isHeard, string? problem)
+    public void Only_a_running_replica_vouches_for_an_unreachable_leader(bool hasReplica, ShardState state, bool isHeard, string? problem)
     {
         (_directory[0].HasLocalReplica, _directory[0].State, _directory[0].Leadership) = (hasReplica, state, new(1, _leader.Id));
         _node.Members.SetCount(1);
@@ -36,7 +36,7 @@ public sealed class ShardAvailabilityTests
     [Theory]
     [InlineData(true, null)]
     [InlineData(false, "no leader is reachable (shard 0)")]
-    public void A_leader_counts_only_while_the_link_to_it_stands(bool isLinked, string? problem)
+    public void A_leader_counts_only_while_the_link_to_it_is_up(bool isLinked, string? problem)
     {
         var cell = _directory[0];
         (cell.HasLocalReplica, cell.State, cell.Leadership) = (true, ShardState.Replicating, new(1, _leader.Id));

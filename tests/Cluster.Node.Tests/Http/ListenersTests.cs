@@ -49,7 +49,7 @@ public class ListenersTests
     }
 
     [Fact]
-    public async Task Anybody_on_the_network_sees_the_insides_of_a_cluster_with_a_secret()
+    public async Task An_exposed_HTTP_port_requires_the_secret_except_for_health()
     {
         const string Secret = "#0123456789,\"abcdef";
         await using var listeners = await StartAsync("cluster.resp.port=0", "cluster.http.port=0", "cluster.http.host=0.0.0.0", $"cluster.secret={Secret}");
@@ -76,7 +76,7 @@ public class ListenersTests
     }
 
     [Fact]
-    public async Task A_client_that_has_not_said_a_password_gets_an_answer()
+    public async Task Commands_are_rejected_until_the_client_authenticates()
     {
         var services = new RespServices(Guid.NewGuid(), "node-1", "1.2.3", Routing.Forward, new FixedTopology(), new RespMetrics()) { Passwords = SharedSecrets.OfPasswords(["next", "former"]) };
         await using var listeners = await Listeners.StartAsync(SettingsLoader.Load([], ["cluster.resp.port=0", "cluster.http.port=0"], null).Settings, services, _health, NullLoggerFactory.Instance);
@@ -99,7 +99,7 @@ public class ListenersTests
     [InlineData("*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$60000000\r\n")]
     [InlineData("*1000000\r\n", "$4\r\nfill\r\n")]
     [InlineData("GET ", "and a line without an end ")]
-    public async Task Clients_without_a_password_fill_the_memory_with_a_command_that_never_ends(string begin, string more = "")
+    public async Task An_oversized_command_before_authentication_closes_the_connection(string begin, string more = "")
     {
         var services = new RespServices(Guid.NewGuid(), "node-1", "1.2.3", Routing.Forward, new FixedTopology(), new RespMetrics()) { Passwords = SharedSecrets.OfPasswords(["secret"]) };
         await using var listeners = await Listeners.StartAsync(SettingsLoader.Load([], ["cluster.resp.port=0", "cluster.http.port=0"], null).Settings, services, _health, NullLoggerFactory.Instance);
@@ -112,7 +112,7 @@ public class ListenersTests
     }
 
     [Fact]
-    public async Task Clients_cannot_speak_TLS_or_see_a_renewed_certificate_only_after_a_restart()
+    public async Task TLS_clients_see_a_renewed_certificate_without_a_restart()
     {
         using var folder = new TemporaryFolder();
         string file = Path.Combine(folder.Path, "node.pfx");

@@ -15,7 +15,7 @@ public class TopologyGathererTests
     private static readonly Guid Three = new("33333333-3333-3333-3333-333333333333");
 
     [Fact]
-    public void Every_replica_speaks_for_itself_and_the_newest_term_wins()
+    public void Each_replica_state_comes_from_its_own_node_and_the_newest_term_wins()
     {
         var own = View(new ShardView(0, 1, Three, 5, [Replica(One, ShardState.Replicating, 5), Replica(Two, ShardState.Replicating, 0), Replica(Three, ShardState.Leading, 0)]));
         var two = View(new ShardView(0, 2, Two, 9, [Replica(One, ShardState.Replicating, 4), Replica(Two, ShardState.Leading, 9), Replica(Three, ShardState.Replicating, 3)]));

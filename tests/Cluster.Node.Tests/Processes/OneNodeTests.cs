@@ -78,7 +78,7 @@ public class OneNodeTests
     }
 
     [Fact]
-    public async Task Two_nodes_share_the_port_and_so_the_connections_of_their_peers()
+    public async Task A_second_node_cannot_share_the_remoting_port()
     {
         using var folder = new TemporaryFolder();
         using var other = new TemporaryFolder();

@@ -8,7 +8,7 @@ namespace Cluster.Node.Tests.Processes;
 public class SlotProcessTests
 {
     [Fact]
-    public async Task A_slot_or_its_reader_does_not_survive_the_process()
+    public async Task Slots_their_limits_and_their_changes_survive_a_kill()
     {
         using var folder = new TemporaryFolder();
         using (var node = NodeProcess.StartNode(folder.Path, "cluster.shards=2"))

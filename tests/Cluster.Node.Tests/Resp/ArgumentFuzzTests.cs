@@ -21,7 +21,7 @@ public class ArgumentFuzzTests
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
-    public async Task An_argument_ends_the_connection_or_the_shard(int seed)
+    public async Task Random_arguments_always_get_a_reply_and_break_neither_connection_nor_shard(int seed)
     {
         var random = new Random(seed);
         await using var live = new LiveShards(2, bufferBytes: 256 << 10);

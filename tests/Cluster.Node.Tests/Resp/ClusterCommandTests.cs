@@ -49,7 +49,7 @@ public class ClusterCommandTests
     }
 
     [Fact]
-    public async Task A_connection_is_told_its_bound_on_staleness_and_a_wrong_one_changes_nothing()
+    public async Task MAXSTALENESS_reads_and_sets_the_limit_and_rejects_invalid_values()
     {
         await using var client = new RespClient(new FakeShards(2), Topology(Two), One, Routing.Forward);
         Assert.Equal(":0", await client.CallAsync("CLUSTER", "MAXSTALENESS"));
@@ -63,7 +63,7 @@ public class ClusterCommandTests
     }
 
     [Fact]
-    public async Task A_read_goes_back_behind_the_bookmark_of_its_connection_because_the_replica_here_was_made_anew()
+    public async Task A_read_uses_the_local_replica_only_if_it_has_reached_the_bookmark()
     {
         var shards = new FakeShards(1);
         await using var client = new RespClient(shards, Topology(Two), One, Routing.Forward);
@@ -88,7 +88,7 @@ public class ClusterCommandTests
     }
 
     [Fact]
-    public async Task A_connection_is_told_its_policy_and_a_wrong_one_changes_nothing()
+    public async Task POLICY_reads_and_sets_the_policy_and_rejects_invalid_values()
     {
         await using var client = new RespClient(new FakeShards(2), Topology(Two), One, Routing.Forward);
         Assert.Equal("$6|quorum", await client.CallAsync("CLUSTER", "POLICY"));
@@ -100,7 +100,7 @@ public class ClusterCommandTests
     }
 
     [Fact]
-    public async Task A_write_is_answered_by_another_policy_than_that_of_its_connection_or_of_the_node_it_is_connected_to()
+    public async Task A_write_carries_the_policy_of_its_connection_or_else_of_its_node()
     {
         var shards = new FakeShards(1);
         await using var client = new RespClient(shards, WritePolicy.All);
@@ -139,7 +139,7 @@ public class ClusterCommandTests
     }
 
     [Fact]
-    public async Task PLACEMENT_shows_each_node_and_orders_that_lack_something_say_what()
+    public async Task PLACEMENT_ends_with_a_summary_and_invalid_administrative_commands_get_a_usage_error()
     {
         await using var client = new RespClient(new FakeShards(2), Topology(Two), One, Routing.Forward);
         Assert.EndsWith("moving=0 leaderless=0 epoch=5", await client.CallAsync("CLUSTER", "PLACEMENT"));
@@ -149,7 +149,7 @@ public class ClusterCommandTests
     }
 
     [Fact]
-    public async Task Whoever_watches_the_drain_of_a_node_that_he_named_by_its_id_never_finds_it()
+    public async Task PLACEMENT_finds_a_node_by_name_or_id()
     {
         var topology = Topology(Two);
         topology.Current = topology.Current with { Placement = new PlacementView([new(One, NodeDuty.Serving, 0, 2, 1), new(Two, NodeDuty.Draining, 0, 1, 0)], 1, 0) };
@@ -162,7 +162,7 @@ public class ClusterCommandTests
     }
 
     [Fact]
-    public async Task LEVEL_shows_what_each_node_can()
+    public async Task LEVEL_lists_the_nodes_and_the_cluster_level()
     {
         await using var client = new RespClient(new FakeShards(2), Topology(Two), One, Routing.Forward);
         string text = await client.CallAsync("CLUSTER", "LEVEL");

@@ -7,7 +7,7 @@ namespace Cluster.Node.Tests.Resp;
 public class ReplicationSlotCommandTests
 {
     [Fact]
-    public async Task A_slot_cannot_be_made_moved_and_dropped_by_a_client()
+    public async Task A_client_can_create_advance_and_drop_a_slot()
     {
         await using var live = new LiveShards(2);
         await using var client = live.Connect();
@@ -27,7 +27,7 @@ public class ReplicationSlotCommandTests
     }
 
     [Fact]
-    public async Task A_wrong_argument_is_taken_for_something_or_not_explained()
+    public async Task Invalid_arguments_get_an_error_that_says_what_was_expected()
     {
         await using var live = new LiveShards(2);
         await using var client = live.Connect();
@@ -44,7 +44,7 @@ public class ReplicationSlotCommandTests
     }
 
     [Fact]
-    public async Task The_list_does_not_show_a_slot()
+    public async Task LIST_shows_a_created_slot()
     {
         await using var live = new LiveShards(1);
         await using var client = live.Connect();

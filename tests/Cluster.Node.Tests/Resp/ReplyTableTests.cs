@@ -14,7 +14,7 @@ public class ReplyTableTests
     [InlineData("strings.txt", 3)]
     [InlineData("transactions.txt", 1)]
     [InlineData("transactions.txt", 3)]
-    public async Task A_reply_differs_from_that_of_Redis(string file, int shards)
+    public async Task Replies_match_those_of_Redis(string file, int shards)
     {
         await using var live = new LiveShards(shards);
         var client = live.Connect();

@@ -70,7 +70,7 @@ public class RespParserTests
 
     [Theory]
     [MemberData(nameof(Errors))]
-    public void What_is_no_RESP_is_refused_by_name(string text, string expected)
+    public void Invalid_RESP_is_rejected_with_its_cause(string text, string expected)
     {
         var parser = new RespParser();
         Assert.Equal(ParseStatus.Error, parser.Parse(Encoding.Latin1.GetBytes(text)));

@@ -8,7 +8,7 @@ public class SessionTests
     private const string NoKeys = "-CROSSSLOT nothing was applied: a write of a session has keys, and all of one shard";
 
     [Fact]
-    public async Task A_write_that_is_sent_again_on_another_connection_is_applied_again()
+    public async Task A_write_retried_on_another_connection_gets_its_original_reply_and_is_not_reapplied()
     {
         await using var live = new LiveShards(4);
         await using var first = live.Connect();
@@ -38,7 +38,7 @@ public class SessionTests
     }
 
     [Fact]
-    public async Task A_transaction_that_is_sent_again_is_applied_again_or_answered_otherwise()
+    public async Task A_retried_transaction_gets_its_original_reply_and_is_not_reapplied()
     {
         await using var live = new LiveShards(4);
         await using var first = live.Connect();
@@ -60,7 +60,7 @@ public class SessionTests
     }
 
     [Fact]
-    public async Task A_name_is_given_to_another_write_than_the_next_one()
+    public async Task A_session_sequence_applies_only_to_the_next_write()
     {
         await using var live = new LiveShards(4);
         await using var client = live.Connect();
@@ -91,7 +91,7 @@ public class SessionTests
 
     /// <summary>Sequences order writes only within a session, so a new leader could not order two writes of different sessions.</summary>
     [Fact]
-    public async Task A_named_write_is_under_way_together_with_another_one_of_its_connection()
+    public async Task A_named_write_is_never_in_flight_with_another_write_of_its_connection()
     {
         var shards = new FakeShards(1);
         await using var client = new RespClient(shards);
@@ -113,7 +113,7 @@ public class SessionTests
     }
 
     [Fact]
-    public async Task A_pipeline_of_more_than_a_batch_holds_is_torn()
+    public async Task A_pipeline_longer_than_a_batch_is_applied_in_order()
     {
         await using var live = new LiveShards(1);
         await using var client = live.Connect();

@@ -8,7 +8,7 @@ namespace Cluster.Node.Tests.Resp;
 public class TransactionTests
 {
     [Fact]
-    public async Task A_transaction_over_several_shards_is_applied_in_part()
+    public async Task A_transaction_over_several_shards_is_rejected_and_applies_nothing()
     {
         await using var live = new LiveShards(4);
         await using var client = live.Connect();
@@ -20,7 +20,7 @@ public class TransactionTests
     }
 
     [Fact]
-    public async Task A_command_of_every_shard_or_of_the_connection_gets_into_a_transaction()
+    public async Task Connection_commands_and_all_shard_commands_abort_a_transaction()
     {
         await using var live = new LiveShards(2);
         await using var client = live.Connect();
@@ -36,7 +36,7 @@ public class TransactionTests
     }
 
     [Fact]
-    public async Task A_pipeline_executes_before_its_WATCH_is_answered()
+    public async Task Pipelined_commands_wait_for_the_reply_to_WATCH()
     {
         await using var live = new LiveShards(2);
         await using var client = live.Connect();
@@ -57,7 +57,7 @@ public class TransactionTests
     }
 
     [Fact]
-    public async Task Two_connections_that_watch_the_same_key_both_win()
+    public async Task Concurrent_watched_transactions_lose_no_update()
     {
         await using var live = new LiveShards(1);
         long done = 0;
@@ -82,7 +82,7 @@ public class TransactionTests
     }
 
     [Fact]
-    public async Task A_WATCH_that_failed_is_taken_for_one_that_saw_nothing()
+    public async Task EXEC_after_a_failed_WATCH_carries_the_unknown_token()
     {
         var shards = new FakeShards(1) { ErrorOf = _ => "TRYAGAIN too much"u8.ToArray() };
         await using var client = new RespClient(shards);
@@ -100,7 +100,7 @@ public class TransactionTests
     }
 
     [Fact]
-    public async Task A_transaction_grows_without_bound()
+    public async Task A_transaction_with_too_many_commands_is_aborted()
     {
         await using var client = new RespClient(new FakeShards(1));
         Assert.Equal("+OK", await client.CallAsync("MULTI"));

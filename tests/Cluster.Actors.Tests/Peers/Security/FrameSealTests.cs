@@ -29,7 +29,7 @@ public sealed class FrameSealTests : IDisposable
     }
 
     [Fact]
-    public void A_frame_is_delivered_twice_or_after_a_later_one()
+    public void Replayed_and_reordered_frames_are_rejected()
     {
         var frames = new[] { Frame(_asker), Frame(_asker), Frame(_asker) };
         Assert.True(_answerer.TryOpen(frames[0]));
@@ -39,7 +39,7 @@ public sealed class FrameSealTests : IDisposable
     }
 
     [Fact]
-    public void A_changed_frame_is_delivered_or_costs_those_behind_it()
+    public void A_modified_frame_is_rejected_and_does_not_affect_later_frames()
     {
         var frame = Frame(_asker);
         for (int at = 0; at < frame.Length; at++)
@@ -53,7 +53,7 @@ public sealed class FrameSealTests : IDisposable
     }
 
     [Fact]
-    public void A_frame_is_returned_to_its_sender_or_taken_over_from_another_link()
+    public void Reflected_frames_and_frames_of_another_link_are_rejected()
     {
         Assert.False(_asker.TryOpen(Frame(_asker)));
         using var other = new FrameSeal(Secret, _transcript with { AskerNonce = LinkTranscript.NewNonce() }, isAsker: true);
@@ -63,7 +63,7 @@ public sealed class FrameSealTests : IDisposable
     }
 
     [Fact]
-    public void The_proof_of_one_side_serves_the_other()
+    public void A_proof_is_valid_only_for_its_role_nodes_and_lineage()
     {
         var secrets = new SharedSecrets("0123456789abcdef0123456789abcdef");
         var proof = secrets.Prove(_transcript.For(Purpose.AskerProof));
@@ -75,7 +75,7 @@ public sealed class FrameSealTests : IDisposable
     }
 
     [Fact]
-    public void A_changed_secret_locks_out_who_still_has_the_former_or_a_short_one_is_taken()
+    public void The_previous_secret_is_accepted_during_rotation_and_a_short_one_is_rejected()
     {
         var old = new SharedSecrets("the-former-secret");
         var both = new SharedSecrets("# since May\nthe-newest-secret\nthe-former-secret\n");

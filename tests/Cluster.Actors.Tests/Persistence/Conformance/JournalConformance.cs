@@ -112,7 +112,7 @@ public abstract class JournalConformance : Akka.TestKit.Xunit2.TestKit
     }
 
     [Fact]
-    public void Events_go_on_after_a_deletion_of_all()
+    public void Sequence_numbers_continue_after_all_events_are_deleted()
     {
         Write(1, 3);
         Delete(3);
@@ -137,7 +137,7 @@ public abstract class JournalConformance : Akka.TestKit.Xunit2.TestKit
     }
 
     [Fact]
-    public void What_is_not_to_be_stored_is_answered_in_its_turn()
+    public void Each_event_of_a_request_is_acknowledged_in_order_with_the_actor_instance_id()
     {
         Journal.Tell(
             new WriteMessages([new AtomicWrite(Event(1, "a-1")), new AtomicWrite(ImmutableList.Create(Event(2, "a-2"), Event(3, "a-3")))], Probe.Ref, 7), Probe.Ref);

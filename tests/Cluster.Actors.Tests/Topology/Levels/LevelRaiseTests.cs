@@ -13,7 +13,7 @@ public sealed class LevelRaiseTests
     private static readonly TopologyContent Content = TopologyContent.Initial(Guid.NewGuid(), 2, 3, Nodes);
 
     [Fact]
-    public void A_mixed_cluster_writes_a_topology_that_its_oldest_node_cannot_read()
+    public void A_topology_is_written_in_the_oldest_format_that_can_represent_it()
     {
         var marked = Content.WithMark(new NodeMark(Nodes[0].Id, NodeDuty.Draining, 0))!;
         Assert.Equal(1, Content.Encode()[0]);
@@ -31,7 +31,7 @@ public sealed class LevelRaiseTests
     }
 
     [Fact]
-    public void The_level_is_used_before_every_node_has_stored_that_it_is_required()
+    public void A_level_is_used_only_after_every_node_has_stored_the_requirement()
     {
         int[] stored = [1, 1, 1];
         var (error, required) = LevelRules.Begin(Content, Levels);
@@ -49,7 +49,7 @@ public sealed class LevelRaiseTests
     }
 
     [Fact]
-    public void It_is_raised_over_the_head_of_a_node_that_cannot_or_is_away()
+    public void A_raise_is_rejected_while_a_node_is_older_or_unreachable()
     {
         Assert.Contains("node-2 runs an older build", LevelRules.Begin(Content, node => new NodeLevels(node == Nodes[1].Id ? Old : New, 1)).Error);
         Assert.Contains("node-2 is away", LevelRules.Begin(Content, node => node == Nodes[1].Id ? null : new NodeLevels(New, 1)).Error);
@@ -57,7 +57,7 @@ public sealed class LevelRaiseTests
     }
 
     [Fact]
-    public void A_copy_without_levels_that_an_older_build_has_passed_on_lowers_them()
+    public void A_topology_stripped_of_its_levels_by_an_older_build_does_not_lower_them()
     {
         var own = Content with { Epoch = 7, Level = 2, RequiredLevel = 2 };
         Assert.False((Content with { Epoch = 8 }).IsNewerThan(own));
@@ -65,7 +65,7 @@ public sealed class LevelRaiseTests
     }
 
     [Fact]
-    public void A_node_runs_with_a_folder_of_a_level_that_it_does_not_know()
+    public void A_node_refuses_a_folder_whose_level_it_does_not_support()
     {
         var state = new BootstrapState(null, [], Content with { RequiredLevel = 2 });
         Assert.Null(state.Refusal("data", Content.ClusterId, New));
@@ -75,7 +75,7 @@ public sealed class LevelRaiseTests
 
     /// <summary>V2 and V3 hold after every step, under any loss, failover or restart. The raise completes once the faults end.</summary>
     [Fact]
-    public void Failovers_and_restarts_with_other_builds_let_a_node_receive_what_its_folder_does_not_know()
+    public void No_node_receives_a_level_above_its_stored_one_despite_failovers_and_build_changes()
     {
         int raises = 0;
         int refusals = 0;

@@ -26,7 +26,7 @@ public sealed class PlacementSweepTests
     public void Nodes_that_report_change_nothing() => Assert.Equal(1, After(seconds: 30, silent: []).Epoch);
 
     [Fact]
-    public void A_node_that_falls_silent_is_marked_once_and_its_replicas_stay_until_it_was_away_for_long()
+    public void An_unreachable_node_is_marked_once_and_keeps_its_replicas_until_the_timeout()
     {
         var before = _content;
         After(20, []);
@@ -65,7 +65,7 @@ public sealed class PlacementSweepTests
     }
 
     [Fact]
-    public void A_leader_that_was_just_elected_takes_nobody_for_silent()
+    public void A_newly_elected_leader_marks_no_node_unreachable()
     {
         _sweep.Rest();
         Assert.Null(_sweep.Next(_content, _members, Micros(_now), Micros(_now)));

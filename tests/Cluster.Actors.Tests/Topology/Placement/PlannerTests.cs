@@ -30,7 +30,7 @@ public class PlannerTests
     }
 
     [Fact]
-    public void A_node_that_is_drained_ends_empty_although_nobody_can_take_its_replicas()
+    public void A_drained_node_ends_empty_even_if_no_node_can_take_its_replicas()
     {
         var model = new PlacementModel(shards: 8, replicas: 3, movesPerNode: 2, seed: 1);
         for (int i = 0; i < 3; i++) model.Join();
@@ -42,7 +42,7 @@ public class PlannerTests
     }
 
     [Fact]
-    public void A_dead_node_is_replaced_where_somebody_can_take_its_place_and_else_stays_a_member()
+    public void A_dead_node_stays_a_member_until_another_node_can_replace_it()
     {
         var model = new PlacementModel(shards: 8, replicas: 3, movesPerNode: 2, seed: 1);
         for (int i = 0; i < 3; i++) model.Join();
@@ -68,7 +68,7 @@ public class PlannerTests
 
     /// <summary>Nodes come, vanish, return, are drained and given up in any order; then it is quiet.</summary>
     [Fact]
-    public void Whatever_happens_to_nodes_the_plan_ends_in_balance_and_no_step_takes_a_live_voter_too_many()
+    public void Any_sequence_of_node_changes_ends_balanced_and_never_removes_too_many_live_voters()
     {
         int cases = int.TryParse(Environment.GetEnvironmentVariable("CLUSTER_PLACEMENT_CASES"), out int wanted) ? wanted : 300;
         var lives = Gen.Choose(1, 60).SelectMany(static count => Gen.ArrayOf(Gen.Choose(0, int.MaxValue), count));

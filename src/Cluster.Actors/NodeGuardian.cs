@@ -154,7 +154,9 @@ public sealed class NodeGuardian : ReceiveActor, IWithTimers
     private void OnSlotManagerEnded()
     {
         _node.SlotManager = null;
-        _log.Warning("settings and history of replication slots cannot be read or written now; it is tried again in {0} s, and the slots themselves are not affected", SlotManagerPause.TotalSeconds);
+        _log.Warning("the limits and history of replication slots cannot be read or written; retrying in {0} s. "
+            + "The slots themselves are not affected",
+            SlotManagerPause.TotalSeconds);
         Timers.StartSingleTimer("slot-manager", SlotManagerDue.Instance, SlotManagerPause);
     }
 

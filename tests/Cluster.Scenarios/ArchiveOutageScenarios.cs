@@ -149,7 +149,7 @@ public sealed class ArchiveOutageScenarios(ITestOutputHelper output) : IDisposab
                 {
                     Assert.True((await client.CallAsync("SET", $"large:{written.Count}", value)).IsOk);
                     written[$"large:{written.Count}"] = value;
-                    return node.Log.Find(0, "records are missing in the archive from now on").Length > 0 ? null : $"{written.Count} writes";
+                    return node.Log.Find(0, "the archive now has a gap").Length > 0 ? null : $"{written.Count} writes";
                 });
             }
 

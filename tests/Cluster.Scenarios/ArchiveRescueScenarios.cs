@@ -54,7 +54,7 @@ public sealed class ArchiveRescueScenarios(ITestOutputHelper output) : IDisposab
             string record = $"{deletion.GetProperty("shard").GetInt32()}:{deletion.GetProperty("lsn").GetInt64() - 1}";
             await SaysAsync("restore", "--from", Url, "--lsn", record, "--keys", "user:7", "--into", into);
             Assert.Equal("name 7", (await client.AnswerAsync("GET", "user:7")).Text);
-            Assert.Contains("everything stays", await SaysAsync("retention", "--from", Url, "--keep-for", "1", "--dry-run"), StringComparison.Ordinal);
+            Assert.Contains("nothing to delete", await SaysAsync("retention", "--from", Url, "--keep-for", "1", "--dry-run"), StringComparison.Ordinal);
         });
 
         static string BeforeLast(string found)

@@ -83,7 +83,7 @@ public sealed class ClockScenarios(ITestOutputHelper output) : IDisposable
             "akka.remote.retry-gate-closed-for=6s"); // so that the leap falls into the pause
         var clock = new WallClock(node, _folder.Path);
         node.Start();
-        await Poll.UntilAsync("it has tried its seed node", () => node.Log.Find(0, "waiting for a node").Length > 0);
+        await Poll.UntilAsync("it has tried its seed node", () => node.Log.Find(0, "waiting for an existing cluster").Length > 0);
         clock.Set(offset);
         await seed.StartAsync();
         await Poll.UntilAsync("it has joined", () => node.Log.Find(0, "linked with seed").Length > 0);

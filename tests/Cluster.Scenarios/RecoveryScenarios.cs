@@ -25,7 +25,7 @@ public class RecoveryScenarios(ITestOutputHelper output)
 
             await third.KillAsync();
             await last.KillAsync();
-            Assert.Contains("answers as node-2", await CommandAsync(2, last, "--give-up", "node-2,node-3", "--accept-loss"), StringComparison.Ordinal);
+            Assert.Contains("still reachable: node-2", await CommandAsync(2, last, "--give-up", "node-2,node-3", "--accept-loss"), StringComparison.Ordinal);
             await second.KillAsync();
             Assert.Contains("--give-up node-3", await CommandAsync(2, last, "--give-up", "node-2", "--accept-loss"), StringComparison.Ordinal);
             Assert.Contains("MAY BE LOST", await CommandAsync(1, last, "--give-up", "node-2,node-3"), StringComparison.Ordinal);
@@ -86,7 +86,7 @@ public class RecoveryScenarios(ITestOutputHelper output)
 
             foreach (var node in left) await CommandAsync(0, node, "--report", node.Folder + ".report");
             string[] order = ["--give-up", gone.Name, "--with", left[0].Folder + ".report", "--with", left[1].Folder + ".report", "--accept-loss"];
-            Assert.Contains("own report is not among them", await CommandAsync(2, left[0], "--give-up", gone.Name, "--with", left[1].Folder + ".report"), StringComparison.Ordinal);
+            Assert.Contains("own report is missing", await CommandAsync(2, left[0], "--give-up", gone.Name, "--with", left[1].Folder + ".report"), StringComparison.Ordinal);
             foreach (var node in left) await CommandAsync(0, node, order);
             await Task.WhenAll(left.Select(node => node.StartAsync()));
 
@@ -128,7 +128,7 @@ public class RecoveryScenarios(ITestOutputHelper output)
             await CommandAsync(0, first, order);
             var running = first.Start();
             Assert.Equal(2, await late.Start().ExitCodeAsync());
-            Assert.Contains(late.Process!.Errors, line => line.Contains("do its part first", StringComparison.Ordinal));
+            Assert.Contains(late.Process!.Errors, line => line.Contains("If this node is a survivor, first run", StringComparison.Ordinal));
 
             // Another recovery than the one that has begun is none that it is part of.
             Assert.Contains("given up by an unsafe recovery", await CommandAsync(2, late, "--give-up", $"{first.Name},{gone.Name}", "--accept-loss"), StringComparison.Ordinal);

@@ -82,11 +82,11 @@ public class SlotScenarios(ITestOutputHelper output)
             do await FillAsync(writer, $"round{++rounds}");
             while (await StateOfAsync(stays[0], away) != "lost");
 
-            await Poll.UntilAsync("the loss is logged", () => stays.Any(node => node.Log.Find(0, "of shard 0 is given up").Length > 0));
+            await Poll.UntilAsync("the loss is logged", () => stays.Any(node => node.Log.Find(0, "of shard 0 is invalidated").Length > 0));
             var alarms = stays.SelectMany(node => node.Process!.Output.Concat(node.Process.Errors)).Where(line => line.Contains("replication slot replica:", StringComparison.Ordinal)).ToArray();
             foreach (string line in alarms) output.WriteLine(line);
             int risk = Array.FindIndex(alarms, line => line.Contains("of shard 0 is at risk", StringComparison.Ordinal));
-            int lost = Array.FindIndex(alarms, line => line.Contains("of shard 0 is given up", StringComparison.Ordinal));
+            int lost = Array.FindIndex(alarms, line => line.Contains("of shard 0 is invalidated", StringComparison.Ordinal));
             Assert.True(risk >= 0 && risk < lost, $"alarm {risk}, loss {lost}");
 
             await away.StartAsync();

@@ -81,7 +81,7 @@ public class StrangerScenarios(ITestOutputHelper output)
             Issue(folder.Path, days: 0);
             using var refused = new Member("node-4", Path.Combine(folder.Path, "4"), 0, common);
             Assert.Equal(2, await refused.Start().ExitCodeAsync());
-            output.WriteLine(Assert.Single(refused.Process!.Errors, line => line.Contains("has expired", StringComparison.Ordinal)));
+            output.WriteLine(Assert.Single(refused.Process!.Errors, line => line.Contains("node.pem expired at", StringComparison.Ordinal)));
             Shell.Run("openssl", "pkcs12", "-export", "-in", $"{folder.Path}/node.pem", "-out", $"{folder.Path}/expired.pfx", "-passout", "pass:");
             Issue(folder.Path, days: 70);
             int port = Ports.Take();

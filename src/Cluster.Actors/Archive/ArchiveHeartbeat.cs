@@ -27,7 +27,8 @@ internal sealed class ArchiveHeartbeat(NodeArchive archive) : IDisposable
         }
         catch (Exception e) when (e is HttpRequestException || (e is OperationCanceledException && !cancellation.IsCancellationRequested))
         {
-            throw new ObjectStoreException(ObjectStoreProblem.Unavailable, "tell", url.Host, $"the heartbeat of the archive (cluster.archive.heartbeat-url) was not taken: {e.Message}", e);
+            throw new ObjectStoreException(ObjectStoreProblem.Unavailable, "tell", url.Host,
+                $"the archive heartbeat (cluster.archive.heartbeat-url) failed: {e.Message}", e);
         }
     }
 

@@ -79,14 +79,15 @@ public sealed class ArchiverActor : ReceiveActor, IWithTimers
         bool SpeaksForAll() => _archiver.MayUpload && _node.LeadsMeta;
         _rounds =
         [
-            new("the lease", LeaseInterval, Quietly(_archiver.RenewLeaseAsync)),
-            new("looking into the archive", rpo / 2, Quietly(_archiver.TakeOverAsync)),
-            new("the newest records", new TailCadence(rpo).Next, _archiver.UploadTailsAsync, MayUpload),
+            new("renewing the lease", LeaseInterval, Quietly(_archiver.RenewLeaseAsync)),
+            new("finding the archived position", rpo / 2, Quietly(_archiver.TakeOverAsync)),
+            new("uploading the newest records", new TailCadence(rpo).Next, _archiver.UploadTailsAsync, MayUpload),
             new("whole segments", Second, _archiver.UploadSegmentsAsync, MayUpload),
             new("merging", archive.Settings.MergeInterval, Quietly(_archiver.MergeTailsAsync), MayUpload),
-            new("looking for what was archived", archive.Settings.CheckInterval, Quietly(_archiver.CheckArchivedAsync), MayUpload, _clock.Now + (long)archive.Settings.CheckInterval.TotalMicroseconds),
-            new("telling of the cluster", InfoInterval, Quietly(_archiver.TellOfClusterAsync), SpeaksForAll),
-            new("deleting what is too old", ClearingInterval, Quietly(_archiver.ClearUpAsync), SpeaksForAll, _clock.Now + FirstClearingMicros),
+            new("checking archived objects",
+                archive.Settings.CheckInterval, Quietly(_archiver.CheckArchivedAsync), MayUpload, _clock.Now + (long)archive.Settings.CheckInterval.TotalMicroseconds),
+            new("writing the cluster info", InfoInterval, Quietly(_archiver.TellOfClusterAsync), SpeaksForAll),
+            new("applying retention", ClearingInterval, Quietly(_archiver.ClearUpAsync), SpeaksForAll, _clock.Now + FirstClearingMicros),
             new("the heartbeat", archive.Settings.HeartbeatInterval, Quietly(_heartbeat.BeatAsync), () => MayUpload() && _heartbeat.HasGoodNews),
         ];
         (_lease, _takeover, _newest) = (_rounds[0], _rounds[1], _rounds[2]);
@@ -171,7 +172,8 @@ public sealed class ArchiverActor : ReceiveActor, IWithTimers
             {
                 _missingTold = true;
                 _log.Info("archiving to {0}", address);
-                foreach (string missing in _archiver.MissingProtections) _log.Warning("the archive's store lacks a protection: {0}", missing);
+                foreach (string missing in _archiver.MissingProtections)
+                    _log.Warning("the archive's store lacks a protection: {0}", missing);
             }
 
             WakeForRounds();
@@ -179,13 +181,16 @@ public sealed class ArchiverActor : ReceiveActor, IWithTimers
         }
 
         if (_ending.IsCancellationRequested) return;
-        if (ended.Error is not (StorageException or ObjectDisposedException)) _log.Error(ended.Error, "archiving has met a bug in {0}; it is tried again", ended.Round.Name);
+        if (ended.Error is not (StorageException or ObjectDisposedException))
+            _log.Error(ended.Error, "archiving hit an internal error ({0}); retrying", ended.Round.Name);
         _archiver.Counters.Failed();
         var pause = ended.Round.Failed(ended.Error.Message, _clock.Now);
         _failing = true;
         if (_clock.Now - _warnedAt < WarningMicros) return;
         _warnedAt = _clock.Now;
-        _log.Warning("archiving waits: {0} ({1}); tried again in {2:F1} s. Nothing is lost, the log is kept: CLUSTER ARCHIVE STATUS shows how much", ended.Error.Message, ended.Round.Name, pause.TotalSeconds);
+        _log.Warning("archiving is stalled: {0} ({1}); retrying in {2:F1} s. Nothing is lost, because the log is retained. "
+            + "CLUSTER ARCHIVE STATUS shows the backlog",
+            ended.Error.Message, ended.Round.Name, pause.TotalSeconds);
     }
 
     /// <summary>
@@ -205,7 +210,8 @@ public sealed class ArchiverActor : ReceiveActor, IWithTimers
         _excludedAt ??= now;
         if (now - _excludedAt < ExcludedMicros || now - _warnedAt < WarningMicros) return;
         _warnedAt = now;
-        _log.Error("another process archives under this node's id: a copy of its data folder runs somewhere. This one archives nothing until that has ended; see CLUSTER ARCHIVE STATUS");
+        _log.Error("another process archives under this node's id: a copy of its data folder is running elsewhere. "
+            + "This node archives nothing until that process stops; see CLUSTER ARCHIVE STATUS");
     }
 
     private void TryAgainNow()
@@ -244,7 +250,7 @@ public sealed class ArchiverActor : ReceiveActor, IWithTimers
             if (_failing && _archive.Report.IsWell)
             {
                 _failing = false;
-                _log.Info("archiving goes on");
+                _log.Info("archiving has resumed");
             }
         }
         else
@@ -255,7 +261,7 @@ public sealed class ArchiverActor : ReceiveActor, IWithTimers
             if (_clock.Now - _warnedAt >= WarningMicros)
             {
                 _warnedAt = _clock.Now;
-                _log.Error(described.Error, "it is not known how far the archive is; looked at again in a second");
+                _log.Error(described.Error, "cannot determine the archive's status; retrying in a second");
             }
         }
 
@@ -272,7 +278,9 @@ public sealed class ArchiverActor : ReceiveActor, IWithTimers
             int looks = _problemLooks[shard.Shard] = shard.Problem is null ? 0 : _problemLooks.GetValueOrDefault(shard.Shard) + 1;
             if (looks % ProblemLooks != ProblemLooksFirst) continue;
             _failing = true;
-            _log.Warning("shard {0} is not archived further: {1}. The other shards go on, its log is kept; see CLUSTER ARCHIVE STATUS", shard.Shard, shard.Problem!);
+            _log.Warning("shard {0}: archiving is stalled: {1}. Its log is retained and other shards are unaffected; "
+                + "see CLUSTER ARCHIVE STATUS",
+                shard.Shard, shard.Problem!);
         }
     }
 
@@ -280,16 +288,20 @@ public sealed class ArchiverActor : ReceiveActor, IWithTimers
     {
         foreach (var loss in _archiver.TakeLosses())
         {
-            string next = loss.IsRepaired ? "the log still has them, they are uploaded again" : "the log has no longer all of them: a snapshot begins a new chain, and moments between cannot be restored until somebody brings the objects back";
-            _log.Error("shard {0}: records {1} to {2} were archived and are not in the archive any more: {3}. Find out who deletes there; `cluster archive verify --from URL` names what is missing", loss.Shard, loss.First, loss.Last, next);
+            string next = loss.IsRepaired ? "the log still has them, so they are uploaded again" : "the log no longer has them all, so a "
+                + "snapshot starts a new chain. That period cannot be restored unless you recover the objects";
+            _log.Error("shard {0}: archived records {1} to {2} have disappeared from the archive: {3}. Find out what deletes them; "
+                + "`cluster archive verify --from URL` lists what is missing",
+                loss.Shard, loss.First, loss.Last, next);
         }
     }
 
     private void GiveUp(int shard)
     {
         if (!_slots.IsReady(shard)) return; // the slot is already being renewed
-        string reason = $"the archive could not be reached until more than {_archive.Settings.BehindBytesMax >> 20} MiB of log waited for it (cluster.archive.when-behind = gap)";
-        _log.Error("shard {0}: records are missing in the archive from now on: {1}. A snapshot begins a new chain as soon as the archive is reached", shard, reason);
+        string reason = $"the archive was unreachable until the unarchived log exceeded {_archive.Settings.BehindBytesMax >> 20} MiB "
+            + "(cluster.archive.when-behind = gap)";
+        _log.Error("shard {0}: the archive now has a gap: {1}. A snapshot starts a new chain once the archive is reachable", shard, reason);
         _archiver.GiveUp(shard, reason);
         _slots.Renew(shard);
     }
@@ -323,7 +335,7 @@ public sealed class ArchiverActor : ReceiveActor, IWithTimers
         _snapshots.Ended(failed: ended.Error is not null, _clock.Now);
         if (ended.Error is null || _ending.IsCancellationRequested) return;
         _archiver.Counters.Failed();
-        _log.Warning("no snapshot of shard {0} was archived: {1}; it is made anew in a minute", ended.Shard, ended.Error.Message);
+        _log.Warning("archiving a snapshot of shard {0} failed: {1}; retrying in a minute", ended.Shard, ended.Error.Message);
     }
 
     private sealed class Tick

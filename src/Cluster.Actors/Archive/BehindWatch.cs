@@ -39,10 +39,13 @@ internal sealed class BehindWatch(ArchiveSettings settings, ShardDirectory direc
         int told = _told.GetValueOrDefault(shard.Shard);
         _told[shard.Shard] = tenths < AlarmTenths ? 0 : Math.Max(told, tenths);
         if (isStopped && !wasStopped)
-            log.Error("shard {0}: writes are refused: {1} MiB of log wait for the archive, as many as cluster.archive.max-behind-bytes allows. See CLUSTER ARCHIVE STATUS; they go on by themselves, soonest with CLUSTER ARCHIVE SNAPSHOT once the cause is mended", shard.Shard, shard.HeldBytes >> 20);
+            log.Error("shard {0}: writes are rejected: {1} MiB of unarchived log have reached cluster.archive.max-behind-bytes. "
+                + "CLUSTER ARCHIVE STATUS shows the cause. Writes resume once it is fixed; CLUSTER ARCHIVE SNAPSHOT retries immediately",
+                shard.Shard, shard.HeldBytes >> 20);
         else if (wasStopped && !isStopped)
-            log.Info("shard {0}: the archive has caught up, writes go on", shard.Shard);
+            log.Info("shard {0}: the archive has caught up, writes resume", shard.Shard);
         else if (tenths >= AlarmTenths && tenths > told)
-            log.Warning("shard {0}: {1} MiB of log wait for the archive, {2} % of what may wait (cluster.archive.max-behind-bytes). See CLUSTER ARCHIVE STATUS", shard.Shard, shard.HeldBytes >> 20, tenths * 10);
+            log.Warning("shard {0}: {1} MiB of log are not archived, {2} % of cluster.archive.max-behind-bytes. See CLUSTER ARCHIVE STATUS",
+                shard.Shard, shard.HeldBytes >> 20, tenths * 10);
     }
 }

@@ -84,7 +84,8 @@ internal sealed class DowningActor : ReceiveActor, IWithTimers
         {
             if (member.Status is MemberStatus.Down or MemberStatus.Removed) continue;
             if (!_unreachableSince.TryGetValue(member.UniqueAddress, out long since) || now - since < node.Membership.DownAfter.TotalMilliseconds) continue;
-            _log.Warning("member {0} was unreachable for {1:F1} s: the meta shard's quorum removes it", member.Address, (now - since) / 1000.0);
+            _log.Warning("member {0} was unreachable for {1:F1} s: the meta shard's quorum removes it from the Akka cluster",
+                member.Address, (now - since) / 1000.0);
             cluster.Down(member.Address);
         }
     }

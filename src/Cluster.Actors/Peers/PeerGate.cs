@@ -77,7 +77,8 @@ public sealed class PeerGate : ReceiveActor
             return;
         }
 
-        if (reason != HelloRefusal.Unknown && IsNews(hello.FromNode, text)) _log.Warning("refused a link of {0} ({1}): {2}", hello.FromName, hello.FromNode, text);
+        if (reason != HelloRefusal.Unknown && IsNews(hello.FromNode, text))
+            _log.Warning("rejected a link from {0} ({1}): {2}", hello.FromName, hello.FromNode, text);
         Sender.Tell(new HelloRefused(reason.Value, text, hello.Attempt), Self);
     }
 
@@ -101,17 +102,21 @@ public sealed class PeerGate : ReceiveActor
             case Kinship.OtherCluster:
                 return (HelloRefusal.Cluster, $"{_settings.NodeName} belongs to cluster {_settings.Lineage.ClusterId}, not {hello.ClusterId}: check addresses and data folders");
             case Kinship.GivenUp or Kinship.Superseded:
-                return (HelloRefusal.Generation, $"{_settings.NodeName} is of recovery generation {_settings.Lineage.Generation}, not {hello.RecoveryGeneration}: move the data folder of the older side away and start it with an empty one, as a new node");
+                return (HelloRefusal.Generation, $"{_settings.NodeName} is in recovery generation {_settings.Lineage.Generation}, not "
+                    + $"{hello.RecoveryGeneration}: move the older side's data folder away and start it with an empty one, as a new node");
             case Kinship.Parted:
-                return (HelloRefusal.Generation, $"{_settings.NodeName} is of another unsafe recovery: decide whose data counts, move the other data folder away and start that node with an empty one, as a new node");
+                return (HelloRefusal.Generation, $"{_settings.NodeName} belongs to another unsafe recovery: "
+                    + "choose which side's data to keep, move the other data folder away and start that node with an empty one, "
+                    + "as a new node");
         }
 
         if (hello.ShardCount != _settings.ShardCount && hello.ShardCount != 0 && _settings.ShardCount != 0)
-            return (HelloRefusal.ShardCount, $"{_settings.NodeName} has {_settings.ShardCount} shards, not {hello.ShardCount}: the number is fixed at the birth of a cluster; check whose data folder this is");
+            return (HelloRefusal.ShardCount, $"{_settings.NodeName} has {_settings.ShardCount} shards, not {hello.ShardCount}: "
+                + "the shard count is fixed when a cluster forms; check which cluster this data folder belongs to");
         if ((hello.Levels ?? FeatureRange.Unsaid).RefusalOfOlder(hello.FromName, _settings.RequiredLevel()) is { } tooOld) return (HelloRefusal.Level, tooOld);
         if (_settings.Levels.RefusalOfOlder(_settings.NodeName, hello.RequiredLevel) is { } tooOldHere) return (HelloRefusal.Level, tooOldHere);
         if (hello.ToNode != _settings.Node)
-            return (HelloRefusal.Node, $"here lives node {_settings.Node}, not {hello.ToNode}");
+            return (HelloRefusal.Node, $"this address belongs to node {_settings.Node}, not {hello.ToNode}");
         return _links.ContainsKey(hello.FromNode) ? (null, "") : (HelloRefusal.Unknown, $"{_settings.NodeName} does not know node {hello.FromNode} (yet)");
     }
 }

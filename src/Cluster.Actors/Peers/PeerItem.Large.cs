@@ -74,7 +74,8 @@ internal static partial class PeerItem
         int offset = from.I32();
         int length = from.I32();
         if (head.Length < RecordFormat.HeaderBytes || offset < 0 || length <= 0 || (long)head.Length + length > RecordFormat.RecordBytesMax)
-            throw new WireFormatException($"a record of {head.Length} and {length} bytes, which went ahead at {offset}, cannot be");
+            throw new WireFormatException(
+                $"invalid record reference: a head of {head.Length} bytes and {length} bytes sent ahead at offset {offset}");
         return new RecordByReference(head, stamp, offset, length);
     }
 

@@ -126,7 +126,7 @@ internal static partial class PeerItem
                 SnapshotItems.Write(answer, to);
                 return PeerItemKind.SnapshotAnswer;
             default:
-                throw new ArgumentException($"{message.GetType()} does not travel between nodes");
+                throw new ArgumentException($"{message.GetType()} cannot be sent between nodes");
         }
     }
 

@@ -91,7 +91,8 @@ public sealed partial class PeerLink
             var transcript = challenged.Transcript;
             if (ProvenBy(transcript.For(Purpose.AskerProof), message.Proof) is not { } secret)
             {
-                Sender.Tell(new HelloRefused(HelloRefusal.Secret, $"{_settings.NodeName} has another shared secret: set the same cluster.secret on both", message.Attempt), Self);
+                Sender.Tell(new HelloRefused(HelloRefusal.Secret,
+                    $"{_settings.NodeName} has a different shared secret: set the same cluster.secret on both", message.Attempt), Self);
                 return;
             }
 
@@ -128,7 +129,7 @@ public sealed partial class PeerLink
     {
         if (message.Attempt != _attempt || _remote is not null) return;
         if (message.Reason == HelloRefusal.Unknown) return;
-        if (_refusal != message.Text) _log.Error("{0} ({1}) refuses the link: {2}", _address.Name, _address.Remote, message.Text);
+        if (_refusal != message.Text) _log.Error("{0} ({1}) rejected the link: {2}", _address.Name, _address.Remote, message.Text);
         _refusal = message.Text;
     }
 

@@ -245,7 +245,7 @@ public sealed partial class PeerLink
         }
         catch (WireFormatException damaged)
         {
-            _log.Error("dropped the rest of a frame of {0}: {1}", _address.Name, damaged.Message);
+            _log.Error("dropped the rest of a frame from {0}: {1}", _address.Name, damaged.Message);
         }
 
         // Confirm without waiting for the heartbeat when the peer may be filling its window.

@@ -134,7 +134,7 @@ public sealed partial class PeerLink : ReceiveActor, IWithTimers
         if (_remote is not null && process != _remoteProcess)
         {
             _status.NoteLost();
-            Context.System.EventStream.Publish(new PeerLost(_address.Node, "it runs as a new process"));
+            Context.System.EventStream.Publish(new PeerLost(_address.Node, "its process has restarted"));
         }
 
         _status.NoteOpened();

@@ -35,7 +35,7 @@ internal static class SnapshotItems
         byte outcome = from.U8();
         if (outcome > (byte)SnapshotOutcome.Failed) throw new WireFormatException($"unknown outcome {outcome} of a snapshot request");
         if (outcome != (byte)SnapshotOutcome.Chunk) return new SnapshotAnswer(stream, (SnapshotOutcome)outcome);
-        if (from.Remaining == 0) throw new WireFormatException("a chunk of a snapshot without bytes");
+        if (from.Remaining == 0) throw new WireFormatException("a snapshot chunk is empty");
         return new SnapshotAnswer(stream, SnapshotOutcome.Chunk, new ReceivedBytes(from.Raw(from.Remaining)));
     }
 }

@@ -23,7 +23,7 @@ public sealed class SlotClient(ShardRouter router)
         batch.Owner = call;
         if (router.Submit(shard, batch)) return call.Task;
         batch.Release();
-        return Task.FromResult(new SlotReply("TRYAGAIN the shard takes no commands now", 0));
+        return Task.FromResult(new SlotReply("TRYAGAIN the shard cannot accept commands right now", 0));
     }
 
     /// <summary>Such commands are rare: an object for each is fine.</summary>

@@ -9,13 +9,18 @@ public static class SlotErrors
     public static string Describe(SlotVerdict verdict, string name, int shard, ReplicationSlot? slot) => verdict switch
     {
         SlotVerdict.NotLeader => "TRYAGAIN the shard's leader changed before the command took effect",
-        SlotVerdict.OutcomeUnknown => "TRYAGAIN the shard's leader changed before the command was committed; it is harmless to repeat it",
+        SlotVerdict.OutcomeUnknown => "TRYAGAIN the shard's leader changed before the command was committed; it is safe to repeat",
         SlotVerdict.NoSuchSlot => string.Create(CultureInfo.InvariantCulture, $"NOSLOT shard {shard} has no replication slot '{name}'; create it with CLUSTER REPLSLOT CREATE {shard} {name}, or see CLUSTER REPLSLOT LIST"),
-        SlotVerdict.Invalidated => string.Create(CultureInfo.InvariantCulture, $"SLOTLOST replication slot '{name}' of shard {shard} was given up: {SlotAlarm.Reason(slot?.Invalidation ?? SlotInvalidation.None)}. Drop it with CLUSTER REPLSLOT DROP {shard} {name}, create it anew, and begin from a snapshot"),
-        SlotVerdict.NameTaken => string.Create(CultureInfo.InvariantCulture, $"ERR shard {shard} has a replication slot '{name}' of another kind or with other limits: take another name, or CLUSTER REPLSLOT DROP {shard} {name} first"),
+        SlotVerdict.Invalidated => string.Create(CultureInfo.InvariantCulture,
+            $"SLOTLOST replication slot '{name}' of shard {shard} was invalidated: "
+            + $"{SlotAlarm.Reason(slot?.Invalidation ?? SlotInvalidation.None)}. "
+            + $"Drop it with CLUSTER REPLSLOT DROP {shard} {name}, create it again, and start from a snapshot"),
+        SlotVerdict.NameTaken => string.Create(CultureInfo.InvariantCulture, $"ERR shard {shard} has a replication slot '{name}' of another kind or with other limits: use another name, or run CLUSTER REPLSLOT DROP {shard} {name} first"),
         SlotVerdict.InvalidName => $"ERR expected the name of a replication slot: 1 to {ReplicationSlotName.BytesMax} of a-z, 0-9, '.', '_', '-', the first a letter or digit; got '{name}'",
-        SlotVerdict.TooManySlots => string.Create(CultureInfo.InvariantCulture, $"ERR shard {shard} has as many replication slots as it may have; see CLUSTER REPLSLOT LIST {shard}"),
-        SlotVerdict.OfReplica => $"ERR '{name}' is the slot of a replica: the shard moves and drops it by itself; see CLUSTER REPLSLOT LIST",
+        SlotVerdict.TooManySlots => string.Create(CultureInfo.InvariantCulture,
+            $"ERR shard {shard} has the maximum number of replication slots; see CLUSTER REPLSLOT LIST {shard}"),
+        SlotVerdict.OfReplica =>
+            $"ERR '{name}' is the slot of a replica, which the shard advances and drops automatically; see CLUSTER REPLSLOT LIST",
         _ => "OK",
     };
 }

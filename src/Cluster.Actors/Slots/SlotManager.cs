@@ -47,7 +47,8 @@ public sealed class SlotManager : ReceivePersistentActor, IWithTimers
         Command<SetSlotLimits>(set => Persist(new SlotLimitsChanged(set), _ =>
         {
             SetLimits(set);
-            _log.Info("slots without limits of their own may hold {0} bytes, {1} records, and be unused for {2} s (0: no limit), as asked", set.MaxBytes, set.MaxRecords, set.MaxIdleMicros / 1_000_000);
+            _log.Info("default slot limits set to {0} bytes, {1} records and {2} s idle (0: no limit)",
+                set.MaxBytes, set.MaxRecords, set.MaxIdleMicros / 1_000_000);
             Sender.Tell(new SlotSettings(_state.Limits, _state.History));
             NoteEvent();
         }));
@@ -56,7 +57,9 @@ public sealed class SlotManager : ReceivePersistentActor, IWithTimers
             DeleteMessages(saved.Metadata.SequenceNr);
             DeleteSnapshots(new SnapshotSelectionCriteria(saved.Metadata.SequenceNr - 1));
         });
-        Command<SaveSnapshotFailure>(failed => _log.Warning("settings and history of slots could not be saved as a snapshot; their journal grows until the next attempt: {0}", failed.Cause.Message));
+        Command<SaveSnapshotFailure>(failed => _log.Warning("saving a snapshot of the slot limits and history failed; "
+            + "their journal grows until the next attempt: {0}",
+            failed.Cause.Message));
         Command<DeleteMessagesSuccess>(static _ => { });
         Command<DeleteMessagesFailure>(static _ => { });
         Command<DeleteSnapshotsSuccess>(static _ => { });

@@ -65,7 +65,7 @@ public sealed class SlotSerializer(ExtendedActorSystem system) : SerializerWithS
         return payload;
     }
 
-    private static ArgumentException NotPersisted(object value) => new($"the slot manager persists no {value.GetType()}");
+    private static ArgumentException NotPersisted(object value) => new($"the slot manager does not persist {value.GetType()}");
 
     private static void Write(WireWriter writer, SetSlotLimits limits)
     {

@@ -102,14 +102,16 @@ public sealed partial class TopologyActor
         {
             var (before, after) = (_content.MarkOf(node.Id), next.MarkOf(node.Id));
             if (before.AwaySince == 0 && after.AwaySince != 0)
-                _log.Warning("node {0} has fallen silent: if it does not return within {1} its replicas are made anew on others; CLUSTER REPLACE {0} does it now", node.Name, _node.Membership.ReplaceAfter);
+                _log.Warning("node {0} is unreachable: unless it returns within {1}, its replicas are re-created on other nodes. "
+                    + "CLUSTER REPLACE {0} starts that now",
+                    node.Name, _node.Membership.ReplaceAfter);
             else if (before.AwaySince != 0 && after.AwaySince == 0) _log.Info("node {0} has returned", node.Name);
         }
 
         int moves = 0;
         for (int shard = Shards.ShardId.Meta; shard < next.ShardCount; shard++)
             if (!next.PlacementOf(shard).SequenceEqual(_content.PlacementOf(shard))) moves++;
-        if (moves > 0) _log.Info("{0} shards are placed anew; CLUSTER PLACEMENT shows how they get on", moves);
+        if (moves > 0) _log.Info("the placement of {0} shards has changed; CLUSTER PLACEMENT shows the progress", moves);
     }
 
     private const string MetaMoved = "TRYAGAIN the meta shard has another leader now, or none: try again";

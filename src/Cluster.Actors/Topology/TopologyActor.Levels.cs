@@ -49,7 +49,7 @@ public sealed partial class TopologyActor
 
     private void OnRaised()
     {
-        _log.Info("the cluster is at feature level {0}: builds that cannot run at it are refused from now on", _content.Level);
+        _log.Info("the cluster is at feature level {0}: builds that do not support it are now rejected", _content.Level);
         AskAgain();
     }
 

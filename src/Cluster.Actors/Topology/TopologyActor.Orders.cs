@@ -42,7 +42,7 @@ public sealed partial class TopologyActor
     {
         if (_ordersWake is not null) _node.Shards?.Router.QueueOf(ShardId.Meta).Detach(_ordersWake);
         // The request may have been applied, but is safe to repeat.
-        foreach (var given in _orders.Values) Answer(given.Batch, "TRYAGAIN the node is stopping: give the order at another one");
+        foreach (var given in _orders.Values) Answer(given.Batch, "TRYAGAIN the node is stopping: send the command to another node");
         _orders.Clear();
     }
 

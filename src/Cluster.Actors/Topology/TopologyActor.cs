@@ -130,7 +130,8 @@ public sealed partial class TopologyActor : ReceiveActor, IWithTimers
         }
         catch (WireFormatException damaged)
         {
-            _log.Error("the topology record at LSN {0} is of a later version or damaged, the topology stays as it is: {1}", message.Lsn, damaged.Message);
+            _log.Error("the topology record at LSN {0} is damaged or from a newer build; keeping the current topology: {1}",
+                message.Lsn, damaged.Message);
         }
     }
 

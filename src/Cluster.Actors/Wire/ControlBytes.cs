@@ -56,7 +56,8 @@ internal sealed class ControlBytes(byte[] bytes) : MemoryStream(bytes, 0, bytes.
 
     private void Take(int length)
     {
-        if (length < 0 || length > _left || _single.Last == VersionedType) throw new WireFormatException($"a control message of {Length} bytes announces more than it has");
+        if (length < 0 || length > _left || _single.Last == VersionedType)
+            throw new WireFormatException($"a control message of {Length} bytes declares more data than it contains");
         _left -= length;
     }
 }

@@ -16,7 +16,7 @@ internal abstract class FieldValue
         if (type.IsGenericType && type.GetGenericTypeDefinition() == typeof(ImmutableArray<>))
             return (FieldValue)Activator.CreateInstance(typeof(ListValue<>).MakeGenericType(type.GetGenericArguments()))!;
         if (type.IsClass && type.IsSealed && type.Assembly == typeof(FieldValue).Assembly) return new RecordValue(RecordShape.Of(type));
-        throw new NotSupportedException($"a field of type {type} cannot stand in a control message");
+        throw new NotSupportedException($"a control message cannot have a field of type {type}");
     }
 
     public abstract object Write(object value);

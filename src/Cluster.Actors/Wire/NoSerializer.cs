@@ -21,5 +21,6 @@ public sealed class NoSerializer : Serializer
     public override byte[] ToBinary(object obj) =>
         throw new SerializationException($"{obj.GetType()} cannot leave the process: bind it to a serializer of its own (akka.actor.serialization-bindings)");
 
-    public override object FromBinary(byte[] bytes, Type type) => throw new SerializationException("nothing is read by the name of its type");
+    public override object FromBinary(byte[] bytes, Type type) => throw new SerializationException(
+        "deserialization by type name is disabled");
 }

@@ -18,7 +18,7 @@ internal static class LocalVerb
         };
         var data = SharedOptions.Data();
         var definitions = SharedOptions.Definitions();
-        var command = new Command("local", "Runs several nodes on this machine, for a try or a test.") { nodes, data, definitions };
+        var command = new Command("local", "Runs a cluster on this machine, for trials and tests.") { nodes, data, definitions };
         command.SetAction(async parsed =>
         {
             int count = parsed.GetValue(nodes);

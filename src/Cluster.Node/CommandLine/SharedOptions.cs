@@ -7,7 +7,7 @@ internal static class SharedOptions
 {
     public static Option<string?> Data() => new("--data")
     {
-        Description = "Folder of the data; overrides cluster.data-dir.",
+        Description = "Data folder; overrides cluster.data-dir.",
         HelpName = "DIR",
     };
 

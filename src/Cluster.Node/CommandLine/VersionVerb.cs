@@ -10,7 +10,7 @@ internal static class VersionVerb
 
     public static Command Create()
     {
-        var command = new Command("version", "Prints the version, and the feature levels at which this build can run.");
+        var command = new Command("version", "Prints the version and the feature levels that this build supports.");
         command.SetAction(parsed =>
         {
             parsed.InvocationConfiguration.Output.WriteLine($"cluster {Version}");

@@ -83,7 +83,7 @@ internal sealed class AkkaRules(SettingsReader reader)
         }
         else if (!reader.IsList(key))
         {
-            reader.Warnings.Add($"{key} is no list and is read as an empty one; write [a, b]");
+            reader.Warnings.Add($"{key} is not a list and is treated as empty; write [a, b]");
         }
         else if (name is "loggers" or "extensions")
         {
@@ -141,7 +141,7 @@ internal sealed class AkkaRules(SettingsReader reader)
             "public-port" => (isCount && count <= ushort.MaxValue, "a port from 0 to 65535"),
             "public-hostname" => (text == "" || Uri.CheckHostName(text) != UriHostNameType.Unknown, "a host name or an address"),
             "maximum-frame-size" => (Quantities.Size(text) is >= 32_000 and <= int.MaxValue, "a size from 32000 bytes to below 2GiB"),
-            "app-version" => (text == "assembly-version" || IsVersion(text), "a version, as 1.2.3"),
+            "app-version" => (text == "assembly-version" || IsVersion(text), "a version such as 1.2.3"),
             "mode" => (text is "off" or "repair-by-discard-old" or "fail" or "warn", "repair-by-discard-old, fail, warn or off"),
             "router" => (IsSet($"akka.actor.router.type-mapping.{text}"), "a name from akka.actor.router.type-mapping"),
             "executor" => (IsExecutor(text), "default-executor, fork-join-executor or an executor's type"),

@@ -18,7 +18,7 @@ internal static class ClientSettings
     {
         if (reader.IsList(PasswordKey))
         {
-            const string expected = "a text in quotes, or a list of passwords that are not empty";
+            const string expected = "a quoted string, or a list of non-empty passwords";
             var list = reader.TextList(PasswordKey, expected);
             return list.Count > 0 && !list.Contains("") ? SharedSecrets.OfPasswords(list) : throw reader.Wrong(PasswordKey, expected);
         }
@@ -26,7 +26,8 @@ internal static class ClientSettings
         string text = reader.Text(PasswordKey);
         string[] words = SharedSecrets.WordsOf(text);
         if (words.Length > 1)
-            reader.Warnings.Add($"{PasswordKey} has blanks, so each word is a password; write [\"one password\"] if it is meant as one");
+            reader.Warnings.Add(
+                $"{PasswordKey} contains spaces, so each word is a password; write [\"one password\"] for a single password");
         return SharedSecrets.OfPasswords(text.Length == 0 ? [] : words.Append(text).Distinct());
     }
 

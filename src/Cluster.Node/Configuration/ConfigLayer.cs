@@ -28,7 +28,8 @@ internal sealed partial record ConfigLayer(string Origin, Config Config)
         }
 
         // HOCON trims strings, and an empty password means none.
-        if (BlankCredential().IsMatch(text)) throw new SettingsException($"{path}: a password or secret of blanks would mean none");
+        if (BlankCredential().IsMatch(text))
+            throw new SettingsException($"{path}: a password or secret of only spaces would disable authentication");
         return new ConfigLayer(path, Parse(text, path)) { IsFile = true };
     }
 

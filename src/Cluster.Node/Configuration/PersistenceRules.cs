@@ -11,7 +11,7 @@ internal static class PersistenceRules
     public static void Check(SettingsReader reader, string dataDir)
     {
         if (CheckPlugin(reader, "journal", dataDir) == CheckPlugin(reader, "snapshot-store", dataDir))
-            throw reader.Wrong($"{Section}.snapshot-store.folder", "another folder than the journal's");
+            throw reader.Wrong($"{Section}.snapshot-store.folder", "a folder other than the journal's");
     }
 
     /// <returns>The plugin's folder.</returns>

@@ -183,11 +183,11 @@ public static class SettingsLoader
             if (file.Length == 0)
             {
                 var given = new SharedSecrets(text);
-                return given.AreNeeded || text.Length == 0 ? given : throw new FormatException("it holds only comments or blanks");
+                return given.AreNeeded || text.Length == 0 ? given : throw new FormatException("it contains only comments or white space");
             }
 
             file = PathOf(file);
-            if (text.Length > 0) throw new SettingsException($"{SecretKey} and {fileKey} are both set: one of them is enough");
+            if (text.Length > 0) throw new SettingsException($"{SecretKey} and {fileKey} are both set: remove one");
             var secrets = new SharedSecrets(File.ReadAllText(file));
             return secrets.AreNeeded ? secrets : throw new SettingsException($"{fileKey}: there is no secret in {file}");
         }
@@ -236,13 +236,13 @@ public static class SettingsLoader
             if (path.StartsWith("akka.", StringComparison.Ordinal))
             {
                 if (!Reference.HasPath(path) && !AkkaKeys.IsKnown(path))
-                    warnings.Add(Located($"{path} is not a key that is known; the nearest is {AkkaKeys.Nearest(path)}"));
+                    warnings.Add(Located($"{path} is not a known key; the nearest is {AkkaKeys.Nearest(path)}"));
                 continue;
             }
 
             if (Known.Value.Contains(path)) continue;
             if (Known.Value.FirstOrDefault(known => known.StartsWith(path + ".", StringComparison.Ordinal)) is { } child)
-                throw new SettingsException(Located($"{path} is a group of keys, as {child}; it has no value of its own"));
+                throw new SettingsException(Located($"{path} is a group of keys, such as {child}, and cannot have a value"));
             throw new SettingsException(Located($"unknown key {path}; did you mean {EditDistance.Nearest(path, Known.Value)}?"));
 
             string Located(string problem) => $"{layer.Origin}: {problem}{layer.LineOf(path)}";

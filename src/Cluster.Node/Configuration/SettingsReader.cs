@@ -24,10 +24,10 @@ internal sealed class SettingsReader(Config merged, IReadOnlyList<ConfigLayer> l
         KeysRead.Add(key);
         if (layers.FirstOrDefault(layer => layer.Config.HasPath(key))?.Credential is { } credential) return credential;
         var value = merged.HasPath(key) ? merged.GetValue(key) : null;
-        if (value is null || !value.IsString()) throw Wrong(key, "a text");
+        if (value is null || !value.IsString()) throw Wrong(key, "a string");
 
         // Akka reads a quoted "null" as null. Such a password must not disable authentication.
-        return value.GetString() ?? throw Wrong(key, "a text other than null");
+        return value.GetString() ?? throw Wrong(key, "a string other than null");
     }
 
     public int Integer(string key, int min, int max)
@@ -53,18 +53,18 @@ internal sealed class SettingsReader(Config merged, IReadOnlyList<ConfigLayer> l
         {
             bool isBare = char.IsAsciiDigit(text[^1]) && value > TimeSpan.Zero;
             if (isBare && BareDurations.IsMistake(key, value))
-                throw Wrong(key, "a duration with a unit, as 30s, 10m, 12h or 7d (a number alone means milliseconds)");
+                throw Wrong(key, "a duration with a unit, such as 30s, 10m, 12h or 7d (a number alone means milliseconds)");
             if (isBare) Warnings.Add($"{key} has no unit and is read as milliseconds: {Show(value)}");
             if (value >= min && value <= max) return value;
         }
 
-        throw Wrong(key, $"a duration from {Show(min)} to {Show(max)}, as 500ms or 5s");
+        throw Wrong(key, $"a duration from {Show(min)} to {Show(max)}, such as 500ms or 5s");
     }
 
     public long Size(string key, long min, long max)
     {
         if (Quantities.Size(Text(key)) is { } value && value >= min && value <= max) return value;
-        throw Wrong(key, $"a size from {min} to {max} bytes, as 65536, 64KiB or 64MiB");
+        throw Wrong(key, $"a size from {min} to {max} bytes, such as 65536, 64KiB or 64MiB");
     }
 
     public T Choice<T>(string key, params (string Name, T Value)[] choices)

@@ -12,17 +12,17 @@ internal static partial class SettingsRules
     {
         Require(NamePattern().IsMatch(settings.Name), $"cluster.name: expected letters, digits and '-', beginning with a letter or digit, got '{settings.Name}'");
         Require(NodeNamePattern().IsMatch(settings.NodeName), $"cluster.node-name: expected letters, digits, '.', '_' and '-', got '{settings.NodeName}'");
-        Require(!settings.Region.Any(char.IsWhiteSpace), $"cluster.region: expected a text without blanks, got '{settings.Region}'");
+        Require(!settings.Region.Any(char.IsWhiteSpace), $"cluster.region: expected a name without spaces, got '{settings.Region}'");
         Require(settings.WriteTimeout > settings.ElectionTimeout,
             $"cluster.write-timeout: expected more than cluster.election-timeout ({settings.ElectionTimeout.TotalMilliseconds}ms), got {settings.WriteTimeout.TotalMilliseconds}ms");
         Require(settings.Reads == ReadMode.Quorum || BootClock.Instance is not null,
-            "cluster.reads = lease: refused, since this system has no clock that runs while the machine sleeps (CLOCK_BOOTTIME); use quorum");
+            "cluster.reads = lease needs a clock that runs during suspend (CLOCK_BOOTTIME), which this system lacks; use quorum");
         Require(settings.FreeBytesHigh >= settings.FreeBytesLow,
             $"cluster.free-bytes-high: expected at least cluster.free-bytes-low ({settings.FreeBytesLow} bytes), got {settings.FreeBytesHigh} bytes");
         Require(settings.BootstrapExpect <= 1 || settings.SeedNodes.Length > 0,
-            $"cluster.bootstrap-expect = {settings.BootstrapExpect} needs akka.cluster.seed-nodes: the nodes have to find each other");
+            $"cluster.bootstrap-expect = {settings.BootstrapExpect} needs akka.cluster.seed-nodes, so that the nodes can find each other");
         Require(settings.BootstrapExpect > 0 || settings.SeedNodes.Length > 0,
-            "cluster.bootstrap-expect = 0 needs akka.cluster.seed-nodes: a node that only joins has to know whom");
+            "cluster.bootstrap-expect = 0 needs akka.cluster.seed-nodes, so that the node can find the cluster to join");
         foreach (string seed in settings.SeedNodes) CheckSeed(seed, settings.Name, settings.EnableSsl);
         CheckEndpoint("cluster.resp.host", settings.Resp.Host);
         CheckEndpoint("cluster.http.host", settings.Http.Host);
@@ -40,9 +40,10 @@ internal static partial class SettingsRules
         Require(match.Success && int.TryParse(match.Groups["port"].ValueSpan, out int port) && port is > 0 and < 65536,
             $"akka.cluster.seed-nodes: expected \"akka.{(encrypted ? "ssl." : "")}tcp://{name}@HOST:PORT\", got '{seed}'");
         Require(match.Groups["ssl"].Success == encrypted,
-            $"akka.cluster.seed-nodes: '{seed}': remoting is {(encrypted ? "encrypted, so that addresses begin with akka.ssl.tcp" : "not encrypted, so that addresses begin with akka.tcp")}, on all nodes of the cluster");
+            $"akka.cluster.seed-nodes: '{seed}': remoting is {(encrypted ? "encrypted" : "not encrypted")}, so addresses must begin with "
+            + $"{(encrypted ? "akka.ssl.tcp" : "akka.tcp")} on all nodes");
         Require(match.Groups["system"].Value == name,
-            $"akka.cluster.seed-nodes: '{seed}' is of a cluster named '{match.Groups["system"].Value}', but cluster.name is '{name}'");
+            $"akka.cluster.seed-nodes: '{seed}' refers to a cluster named '{match.Groups["system"].Value}', but cluster.name is '{name}'");
     }
 
     private static void CheckEndpoint(string key, string host) => Require(host.Length > 0, $"{key}: expected an address, got ''");
@@ -68,12 +69,17 @@ internal static partial class SettingsRules
         {
             if (IsLoopback(host)) continue;
             Require(settings.AllowInsecure || settings.Secret.AreNeeded,
-                $"{key} = {host}: refused, since anyone on that network could act as a node; set cluster.secret (`openssl rand -hex 32` makes one) to the same on all nodes, or use a loopback address, or set cluster.allow-insecure = on");
+                $"{key} = {host}: refused, because anyone on that network could act as a node. "
+                + "Set the same cluster.secret on all nodes (`openssl rand -hex 32` generates one), use a loopback address, or set "
+                + "cluster.allow-insecure = on");
         }
 
-        if (settings.AllowInsecure && !settings.Secret.AreNeeded) warnings.Add("cluster.allow-insecure is on: remoting and HTTP serve whoever reaches them, and nothing identifies the caller");
+        if (settings.AllowInsecure && !settings.Secret.AreNeeded)
+            warnings.Add("cluster.allow-insecure is on: remoting and HTTP accept unauthenticated callers");
         Require(!settings.RespTls || settings.Tls.AreGiven, "cluster.resp.tls = on needs cluster.tls.certificate");
-        if (!IsLoopback(settings.Resp.Host) && !settings.RespPassword.AreNeeded) warnings.Add($"cluster.resp.host = {settings.Resp.Host}: any client on that network may read and write; cluster.resp.password is what it would have to know");
+        if (!IsLoopback(settings.Resp.Host) && !settings.RespPassword.AreNeeded)
+            warnings.Add($"cluster.resp.host = {settings.Resp.Host}: any client on that network may read and write; "
+                + "set cluster.resp.password to require a password");
     }
 
     public static bool IsLoopback(string host) => host == "localhost" || (IPAddress.TryParse(host, out var address) && IPAddress.IsLoopback(address));

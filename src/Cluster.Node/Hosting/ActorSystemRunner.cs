@@ -65,7 +65,8 @@ internal sealed class ActorSystemRunner(ClusterSettings settings, Config config,
             ? TerminateWithoutLeave(_system) // it has never joined
             : CoordinatedShutdown.Get(_system).Run(CoordinatedShutdown.ClusterLeavingReason.Instance);
         await Task.WhenAny(leaving, Task.Delay(timeout)).ConfigureAwait(false);
-        if (!leaving.IsCompleted) _log.LogWarning("the others have not confirmed the leave within {Seconds} s; the node ends without it", timeout.TotalSeconds);
+        if (!leaving.IsCompleted)
+            _log.LogWarning("the other nodes have not confirmed the leave within {Seconds} s; stopping anyway", timeout.TotalSeconds);
 
         // Akka would wait longer: its actors would use shards that are closed, and an embedded node would keep its port.
         if (!_system.WhenTerminated.IsCompleted) ((ExtendedActorSystem)_system).Abort();
@@ -81,7 +82,8 @@ internal sealed class ActorSystemRunner(ClusterSettings settings, Config config,
             var stopped = Task.Delay(Timeout.Infinite, _stop.Token);
             var first = await Task.WhenAny(system.WhenTerminated, _rebuild.Task, stopped).ConfigureAwait(false);
             if (_stop.IsCancellationRequested) return;
-            string reason = first == _rebuild.Task ? await _rebuild.Task.ConfigureAwait(false) : "it was taken out of the cluster";
+            string reason = first == _rebuild.Task ? await _rebuild.Task.ConfigureAwait(false) : "the node was removed from the "
+                + "Akka cluster";
             _log.LogWarning("building a new ActorSystem: {Reason}", reason);
             await Task.WhenAny(TerminateWithoutLeave(system), Task.Delay(TerminateTimeout)).ConfigureAwait(false);
             if (TimeProvider.System.GetElapsedTime(since) > Settled) pause = ShortestPause;

@@ -69,7 +69,8 @@ internal sealed class ClockKeeper : IAsyncDisposable
             if (now != before) _wakeShards?.Invoke();
             if (now.Verdict != before.Verdict) LogVerdict(now.Verdict);
             if (now.Leaps.Sum - before.Leaps.Sum is var leap && Math.Abs(leap) > _clocks.Hybrid.SkewMax)
-                _log.LogWarning("the time of day has leapt by {Seconds:0.0} s; timestamps follow, and no time to live changes", leap / 1e6);
+                _log.LogWarning(
+                    "the time of day jumped by {Seconds:0.0} s; timestamps follow the jump, times to live are unaffected", leap / 1e6);
             before = now;
             SaveIfDue();
             if (now.IsAgreed || _wakeShards is null) continue;
@@ -85,9 +86,11 @@ internal sealed class ClockKeeper : IAsyncDisposable
     private void LogVerdict(ClockVerdict verdict)
     {
         if (verdict == ClockVerdict.Wrong)
-            _log.LogError("the wall clock of this node is wrong: a majority agrees on another time; it hands over what it leads until the clock is set");
+            _log.LogError("the wall clock of this node is wrong: a majority agrees on another time. "
+                + "The node transfers its leaderships and leads no shard until you correct the clock");
         else if (verdict == ClockVerdict.Doubtful)
-            _log.LogWarning("the wall clocks of the nodes differ, and no majority agrees: set them; /api/replication shows each peer's skew");
+            _log.LogWarning(
+                "the wall clocks of the nodes differ, and no majority agrees: synchronize them; /api/replication shows each peer's skew");
         else
             _log.LogInformation("the wall clock of this node is within the permitted skew of its peers");
     }

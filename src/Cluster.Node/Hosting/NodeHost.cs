@@ -151,11 +151,11 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
             string text = File.ReadAllText(_settings.SecretFile);
             if (!new SharedSecrets(text).AreNeeded) throw new FormatException("there is no secret in it");
             _settings.Secret.Replace(text);
-            _log.LogInformation("the shared secrets were read anew from {File}", _settings.SecretFile);
+            _log.LogInformation("reloaded the shared secrets from {File}", _settings.SecretFile);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or FormatException)
         {
-            _log.LogError("the former shared secrets stay: {File}: {Cause}", _settings.SecretFile, e.Message);
+            _log.LogError("keeping the previous shared secrets: {File}: {Cause}", _settings.SecretFile, e.Message);
         }
     }
 
@@ -287,7 +287,10 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         }
         catch (AskTimeoutException)
         {
-            _log.LogWarning("not every shard has got another leader within {Seconds} s; clients of those that have none wait for an election. `cluster placement --at` another node shows which nodes are silent", HandOverTimeout.TotalSeconds);
+            _log.LogWarning("not every leadership was transferred within {Seconds} s; "
+                + "clients of the remaining shards wait for an election. "
+                + "Run `cluster placement --at` against another node to list unreachable nodes",
+                HandOverTimeout.TotalSeconds);
         }
     }
 
@@ -320,7 +323,8 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         while (MayWait() && LeaderlessShards(shards.Directory) > 0) await timer.WaitForNextTickAsync().ConfigureAwait(false);
         // Once this node is ready, others may stop and transfer their shards to it. A failed warm-up only costs latency.
         await prepared.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (prepared.Exception is { } failure) _log.LogWarning(failure.GetBaseException(), "what a leader runs could not be compiled beforehand: the first writers of each shard wait for it");
+        if (prepared.Exception is { } failure)
+            _log.LogWarning(failure.GetBaseException(), "warming up the leader code failed: the first writes to each shard will be slower");
         if (_stopping) return;
         if (availability.Problem() is { } problem)
             _log.LogWarning("started, but /health/ready answers 503: {Problem}. `cluster placement` lists unreachable nodes", problem);

@@ -117,7 +117,7 @@ internal sealed class TestRestore : IAsyncDisposable
             if (_target.Recipients.Count > 0 && _target.TestRestoreIdentities.Count == 0)
             {
                 var found = await ArchiveVerifier.VerifyAsync(store, _root, new ArchiveVerifyOptions { Retries = retries, Parallel = 1 }, cancellation).ConfigureAwait(false);
-                return found.IsSound ? $"hashes only, {found.Objects} objects are whole" : throw new TestRestoreException(found.Findings.First(static finding => !finding.IsNotice).ToString());
+                return found.IsSound ? $"hashes only, {found.Objects} objects are intact" : throw new TestRestoreException(found.Findings.First(static finding => !finding.IsNotice).ToString());
             }
 
             using var writers = new WriterPool(threads: 1);
@@ -129,7 +129,8 @@ internal sealed class TestRestore : IAsyncDisposable
                 },
                 RestoreRequest.Latest,
                 cancellation).ConfigureAwait(false);
-            return report.Damage.Count == 0 ? $"{report.Shards.Count} shards are as archived" : throw new TestRestoreException($"it went well only without {report.Damage[0].Name}: {report.Damage[0].Text}");
+            return report.Damage.Count == 0 ? $"{report.Shards.Count} shards match the archive" : throw new TestRestoreException(
+                $"the restore had to skip {report.Damage[0].Name}: {report.Damage[0].Text}");
         }
     }
 

@@ -23,7 +23,9 @@ internal sealed class HttpEndpoints(RespServices resp, NodeHealth health, Topolo
         if (!guard.Admits(context.Request))
         {
             HttpGuard.Refuse(context.Response);
-            await Answer(context, StatusCodes.Status401Unauthorized, Plain, body, "the shared secret of the cluster is needed: curl -H \"Authorization: Bearer $SECRET\" …, or CLUSTER_SECRET in the environment of the command line\n").ConfigureAwait(false);
+            await Answer(context, StatusCodes.Status401Unauthorized, Plain, body,
+                "the cluster's shared secret is required: use curl -H \"Authorization: "
+                + "Bearer $SECRET\" …, or set CLUSTER_SECRET for the command line\n").ConfigureAwait(false);
             return;
         }
 
@@ -81,7 +83,8 @@ internal sealed class HttpEndpoints(RespServices resp, NodeHealth health, Topolo
             case "/api/topology":
                 if (!await WaitAsync(context).ConfigureAwait(false))
                 {
-                    await Answer(context, StatusCodes.Status400BadRequest, Plain, body, "after: expected the epoch of the topology that you have, and wait: seconds, 30 at most\n").ConfigureAwait(false);
+                    await Answer(context, StatusCodes.Status400BadRequest, Plain, body,
+                        "expected after=EPOCH (the topology epoch that you have) and wait=SECONDS (at most 30)\n").ConfigureAwait(false);
                     break;
                 }
 

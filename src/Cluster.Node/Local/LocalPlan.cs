@@ -20,7 +20,9 @@ internal sealed record LocalPlan(ImmutableArray<LocalNode> Nodes)
     {
         var loaded = SettingsLoader.Load([], definitions, dataDir);
         var settings = loaded.Settings;
-        if (settings.Remoting.Port == 0) throw new SettingsException("akka.remote.dot-netty.tcp.port: local needs a port, since the nodes have to know each other's");
+        if (settings.Remoting.Port == 0)
+            throw new SettingsException(
+                "akka.remote.dot-netty.tcp.port: `cluster local` needs a fixed port, so that the nodes can find each other");
         CheckPorts(settings, nodes);
         var all = ImmutableArray.CreateBuilder<LocalNode>(nodes);
         for (int i = 0; i < nodes; i++)
@@ -60,10 +62,12 @@ internal sealed record LocalPlan(ImmutableArray<LocalNode> Nodes)
         (string Key, int First)[] ranges =
             [("cluster.resp.port", settings.Resp.Port), ("cluster.http.port", settings.Http.Port), ("akka.remote.dot-netty.tcp.port", settings.Remoting.Port)];
         foreach (var (key, first) in ranges)
-            if (first + nodes - 1 > 65535) throw new SettingsException($"{key}: {nodes} nodes need the ports {first} to {first + nodes - 1}");
+            if (first + nodes - 1 > 65535)
+                throw new SettingsException($"{key}: {nodes} nodes need the ports {first} to {first + nodes - 1}");
         for (int i = 0; i < ranges.Length; i++)
             for (int j = i + 1; j < ranges.Length; j++)
                 if (ranges[i].First != 0 && ranges[j].First != 0 && Math.Abs(ranges[i].First - ranges[j].First) < nodes)
-                    throw new SettingsException($"{ranges[i].Key} and {ranges[j].Key} are closer than {nodes} nodes need: each node takes the next port");
+                    throw new SettingsException(
+                        $"{ranges[i].Key} and {ranges[j].Key} are too close for {nodes} nodes: each node takes the next port");
     }
 }

@@ -110,7 +110,7 @@ public sealed class RecoveryPlanTests
 
     [Fact]
     public void Recovery_is_rejected_if_every_shard_has_a_quorum() =>
-        Assert.Contains("a majority of the replicas of every shard is here", Refusal([Report(0), Report(1), Report(2), Report(3)], ["node-5"]));
+        Assert.Contains("the survivors have a majority of every shard's replicas", Refusal([Report(0), Report(1), Report(2), Report(3)], ["node-5"]));
 
     [Fact]
     public void Reports_of_different_generations_are_rejected()

@@ -180,7 +180,7 @@ public sealed partial class PeerLinkTests : IAsyncLifetime
     {
         var a = Start(Guid.NewGuid(), 0, ClusterId);
         var b = Start(Guid.NewGuid(), 0, Guid.NewGuid());
-        var refusal = b.Warning("refuses the link");
+        var refusal = b.Warning("rejected the link");
         a.Know(b);
         b.Know(a);
         Assert.Contains("belongs to cluster", await refusal.WaitAsync(Limit));
@@ -214,14 +214,14 @@ public sealed partial class PeerLinkTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData("the-secret-of-the-one", "the-secret-of-the-other", "has another shared secret")]
+    [InlineData("the-secret-of-the-one", "the-secret-of-the-other", "has a different shared secret")]
     [InlineData("the-secret-of-the-one", "", "has no shared secret")]
     [InlineData("", "the-secret-of-the-other", "has no shared secret")]
     public async Task A_node_without_the_shared_secret_gets_no_link(string ours, string theirs, string refused)
     {
         var a = Start(Guid.NewGuid(), 0, ClusterId, secrets: ours);
         var b = Start(Guid.NewGuid(), 0, ClusterId, secrets: theirs);
-        var refusal = b.Warning("refuses the link");
+        var refusal = b.Warning("rejected the link");
         a.Know(b);
         b.Know(a);
         Assert.Contains(refused, await refusal.WaitAsync(Limit));
@@ -232,14 +232,14 @@ public sealed partial class PeerLinkTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData(1, 0, "is of recovery generation 1, not 0")]
-    [InlineData(0, 1, "is of recovery generation 0, not 1")]
-    [InlineData(1, 1, "is of another unsafe recovery")]
+    [InlineData(1, 0, "is in recovery generation 1, not 0")]
+    [InlineData(0, 1, "is in recovery generation 0, not 1")]
+    [InlineData(1, 1, "belongs to another unsafe recovery")]
     public async Task A_node_of_another_recovery_generation_gets_no_link(long ours, long theirs, string refused)
     {
         var a = Start(Guid.NewGuid(), 0, Recovered(ours));
         var b = Start(Guid.NewGuid(), 0, Recovered(theirs));
-        var refusal = b.Warning("refuses the link");
+        var refusal = b.Warning("rejected the link");
         a.Know(b);
         b.Know(a);
         Assert.Contains(refused, await refusal.WaitAsync(Limit));
@@ -254,7 +254,7 @@ public sealed partial class PeerLinkTests : IAsyncLifetime
     {
         var a = Start(Guid.NewGuid(), 0, ClusterId, shards: 64);
         var b = Start(Guid.NewGuid(), 0, ClusterId, shards: 16);
-        var refusal = b.Warning("refuses the link");
+        var refusal = b.Warning("rejected the link");
         a.Know(b);
         b.Know(a);
         Assert.Contains("has 64 shards, not 16", await refusal.WaitAsync(Limit));
@@ -268,7 +268,7 @@ public sealed partial class PeerLinkTests : IAsyncLifetime
     {
         var a = Start(Guid.NewGuid(), 0, ClusterId, secrets: secret, requiredLevel: 2);
         var b = Start(Guid.NewGuid(), 0, ClusterId, secrets: secret, levels: FeatureRange.Unsaid);
-        var refusal = b.Warning("refuses the link");
+        var refusal = b.Warning("rejected the link");
         a.Know(b);
         b.Know(a);
         Assert.Contains("runs at the feature levels 1 to 1, and the cluster is at 2, for good: start ", await refusal.WaitAsync(Limit));

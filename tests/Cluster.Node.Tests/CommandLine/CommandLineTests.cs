@@ -27,7 +27,7 @@ public class CommandLineTests
     [InlineData("node --config /nowhere/x.conf", "/nowhere/x.conf")]
     [InlineData("local --nodes 0", "--nodes")]
     [InlineData("local --nodes three", "three")]
-    [InlineData("local --nodes 3 -D cluster.http.port=7380", "closer than 3 nodes need")]
+    [InlineData("local --nodes 3 -D cluster.http.port=7380", "too close for 3 nodes")]
     [InlineData("local --nodes 3 -D cluster.nam=x", "did you mean cluster.name?")]
     [InlineData("archive restore --from /nowhere --to /nowhere/x --time 2026-01-31T09:15:00", "with its zone")]
     [InlineData("archive restore --from /nowhere --to /nowhere/x --lsn 3", "SHARD:LSN")]

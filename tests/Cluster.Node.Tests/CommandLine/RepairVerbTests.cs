@@ -48,13 +48,13 @@ public sealed class RepairVerbTests : IDisposable, ILogListener, IRecordReplay
         Assert.Equal(0, code);
         Assert.Contains("kept up to LSN ", text);
         Assert.Contains(" to 3000\n", text);
-        Assert.Contains("does not count", text);
+        Assert.Contains("cannot vote", text);
         Assert.True(File.Exists(Path.Combine(Directory.GetDirectories(_folder.Path, "shard-0003.damaged-*").Single(), Path.GetFileName(first))));
         (code, text) = await Run("verify", "--data", _folder.Path, "--shard", "3");
         Assert.Equal(0, code);
-        Assert.Contains("does not count", text);
-        Assert.Contains("counts at once", (await Run("repair", "--data", _folder.Path, "--shard", "3", "--accept-loss")).Output);
-        Assert.DoesNotContain("does not count", (await Run("verify", "--data", _folder.Path)).Output);
+        Assert.Contains("cannot vote", text);
+        Assert.Contains("can vote immediately", (await Run("repair", "--data", _folder.Path, "--shard", "3", "--accept-loss")).Output);
+        Assert.DoesNotContain("cannot vote", (await Run("verify", "--data", _folder.Path)).Output);
     }
 
     [Theory]
@@ -90,7 +90,7 @@ public sealed class RepairVerbTests : IDisposable, ILogListener, IRecordReplay
         Node().Save(3, new ShardReplicaState(new Term(5), null, -2), saved.SetResult);
         Assert.Null(await saved.Task);
         string[] repair = ["repair", "--data", _folder.Path, "--shard", "3"];
-        Assert.Contains("after --accept-loss", (await Run(repair)).Output);
+        Assert.Contains("or you use --accept-loss", (await Run(repair)).Output);
         Assert.Equal(-2, Node().Find(3)!.Value.Incarnation);
         Assert.Equal(code, await ClusterProgram.RunAsync([.. repair, "--accept-loss"], TextWriter.Null, TextWriter.Null));
         Assert.Equal(new ShardReplicaState(new Term(5), null, incarnation), Node().Find(3));

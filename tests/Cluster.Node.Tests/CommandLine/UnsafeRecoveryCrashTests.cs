@@ -114,7 +114,7 @@ public sealed class UnsafeRecoveryCrashTests
         }
 
         CheckComplete(cluster, node);
-        Assert.Contains("An unsafe recovery has ended here", Assert.ThrowsAny<Exception>(() => cluster.Repeat(node)).Message, StringComparison.Ordinal);
+        Assert.Contains("An unsafe recovery has already completed here", Assert.ThrowsAny<Exception>(() => cluster.Repeat(node)).Message, StringComparison.Ordinal);
         return interrupted;
     }
 

@@ -106,7 +106,7 @@ public sealed class VerifyVerbTests : IDisposable, ILogListener, IRecordReplay
         string other = Directory.CreateDirectory(Path.Combine(_folder.Path, "lost+found")).FullName;
         var errors = new StringWriter();
         Assert.Equal(2, await ClusterProgram.RunAsync([.. command.Split(' '), "--data", _folder.Path], TextWriter.Null, errors));
-        Assert.Contains("holds no data of a node", errors.ToString());
+        Assert.Contains("contains no node data", errors.ToString());
         Assert.Equal([other], Directory.GetFileSystemEntries(_folder.Path));
     }
 
@@ -149,7 +149,7 @@ public sealed class VerifyVerbTests : IDisposable, ILogListener, IRecordReplay
         var (code, text) = await Run();
         Assert.Equal(0, code);
         Assert.DoesNotContain("MISSING", text);
-        Assert.Matches("shard-0000.evidence-00000000000000ff: a replica that was given up.*\nshard-0000.incoming: .*begun anew\nshard-0001.install: .*the next opening finishes that\nshard-0001.replaced: .*deleted when", text);
+        Assert.Matches("shard-0000.evidence-00000000000000ff: a discarded replica.*\nshard-0000.incoming: .*begun anew\nshard-0001.install: .*the next opening finishes that\nshard-0001.replaced: .*deleted when", text);
 
         Flip(Path.Combine(_folder.Path, "shard-0001.install"), 30);
         (code, text) = await Run();

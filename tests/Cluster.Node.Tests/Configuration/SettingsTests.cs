@@ -64,8 +64,8 @@ public class SettingsTests
     [InlineData("cluser.name=1", "did you mean cluster.name?")]
     [InlineData("cluster.resp=1", "is a group of keys")]
     [InlineData("cluster.resp.port=http", "-D cluster.resp.port: expected a whole number from 0 to 65535, got 'http'")]
-    [InlineData("cluster.resp.port=[1]", "expected a text, got a list")]
-    [InlineData("cluster.resp.password=\"null\"", "cluster.resp.password: expected a text other than null, got null")]
+    [InlineData("cluster.resp.port=[1]", "expected a string, got a list")]
+    [InlineData("cluster.resp.password=\"null\"", "cluster.resp.password: expected a string other than null, got null")]
     [InlineData("cluster.shards=0", "cluster.shards: expected auto or a whole number from 1 to 1024, got '0'")]
     [InlineData("cluster.shards=1.5", "expected auto or a whole number")]
     [InlineData("cluster.fsync=never", "expected always or interval or os, got 'never'")]
@@ -85,7 +85,7 @@ public class SettingsTests
     [InlineData("cluster.resp.host=0.0.0.0", "needs cluster.resp.announce-host")]
     [InlineData("akka.cluster.seed-nodes=127.0.0.1", "akka.cluster.seed-nodes: expected a list of addresses")]
     [InlineData("akka.cluster.seed-nodes=[127]", "expected \"akka.tcp://cluster@HOST:PORT\", got '127'")]
-    [InlineData("akka.cluster.seed-nodes=[\"akka.tcp://other@127.0.0.1:1\"]", "is of a cluster named 'other'")]
+    [InlineData("akka.cluster.seed-nodes=[\"akka.tcp://other@127.0.0.1:1\"]", "refers to a cluster named 'other'")]
     [InlineData("novalue", "-D novalue: expected key=value")]
     [InlineData("a b=1", "'a b' is not a key")]
     public void A_wrong_key_or_value_is_one_line_that_names_it_and_what_was_expected(string definition, string message)
@@ -112,7 +112,7 @@ public class SettingsTests
     {
         Assert.Empty(Load("akka.remote.backoff-interval=1s", "akka.cluster.failure-detector.threshold=9", "akka.actor.ask-timeout=1s", "akka.loglevel=DEBUG").Warnings);
         var warning = Assert.Single(Load("akka.remote.dot-netty.tcp.hostnam=x").Warnings);
-        Assert.Contains("akka.remote.dot-netty.tcp.hostnam is not a key that is known; the nearest is akka.remote.dot-netty.tcp.hostname", warning);
+        Assert.Contains("akka.remote.dot-netty.tcp.hostnam is not a known key; the nearest is akka.remote.dot-netty.tcp.hostname", warning);
     }
 
     [Fact]
@@ -132,7 +132,7 @@ public class SettingsTests
         Assert.Empty(Load(["cluster.secret=0123456789abcdef", .. exposed]).Warnings);
         Assert.Empty(Load([$"cluster.secret-file={file}", .. exposed]).Warnings);
         Assert.DoesNotContain("0123456789abcdef", Load("cluster.secret=0123456789abcdef").AkkaConfig.ToString());
-        Refused("cluster.secret (`openssl rand", exposed);
+        Refused("cluster.secret on all nodes (`openssl rand", exposed);
         Refused("at least 16 characters", "cluster.secret=short");
         Refused("both set", "cluster.secret=0123456789abcdef", $"cluster.secret-file={file}");
         File.WriteAllText(file, "# nothing yet");

@@ -25,7 +25,7 @@ public class SlotProcessTests
             Assert.Contains("consumer  reserved", table, StringComparison.Ordinal);
             Assert.Equal((2, ""), await RunAsync(http, "slot", "create", "changes", "--shard", "9"));
 
-            Assert.Equal((0, "limits of slots without own ones: 5000000000 bytes, 0 records, 60 s without use (0: none)\n"), await RunAsync(http, "slot", "limits", "--max-bytes", "5000000000", "--max-idle", "60"));
+            Assert.Equal((0, "default slot limits: 5000000000 bytes, 0 records, 60 s idle (0: no limit)\n"), await RunAsync(http, "slot", "limits", "--max-bytes", "5000000000", "--max-idle", "60"));
             node.Kill();
             await node.ExitCodeAsync();
         }

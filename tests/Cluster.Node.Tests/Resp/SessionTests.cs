@@ -5,7 +5,7 @@ namespace Cluster.Node.Tests.Resp;
 /// <summary>CLUSTER SESSION: writes that a client has named itself, so that it may send them again.</summary>
 public class SessionTests
 {
-    private const string NoKeys = "-CROSSSLOT nothing was applied: a write of a session has keys, and all of one shard";
+    private const string NoKeys = "-CROSSSLOT nothing was applied: a session write must have keys, all in one shard";
 
     [Fact]
     public async Task A_write_retried_on_another_connection_gets_its_original_reply_and_is_not_reapplied()
@@ -85,7 +85,7 @@ public class SessionTests
         Assert.Equal(":5", await client.CallAsync("INCR", "{a}n"));
 
         Assert.StartsWith("-ERR a session id is", await client.CallAsync("CLUSTER", "SESSION", "abc", "1"));
-        Assert.StartsWith("-ERR a sequence is", await client.CallAsync("CLUSTER", "SESSION", session, "0"));
+        Assert.StartsWith("-ERR a sequence must be", await client.CallAsync("CLUSTER", "SESSION", session, "0"));
         Assert.StartsWith("-ERR CLUSTER SESSION takes", await client.CallAsync("CLUSTER", "SESSION", session));
     }
 

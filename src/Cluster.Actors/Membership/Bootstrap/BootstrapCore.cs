@@ -120,18 +120,21 @@ public sealed class BootstrapCore
             bool otherSet = agreed && seen[0] == _self.Id && !SameNodes(held, seen);
             if (otherSet) Abandon(held);
             else if (held.Proposer == _self.Id) Drive(held);
-            else Waiting = $"waiting for {NameOf(held, held.Proposer)}, which proposed the cluster that this node has confirmed; if that node is gone for good, clear the data folder of {_self.Name} and of the others that confirmed it";
+            else Waiting = $"waiting for {NameOf(held, held.Proposer)}, whose proposal for a new cluster this node has confirmed; "
+                + $"if that node is permanently lost, clear the data folders of {_self.Name} and of the other nodes that confirmed it";
             return;
         }
 
         var member = _contacts.Values.Select(contact => contact.Info).FirstOrDefault(info => info.ClusterId != Guid.Empty);
         if (member is not null) Waiting = $"waiting to be admitted to the cluster of {member.Node.Name} at {member.Node.Remote}";
-        else if (_expect == 0) Waiting = "waiting for a node of a cluster to join, at the configured seed nodes";
-        else if (_expect == 1 && !agreed) Waiting = $"waiting for {Names([seen[0]])} to found the cluster";
+        else if (_expect == 0) Waiting = "waiting for an existing cluster at the configured seed nodes";
+        else if (_expect == 1 && !agreed) Waiting = $"waiting for {Names([seen[0]])} to form the cluster";
         else if (!agreed) Waiting = $"waiting for {_expect} nodes with bootstrap-expect = {_expect} that see each other; seen: {Names(seen)}";
         else if (seen[0] != _self.Id) Waiting = $"waiting for the proposal of {Names([seen[0]])}";
-        else if (CommonLevel(seen) is not { } level) Waiting = $"the builds of {Names(seen)} have no feature level in common (`cluster version` prints them): start the same one on all";
-        else if (silentSeed is not null) Waiting = $"waiting for the seed node {silentSeed}; if it stays silent, a new cluster is founded";
+        else if (CommonLevel(seen) is not { } level) Waiting =
+            $"the builds of {Names(seen)} have no feature level in common (see `cluster version`): run the same build on all nodes";
+        else if (silentSeed is not null) Waiting =
+            $"waiting for the seed node {silentSeed}; if it stays unreachable, a new cluster is formed";
         else ProposeTo(seen, level);
     }
 
@@ -311,7 +314,8 @@ public sealed class BootstrapCore
         }
 
         if (missing.Count == 0) On(new ProposalRefused(dying.Id, _self.Id));
-        else Waiting = $"waiting for {string.Join(", ", missing)} to give up an earlier proposal; if such a node is gone for good, clear the data folders of the nodes that confirmed it";
+        else Waiting = $"waiting for {string.Join(", ", missing)} to abandon an earlier proposal; "
+            + "if such a node is permanently lost, clear the data folders of the nodes that confirmed it";
     }
 
     private void Save(BootstrapState state)

@@ -34,15 +34,18 @@ public sealed class BootstrapFile(IFileLayer files, string folder) : IBootstrapS
 
         if (bytes.Length < HeaderBytes) throw new StateFileException(_path, $"expected at least {HeaderBytes} bytes, found {bytes.Length}");
         var header = bytes.AsSpan(0, HeaderBytes);
-        if (BinaryPrimitives.ReadUInt32LittleEndian(header) != Magic) throw new StateFileException(_path, "it does not start with its magic number");
+        if (BinaryPrimitives.ReadUInt32LittleEndian(header) != Magic)
+            throw new StateFileException(_path, "it does not start with its magic number");
         ushort version = BinaryPrimitives.ReadUInt16LittleEndian(header[4..]);
         if (version == 0) throw new StateFileException(_path, "its format version is 0");
         int length = BinaryPrimitives.ReadInt32LittleEndian(header[12..]);
-        if (length != bytes.Length - HeaderBytes) throw new StateFileException(_path, $"expected {length} bytes behind the header, found {bytes.Length - HeaderBytes}");
+        if (length != bytes.Length - HeaderBytes)
+            throw new StateFileException(_path, $"expected {length} bytes after the header, found {bytes.Length - HeaderBytes}");
         if (BinaryPrimitives.ReadUInt16LittleEndian(header[6..]) != 0 || BinaryPrimitives.ReadUInt32LittleEndian(header[8..]) != Checksum(bytes))
             throw new StateFileException(_path, "its checksum is wrong");
         // Checked after the checksum, so that damage is not mistaken for a newer format.
-        if (version > BootstrapState.NewestFormat) throw new NewerBuildException(_path, $"expected format version 1 to {BootstrapState.NewestFormat}, found {version}");
+        if (version > BootstrapState.NewestFormat)
+            throw new NewerBuildException(_path, $"expected format version 1 to {BootstrapState.NewestFormat}, found {version}");
         try
         {
             return BootstrapState.Decode(bytes.AsMemory(HeaderBytes), version);

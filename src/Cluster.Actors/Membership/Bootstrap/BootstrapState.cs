@@ -36,7 +36,9 @@ public sealed record BootstrapState(
     public string? Refusal(string folder, Guid? ownCluster, FeatureRange levels)
     {
         if (SupersededBy is { } newer) return GivenUpText(Committed?.Lineage, newer, folder);
-        if (Recovering is not null) return $"an unsafe recovery of {folder} was interrupted: finish it with the same `cluster unsafe-recover` command before this node runs";
+        if (Recovering is not null)
+            return $"an unsafe recovery of {folder} was interrupted: finish it with the same `cluster unsafe-recover` command before "
+                + "this node runs";
         // The topology is durable before the cluster id (NodeStorage.BelongTo). Without it the shards' recovery generation is unknown.
         if (ownCluster is not null && Committed is null)
             return $"{folder} belongs to cluster {ownCluster}, but its {BootstrapFile.FileName} is missing: restore it, or move the folder away and start with an empty one, as a new node";
@@ -45,9 +47,10 @@ public sealed record BootstrapState(
 
     /// <summary>One line for a node that an unsafe recovery has given up.</summary>
     public static string GivenUpText(ClusterLineage? own, ClusterLineage newer, string folder) =>
-        $"this node was given up by an unsafe recovery: cluster {newer.ClusterId} goes on in recovery generation {newer.Generation}, and the data here is of generation {own?.Generation ?? 0}; "
-        + "if this node was to go on as well, do its part first: the same `cluster unsafe-recover` command as on the others, with the same files; if not, "
-        + $"move {folder} away and start with an empty folder, as a new node (what the old one holds can be looked at with `cluster verify` and `cluster wal dump`)";
+        $"this node was given up by an unsafe recovery: cluster {newer.ClusterId} is in recovery generation {newer.Generation}, but this "
+        + $"node's data is from generation {own?.Generation ?? 0}. If this node is a survivor, first run the same `cluster unsafe-recover` "
+        + $"command as on the others, with the same files. Otherwise move {folder} away and start with an empty folder, as a new node. "
+        + "`cluster verify` and `cluster wal dump` can inspect the old folder";
 
     public byte[] Encode()
     {

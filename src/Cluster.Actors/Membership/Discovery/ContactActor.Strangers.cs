@@ -18,7 +18,8 @@ public sealed partial class ContactActor
     private void OnSameIdentity(ContactInfo info)
     {
         if (info.ProcessId == _settings.ProcessId || !IsElder(info)) return;
-        Refuse($"node {info.Node.Id} already runs at {info.Node.Remote} (name {info.Node.Name}): this data folder is a copy of its folder; a new node starts with an empty one");
+        Refuse($"node {info.Node.Id} already runs at {info.Node.Remote} (name {info.Node.Name}): this data folder is a copy of its folder. "
+            + "A new node must start with an empty folder");
     }
 
     /// <summary>Handles a node of another lineage. Only its existence is acted on.</summary>
@@ -38,10 +39,14 @@ public sealed partial class ContactActor
                 Refuse(BootstrapState.GivenUpText(own, theirs, _settings.DataFolder));
                 break;
             case Kinship.GivenUp:
-                Quarrel($"{other} is refused: it was given up by an unsafe recovery (its data is of generation {theirs.Generation}, this cluster's of {own.Generation}); move its data folder away and start it with an empty one, as a new node");
+                Quarrel($"{other} is rejected: it was given up by an unsafe recovery (its data is from generation {theirs.Generation}, "
+                    + $"this cluster is in generation {own.Generation}). "
+                    + "Move its data folder away and start it with an empty one, as a new node");
                 break;
             default:
-                Quarrel($"{other} is refused: unsafe recoveries were made on both sides, and each gave up the other; decide whose data counts, move the other data folder away and start that node with an empty one, as a new node");
+                Quarrel($"{other} is rejected: both sides ran an unsafe recovery, and each gave up the other. "
+                    + "Choose which side's data to keep, then move the other side's data folders away and start those nodes empty, "
+                    + "as new nodes");
                 break;
         }
     }
@@ -60,12 +65,12 @@ public sealed partial class ContactActor
         var other = Sender.Path.Address;
         string cause = problem switch
         {
-            SecretProblem.TheyDiffer => "its shared secret is another one than this node's",
-            SecretProblem.SenderHasNone when ownIsSender => "it wants a shared secret, and this node has none",
+            SecretProblem.TheyDiffer => "its shared secret differs from this node's",
+            SecretProblem.SenderHasNone when ownIsSender => "it requires a shared secret, and this node has none",
             SecretProblem.ReceiverHasNone when !ownIsSender => "it has a shared secret, and this node has none",
             _ => "it has no shared secret, and this node has one",
         };
-        Quarrel($"nothing is exchanged with {other}: {cause}; set the same cluster.secret on both", key: $"secret {other}");
+        Quarrel($"cannot communicate with {other}: {cause}; set the same cluster.secret on both", key: $"secret {other}");
     }
 
     /// <param name="key">Identifies the conflict if its text can vary.</param>

@@ -153,7 +153,8 @@ public sealed partial class ContactActor : ReceiveActor, IWithTimers
 
         if (info.Node.Name == _settings.Self.Name && IsElder(info) && Topology?.Find(info.Node.Id) is null)
         {
-            Refuse($"the name {info.Node.Name} belongs to the living node {info.Node.Id} at {info.Node.Remote}: give this node another cluster.node-name");
+            Refuse($"the name {info.Node.Name} is in use by the running node {info.Node.Id} at {info.Node.Remote}: "
+                + "give this node another cluster.node-name");
             return;
         }
 
@@ -291,7 +292,8 @@ public sealed partial class ContactActor : ReceiveActor, IWithTimers
         if (_phase != Phase.Settled || message.ClusterId != Topology!.ClusterId) return;
         if (Topology.HasLeft(message.Node.Id))
         {
-            Sender.Tell(new AnnounceRefused($"node {message.Node.Id} has left the cluster for good, and its id is not used again: move its data folder away and start with an empty one, as a new node"), Self);
+            Sender.Tell(new AnnounceRefused($"node {message.Node.Id} was permanently removed from the cluster, and its id cannot be "
+                + "reused: move its data folder away and start with an empty one, as a new node"), Self);
             return;
         }
 
@@ -326,7 +328,8 @@ public sealed partial class ContactActor : ReceiveActor, IWithTimers
                 : _contacts.TryGetValue(holder.Id, out var contact) && now - contact.At <= NameHeldMicros
                     && contact.Info.Node.Name == holder.Name;
             if (!holds) continue;
-            Sender.Tell(new AnnounceRefused($"the name {holder.Name} belongs to the living node {holder.Id} at {holder.Remote}: give this node another cluster.node-name"), Self);
+            Sender.Tell(new AnnounceRefused($"the name {holder.Name} is in use by the running node {holder.Id} at {holder.Remote}: "
+                + "give this node another cluster.node-name"), Self);
             return;
         }
 
@@ -336,7 +339,7 @@ public sealed partial class ContactActor : ReceiveActor, IWithTimers
     private void OnAnnounceRefused(AnnounceRefused message)
     {
         if (Topology?.Find(_settings.Self.Id) is null) Refuse(message.Text);
-        else _log.Error("the cluster does not take the announcement of this node: {0}", message.Text);
+        else _log.Error("the cluster rejected this node's announcement: {0}", message.Text);
     }
 
     // Akka membership
@@ -369,7 +372,7 @@ public sealed partial class ContactActor : ReceiveActor, IWithTimers
                 break;
             case JoinStep.Rebuild:
                 End();
-                _node.Host.RebuildNeeded("the others are in an Akka cluster that does not know this node");
+                _node.Host.RebuildNeeded("the other nodes are in an Akka cluster that does not include this node");
                 break;
             case JoinStep.Wait:
                 break;

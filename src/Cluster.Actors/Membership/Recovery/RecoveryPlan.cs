@@ -54,7 +54,8 @@ public sealed record RecoveryPlan(TopologyContent Content, ImmutableArray<ShardO
         }
 
         if (outcomes.All(outcome => outcome.Fate == ShardFate.KeepsQuorum))
-            throw new RecoveryRefusedException("a majority of the replicas of every shard is here: nothing has to be given up. Start these nodes; what the others held is made anew by itself");
+            throw new RecoveryRefusedException("the survivors have a majority of every shard's replicas: nothing has to be given up. "
+                + "Start these nodes; the lost replicas are re-created automatically");
 
         var lineage = topology.Lineage.Recovered(SurvivorReport.RecoveryOf(reports));
         var remaining = placements.MoveToImmutable();
@@ -108,7 +109,8 @@ public sealed record RecoveryPlan(TopologyContent Content, ImmutableArray<ShardO
         foreach (var report in reports)
         {
             if (report.Topology.Lineage != newest.Lineage)
-                throw new RecoveryRefusedException($"the reports are of different clusters or recovery generations ({newest.Lineage}; {report.Topology.Lineage}): take those of the newest generation, and give up the other nodes");
+                throw new RecoveryRefusedException($"the reports are from different clusters or recovery generations ({newest.Lineage}; "
+                    + $"{report.Topology.Lineage}): use those of the newest generation, and give up the other nodes");
             if (report.Topology.IsNewerThan(newest)) newest = report.Topology;
         }
 
@@ -120,7 +122,8 @@ public sealed record RecoveryPlan(TopologyContent Content, ImmutableArray<ShardO
         foreach (var node in topology.Nodes)
             if (node.Name == name || (Guid.TryParse(name, out var id) && id == node.Id)) return node;
         // An operator who missed the output and repeats the command must learn that it succeeded.
-        string done = topology.RecoveryGeneration == 0 ? "" : $". An unsafe recovery has ended here (generation {topology.RecoveryGeneration}): if it gave up {name}, nothing is left to do but to start the node";
+        string done = topology.RecoveryGeneration == 0 ? "" : ". An unsafe recovery has already completed here (generation "
+            + $"{topology.RecoveryGeneration}): if it gave up {name}, just start the node";
         throw new RecoveryRefusedException($"there is no node {name}; the cluster's nodes are {string.Join(", ", topology.Nodes.Select(node => node.Name))}{done}");
     }
 
@@ -130,18 +133,23 @@ public sealed record RecoveryPlan(TopologyContent Content, ImmutableArray<ShardO
         for (int i = 0; i < reports.Count; i++)
         {
             if (topology.Find(reports[i].Node) is null)
-                throw new RecoveryRefusedException($"node {reports[i].Node} is no member of the cluster any more: its data counts for nothing; leave it out");
+                throw new RecoveryRefusedException(
+                    $"node {reports[i].Node} is no longer a member of the cluster, so its data cannot be used; omit its report");
             for (int j = 0; j < i; j++)
-                if (reports[i].Node == reports[j].Node) throw new RecoveryRefusedException($"there are two different reports of {topology.Find(reports[i].Node)!.Name}: its node has run in between; make its report anew, and use the same files on every survivor");
+                if (reports[i].Node == reports[j].Node)
+                    throw new RecoveryRefusedException($"there are two different reports of {topology.Find(reports[i].Node)!.Name}, "
+                        + "because the node ran in between; create its report again, and use the same files on every survivor");
         }
 
         foreach (var node in topology.Nodes)
         {
             bool survives = reports.Any(report => report.Node == node.Id);
             bool lost = givenUp.Contains(node);
-            if (survives && lost) throw new RecoveryRefusedException($"{node.Name} cannot be given up: it is one of those that go on");
+            if (survives && lost) throw new RecoveryRefusedException($"{node.Name} cannot be given up: it is one of the survivors");
             if (!survives && !lost)
-                throw new RecoveryRefusedException($"nobody has said what becomes of {node.Name}: give it up (--give-up {node.Name}), or, if its data is still there, stop it and add its report (`cluster unsafe-recover --data DIR --report FILE` there, --with FILE on every survivor)");
+                throw new RecoveryRefusedException($"{node.Name} is neither a survivor nor given up: "
+                    + $"give it up (--give-up {node.Name}), or, if its data still exists, stop it and add its report (`cluster "
+                    + "unsafe-recover --data DIR --report FILE` there, --with FILE on every survivor)");
         }
     }
 }

@@ -48,7 +48,7 @@ public sealed class SharedSecrets
         if (secrets is ["#", ..]) secrets = []; // only a comment
         else if (secrets.Length > 1 && !text.Contains('\n') && secrets.All(word => word.Length < LengthMin)) secrets = [text];
         if (secrets.Any(secret => secret.Length < LengthMin))
-            throw new FormatException($"a secret has at least {LengthMin} characters, as `openssl rand -hex 32` makes it");
+            throw new FormatException($"a secret needs at least {LengthMin} characters; `openssl rand -hex 32` generates one");
         _keys = [.. secrets.Select(Encoding.UTF8.GetBytes)];
     }
 

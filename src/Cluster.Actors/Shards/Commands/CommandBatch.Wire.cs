@@ -100,13 +100,15 @@ public sealed partial class CommandBatch
     internal void TakeHead(ReadOnlySpan<byte> from)
     {
         MissingArguments = ReadHead(from, isWhole: false);
-        if (!HasStamp || MissingArguments == 0) throw new CommandFormatException("a batch without arguments has none that went ahead");
+        if (!HasStamp || MissingArguments == 0)
+            throw new CommandFormatException("a batch whose arguments were sent ahead needs a stamp and an argument length");
     }
 
     /// <summary>Takes ownership of the arguments. Throws <see cref="CommandFormatException"/> if their length is wrong.</summary>
     internal void TakeArguments(ReadOnlyMemory<byte> bytes)
     {
-        if (bytes.Length != MissingArguments) throw new CommandFormatException($"{bytes.Length} bytes of arguments went ahead of a batch that has {MissingArguments}");
+        if (bytes.Length != MissingArguments)
+            throw new CommandFormatException($"{bytes.Length} bytes of arguments went ahead of a batch that has {MissingArguments}");
         _arguments.AppendOrTake(bytes);
         MissingArguments = 0;
         CheckPairs();
@@ -126,7 +128,8 @@ public sealed partial class CommandBatch
         MayBeAppended = (flags & MayBeAppendedFlag) != 0;
         IsExplicit = (flags & ExplicitFlag) != 0;
         if (flags > 15 || (!HasStamp && flags > ReadOnlyFlag)) throw new CommandFormatException($"a batch has unknown flags {flags}");
-        if (count < 0 || (long)count * CommandBytes > from.Length) throw new CommandFormatException($"a batch of {count} commands does not fit into {from.Length} bytes");
+        if (count < 0 || (long)count * CommandBytes > from.Length)
+            throw new CommandFormatException($"a batch of {count} commands does not fit into {from.Length} bytes");
         var arguments = from[(count * CommandBytes)..];
         if (count > 0) Allowance = new ReplyAllowance(BinaryPrimitives.ReadUInt16LittleEndian(from[2..]));
         long offset = 0;
@@ -136,8 +139,10 @@ public sealed partial class CommandBatch
             int key = BinaryPrimitives.ReadInt32LittleEndian(from[4..]);
             int value = BinaryPrimitives.ReadInt32LittleEndian(from[8..]);
             if (!CommandKinds.IsKnown(kind)) throw new CommandFormatException($"unknown command kind {(byte)kind}");
-            if (key < 0 || value < 0 || offset + key + value > (isWhole ? arguments.Length : int.MaxValue)) throw new CommandFormatException("a command's arguments are longer than the batch");
-            if (value < CommandKinds.FixedBytes(kind, (CommandFlags)from[1])) throw new CommandFormatException($"a command of kind {(byte)kind} lacks its arguments");
+            if (key < 0 || value < 0 || offset + key + value > (isWhole ? arguments.Length : int.MaxValue))
+                throw new CommandFormatException("a command's arguments are longer than the batch");
+            if (value < CommandKinds.FixedBytes(kind, (CommandFlags)from[1]))
+                throw new CommandFormatException($"a command of kind {(byte)kind} lacks its arguments");
             ref var command = ref NewCommand(kind, (CommandFlags)from[1]);
             command.KeyOffset = (int)offset;
             command.KeyLength = key;
@@ -145,7 +150,7 @@ public sealed partial class CommandBatch
             offset += key + value;
             from = from[CommandBytes..];
         }
-        if (arguments.Length != (isWhole ? offset : 0)) throw new CommandFormatException("a batch has bytes behind its last argument");
+        if (arguments.Length != (isWhole ? offset : 0)) throw new CommandFormatException("a batch has bytes after its last argument");
         return (int)offset;
     }
 
@@ -238,7 +243,8 @@ public sealed partial class CommandBatch
         if (from.Length < RepliesHeaderBytes) throw new CommandFormatException("replies are shorter than their header");
         int count = BinaryPrimitives.ReadInt32LittleEndian(from);
         from = from[RepliesHeaderBytes..];
-        if (count != Count || (long)count * ReplyHeaderBytes > from.Length) throw new CommandFormatException($"{count} replies came for {Count} commands");
+        if (count != Count || (long)count * ReplyHeaderBytes > from.Length)
+            throw new CommandFormatException($"{count} replies came for {Count} commands");
         var bytes = from[(count * ReplyHeaderBytes)..];
         long total = 0;
         byte lastKind = (byte)(Allowance.IsPresent ? ReplyKind.Deferred : ReplyKind.Array);
@@ -247,9 +253,10 @@ public sealed partial class CommandBatch
             var header = from.Slice(i * ReplyHeaderBytes, ReplyHeaderBytes);
             int length = BinaryPrimitives.ReadInt32LittleEndian(header[4..]);
             total += length;
-            if (header[0] == 0 || header[0] > lastKind || length < 0 || total > bytes.Length) throw new CommandFormatException("a reply does not have the documented shape");
+            if (header[0] == 0 || header[0] > lastKind || length < 0 || total > bytes.Length)
+                throw new CommandFormatException("a reply does not have the documented shape");
         }
-        if (total != bytes.Length) throw new CommandFormatException("replies have bytes behind the last one");
+        if (total != bytes.Length) throw new CommandFormatException("replies have bytes after the last one");
         ResetReplies();
         int offset = 0;
         for (int i = 0; i < count; i++)

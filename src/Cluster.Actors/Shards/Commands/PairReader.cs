@@ -20,10 +20,11 @@ public ref struct PairReader(ReadOnlySpan<byte> pairs)
     public bool Next()
     {
         if (_rest.IsEmpty) return false;
-        if (_rest.Length < HeaderBytes) throw new CommandFormatException("a pair is cut short");
+        if (_rest.Length < HeaderBytes) throw new CommandFormatException("a pair is truncated");
         int key = BinaryPrimitives.ReadInt32LittleEndian(_rest);
         int value = BinaryPrimitives.ReadInt32LittleEndian(_rest[4..]);
-        if (key < 0 || value < 0 || (long)key + value > _rest.Length - HeaderBytes) throw new CommandFormatException("a pair is longer than its list");
+        if (key < 0 || value < 0 || (long)key + value > _rest.Length - HeaderBytes)
+            throw new CommandFormatException("a pair is longer than its list");
         Key = _rest.Slice(HeaderBytes, key);
         Value = _rest.Slice(HeaderBytes + key, value);
         _rest = _rest[(HeaderBytes + key + value)..];

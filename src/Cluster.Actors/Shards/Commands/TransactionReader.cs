@@ -37,7 +37,7 @@ public ref struct TransactionReader
     /// <summary>Throws <see cref="CommandFormatException"/> if it does not have the documented shape.</summary>
     public TransactionReader(ReadOnlySpan<byte> value)
     {
-        if (value.Length < HeaderBytes) throw new CommandFormatException("a transaction is cut short");
+        if (value.Length < HeaderBytes) throw new CommandFormatException("a transaction is truncated");
         _watches = BinaryPrimitives.ReadInt32LittleEndian(value);
         if (_watches < 0) throw new CommandFormatException("a transaction has a negative number of watches");
         _rest = value[HeaderBytes..];
@@ -52,7 +52,7 @@ public ref struct TransactionReader
     {
         if (_watches == 0) return false;
         _watches--;
-        if (_rest.Length < WatchBytes) throw new CommandFormatException("a watch is cut short");
+        if (_rest.Length < WatchBytes) throw new CommandFormatException("a watch is truncated");
         int key = BinaryPrimitives.ReadInt32LittleEndian(_rest);
         if (key < 0 || key > _rest.Length - WatchBytes) throw new CommandFormatException("a watch is longer than its transaction");
         Token = WatchToken.Read(_rest[4..]);

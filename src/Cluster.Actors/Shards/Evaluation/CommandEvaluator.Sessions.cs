@@ -176,7 +176,7 @@ internal sealed partial class CommandEvaluator
     private static void SetApplied(CommandBatch batch, Lsn lsn)
     {
         Span<byte> text = stackalloc byte[192];
-        Utf8.TryWrite(text, CultureInfo.InvariantCulture, $"APPLIED this sequence was applied before, shard={batch.Shard} lsn={lsn.Value}; its reply was too long to be kept, or it was another command", out int length);
+        Utf8.TryWrite(text, CultureInfo.InvariantCulture, $"APPLIED this sequence was applied before, shard={batch.Shard} lsn={lsn.Value}; its reply was too long to be kept, or it was a different command", out int length);
         batch.ClearReplies();
         SetDefinite(batch, 0, text[..length]);
     }

@@ -58,7 +58,9 @@ public sealed class ChangeFeed(NodeContext node, SlotClient slots)
             using var records = await ReadPieceAsync(shard, new ReadRecords(after, PieceBytes, wait), cancellation).ConfigureAwait(false);
             if (records.Verdict == ReadVerdict.Unavailable) throw Unavailable(shard);
             if (records.Verdict == ReadVerdict.Released)
-                throw new ChangeFeedException(string.Create(CultureInfo.InvariantCulture, $"the log of shard {shard} begins with LSN {records.First.Value}, behind what was asked for: see `cluster slot list`, and begin from a snapshot"), mayPass: false);
+                throw new ChangeFeedException(string.Create(CultureInfo.InvariantCulture,
+                    $"the log of shard {shard} begins with LSN {records.First.Value}, after the requested position: "
+                    + $"see `cluster slot list`, and start again from a snapshot"), mayPass: false);
             after = records.Last;
             try
             {
@@ -111,7 +113,8 @@ public sealed class ChangeFeed(NodeContext node, SlotClient slots)
     private async Task<Lsn> PlaceOf(int shard, string name, CancellationToken cancellation)
     {
         var reply = await slots.Ask(shard, name, SlotCommand.Advance(0, now: false)).WaitAsync(cancellation).ConfigureAwait(false);
-        if (reply.Error is { } error) throw new ChangeFeedException(error, mayPass: !error.StartsWith("NOSLOT", StringComparison.Ordinal) && !error.StartsWith("SLOTLOST", StringComparison.Ordinal));
+        if (reply.Error is { } error)
+            throw new ChangeFeedException(error, mayPass: !error.StartsWith("NOSLOT", StringComparison.Ordinal) && !error.StartsWith("SLOTLOST", StringComparison.Ordinal));
         return new Lsn(reply.Restart - 1);
     }
 
@@ -129,5 +132,6 @@ public sealed class ChangeFeed(NodeContext node, SlotClient slots)
     }
 
     private static ChangeFeedException Unavailable(int shard) =>
-        new(string.Create(CultureInfo.InvariantCulture, $"this node has no running replica of shard {shard}: go on at another node, or here in a moment"), mayPass: true);
+        new(string.Create(CultureInfo.InvariantCulture,
+            $"this node has no running replica of shard {shard}: continue on another node, or retry shortly"), mayPass: true);
 }

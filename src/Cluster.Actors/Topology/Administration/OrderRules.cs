@@ -17,18 +17,22 @@ internal static class OrderRules
     public static (string Error, TopologyContent? Changed) Apply(TopologyContent content, ClusterOrder order, Func<Guid, bool> isHere, ShardMembersMap members)
     {
         if (order.Verb == ClusterVerb.Rebalance) return ("", content.WithPinned([]));
-        if (order.Verb == ClusterVerb.Replicas) return order.Argument is >= 1 and <= ReplicasMax ? ("", content.WithReplicas(order.Argument)) : ($"ERR expected 1 to {ReplicasMax} replicas, got {order.Argument}", null);
-        if (content.Find(order.Node) is not { } node) return order.Verb == ClusterVerb.Forget && content.HasLeft(order.Node) ? ("", null) : ("ERR that node is not in the cluster: CLUSTER NODES lists those that are", null);
+        if (order.Verb == ClusterVerb.Replicas)
+            return order.Argument is >= 1 and <= ReplicasMax ? ("", content.WithReplicas(order.Argument)) : (
+                $"ERR expected 1 to {ReplicasMax} replicas, got {order.Argument}", null);
+        if (content.Find(order.Node) is not { } node)
+            return order.Verb == ClusterVerb.Forget && content.HasLeft(order.Node) ? ("", null) : (
+                "ERR that node is not in the cluster: CLUSTER NODES lists the members", null);
         return order.Verb switch
         {
             ClusterVerb.Drain => Drain(content, node),
             ClusterVerb.EndDrain => ("", content.WithMark(content.MarkOf(node.Id) with { Duty = NodeDuty.Serving })),
-            ClusterVerb.Replace when isHere(node.Id) => ($"ERR {node.Name} is here and serves: CLUSTER DRAIN {node.Name} empties it", null),
+            ClusterVerb.Replace when isHere(node.Id) => ($"ERR {node.Name} is reachable: use CLUSTER DRAIN {node.Name} to empty it", null),
             ClusterVerb.Replace => ("", content.WithMark(content.MarkOf(node.Id) with { Duty = NodeDuty.GivenUp })),
             ClusterVerb.Forget => Forget(content, node, isHere, members),
             ClusterVerb.AddVoter => Place(content, order.Argument, node, adds: true),
             ClusterVerb.RemoveVoter => Place(content, order.Argument, node, adds: false),
-            _ => ("ERR this node does not know that order: run the same version on all nodes", null),
+            _ => ("ERR this node does not support that operation: run the same version on all nodes", null),
         };
     }
 
@@ -45,7 +49,7 @@ internal static class OrderRules
     {
         foreach (var other in content.Nodes)
             if (other.Id != node.Id && content.MarkOf(other.Id) is { Duty: NodeDuty.Serving, AwaySince: 0 }) return ("", content.WithMark(content.MarkOf(node.Id) with { Duty = NodeDuty.Draining }));
-        return ($"ERR {node.Name} is the only node that serves, so nobody could take its shards: start another node first", null);
+        return ($"ERR {node.Name} is the only node that serves, so its shards cannot move: start another node first", null);
     }
 
     private static (string, TopologyContent?) Forget(TopologyContent content, NodeEntry node, Func<Guid, bool> isHere, ShardMembersMap members)
@@ -65,17 +69,20 @@ internal static class OrderRules
         }
 
         return content.MarkOf(node.Id).Duty == NodeDuty.Draining
-            ? ($"TRYAGAIN {node.Name} still has {left} replicas: CLUSTER PLACEMENT shows how its drain gets on", null)
+            ? ($"TRYAGAIN {node.Name} still has {left} replicas: CLUSTER PLACEMENT shows the drain's progress", null)
             : ($"ERR {node.Name} has {left} replicas: CLUSTER DRAIN {node.Name} first", null);
     }
 
     private static (string, TopologyContent?) Place(TopologyContent content, int shard, NodeEntry node, bool adds)
     {
-        if (shard < 0 || shard >= content.ShardCount) return ($"ERR expected a shard from 0 to {content.ShardCount - 1}, got {shard}", null);
+        if (shard < 0 || shard >= content.ShardCount)
+            return ($"ERR expected a shard from 0 to {content.ShardCount - 1}, got {shard}", null);
         var placement = content.Placements[shard];
         if (placement.Contains(node.Id) == adds) return ("", null);
-        if (adds && content.MarkOf(node.Id).Duty != NodeDuty.Serving) return ($"ERR {node.Name} is being emptied: CLUSTER DRAIN {node.Name} CANCEL first", null);
-        if (!adds && placement.Length == 1) return ($"ERR shard {shard} keeps at least one replica: CLUSTER ADDVOTER {shard} with another node first", null);
+        if (adds && content.MarkOf(node.Id).Duty != NodeDuty.Serving)
+            return ($"ERR {node.Name} is being drained: run CLUSTER DRAIN {node.Name} CANCEL first", null);
+        if (!adds && placement.Length == 1)
+            return ($"ERR shard {shard} needs at least one replica: run CLUSTER ADDVOTER {shard} with another node first", null);
         var moved = content.WithMoves([new PlacementMove(shard, adds ? placement.Add(node.Id) : placement.Remove(node.Id), adds ? MoveReason.Grow : MoveReason.Shrink)])!;
         return ("", moved.IsPinned(shard) ? moved : moved.WithPinned(moved.Life!.Pinned.Add(shard)));
     }

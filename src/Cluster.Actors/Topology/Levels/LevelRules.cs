@@ -25,7 +25,9 @@ internal static class LevelRules
         foreach (var node in content.Nodes)
         {
             if (levelsOf(node.Id) is not { } levels)
-                return ($"ERR {node.Name} is away, so nobody knows at which level it will run: start it, or, if it is gone for good, CLUSTER REPLACE {node.Name}, and CLUSTER FORGET {node.Name} once it is empty", null);
+                return ($"ERR {node.Name} is unreachable, so its supported levels are unknown: start it. "
+                    + $"If it is permanently lost, run CLUSTER REPLACE {node.Name}, then CLUSTER FORGET {node.Name} "
+                    + "once it is empty", null);
             newest = Math.Max(newest, levels.Range.Highest);
             if (levels.Range.Highest >= possible) continue;
             possible = levels.Range.Highest;
@@ -34,7 +36,8 @@ internal static class LevelRules
 
         if (possible > content.Level) return ("", content with { Epoch = content.Epoch + 1, RequiredLevel = possible });
         return newest > content.Level
-            ? ($"ERR {lowest.Name} runs an older build, at level {possible} at most: restart it with the new one first; CLUSTER LEVEL shows what each node can", null)
+            ? ($"ERR {lowest.Name} runs an older build that supports level {possible} at most: upgrade it first; "
+                + "CLUSTER LEVEL shows each node's levels", null)
             : ("", null);
     }
 
@@ -54,6 +57,7 @@ internal static class LevelRules
     public static string WaitingText(TopologyContent content, Func<Guid, NodeLevels?> levelsOf)
     {
         var missing = content.Nodes.Where(node => !HasStored(content, levelsOf(node.Id))).Select(node => node.Name);
-        return $"{UnderWay}{content.RequiredLevel}, which goes on by itself once {string.Join(", ", missing)} has taken note: start what is down; CLUSTER LEVEL shows the nodes";
+        return $"{UnderWay}{content.RequiredLevel}; waiting for {string.Join(", ", missing)} to store it. "
+            + "Start any node that is down, and the raise completes automatically; CLUSTER LEVEL shows the nodes";
     }
 }

@@ -27,7 +27,8 @@ internal static class ClientConnection
         int colon = place.LastIndexOf(':');
         if (colon <= 0 || place.Contains('/')
             || !int.TryParse(place.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out int port))
-            throw new NodeRefusedException($"{option}: expected HOST:PORT of any node, as its ready line says after resp=, or tls://HOST:PORT, got '{address}'");
+            throw new NodeRefusedException(
+                $"{option}: expected HOST:PORT or tls://HOST:PORT (see resp= in a node's ready line), got '{address}'");
         string host = place[..colon].Trim('[', ']');
         var client = new TcpClient { NoDelay = true, ReceiveTimeout = (int)patience.TotalMilliseconds, SendTimeout = (int)patience.TotalMilliseconds };
         Stream? stream = null;
@@ -43,8 +44,12 @@ internal static class ClientConnection
         {
             if (stream is not null) await stream.DisposeAsync().ConfigureAwait(false);
             client.Dispose();
-            if (e is AuthenticationException) throw new NodeRefusedException($"the certificate of {address} is of no authority that this system trusts: the environment variable SSL_CERT_FILE has to name the file of its authority ({e.Message})");
-            if (e is SocketException or IOException) throw new NodeRefusedException($"no node answers at {address} ({e.Message}): name one that runs with {option} HOST:PORT");
+            if (e is AuthenticationException)
+                throw new NodeRefusedException($"the certificate of {address} is not trusted: "
+                    + $"set the environment variable SSL_CERT_FILE to its CA certificate ({e.Message})");
+            if (e is SocketException or IOException)
+                throw new NodeRefusedException(
+                    $"no node answers at {address} ({e.Message}): specify a running node with {option} HOST:PORT");
             throw;
         }
     }
@@ -69,6 +74,7 @@ internal static class ClientConnection
         if (answer.StartsWith("WRONGPASS", StringComparison.Ordinal) && password?.Trim() is { } trimmed && trimmed != password)
             await IntroduceAsync(stream, trimmed, cancellation).ConfigureAwait(false);
         else if (answer.StartsWith("NOAUTH", StringComparison.Ordinal) || answer.StartsWith("WRONGPASS", StringComparison.Ordinal))
-            throw new NodeRefusedException($"{answer} The environment variable {PasswordVariable} has to hold the password (cluster.resp.password)");
+            throw new NodeRefusedException(
+                $"{answer} Set the environment variable {PasswordVariable} to the client password (cluster.resp.password)");
     }
 }

@@ -16,17 +16,20 @@ internal static class ClusterVerbs
     public static IEnumerable<Command> Create()
     {
         yield return CreateDrain();
-        yield return OfNode("replace", "Makes the replicas of a node that is away anew on others, without waiting for cluster.replace-after.");
-        yield return OfNode("forget", "Lets an empty node leave for good; its data folder cannot be used again.");
-        yield return Simple("rebalance", "Lets the planner place the shards that were placed by hand.", "CLUSTER", "REBALANCE");
-        yield return Simple("placement", "Prints what each node has, and what is on its way.", "CLUSTER", "PLACEMENT");
+        yield return OfNode("replace",
+            "Re-creates an unreachable node's replicas on other nodes, without waiting for cluster.replace-after.");
+        yield return OfNode("forget", "Permanently removes an empty node from the cluster. Its data folder cannot be used again.");
+        yield return Simple("rebalance", "Returns manually placed shards to automatic placement.", "CLUSTER", "REBALANCE");
+        yield return Simple("placement", "Shows each node's replicas and the moves in progress.", "CLUSTER", "PLACEMENT");
         yield return CreateLevel();
     }
 
     private static Command CreateLevel()
     {
-        var command = Simple("level", "Prints at which feature levels each node can run, and the cluster's.", "CLUSTER", "LEVEL");
-        command.Add(Simple("raise", "Raises the cluster to the highest level that all nodes can run at, for good: older builds are refused from then on.", "CLUSTER", "LEVEL", "RAISE"));
+        var command = Simple("level", "Shows the cluster's feature level and the levels that each node supports.", "CLUSTER", "LEVEL");
+        command.Add(Simple("raise", "Raises the feature level to the highest that all nodes support. This cannot be undone: "
+            + "older builds are then rejected.",
+            "CLUSTER", "LEVEL", "RAISE"));
         return command;
     }
 
@@ -34,8 +37,9 @@ internal static class ClusterVerbs
     {
         var node = Node();
         var at = At();
-        var cancel = new Option<bool>("--cancel") { Description = "The node serves again; what has left it comes back as the balance wants it." };
-        var command = new Command("drain", "Empties a node: leaders first, then replicas; clients notice nothing.") { node, at, cancel };
+        var cancel = new Option<bool>("--cancel") { Description = "Cancels the drain. Rebalancing then moves replicas back to the node." };
+        var command = new Command("drain",
+            "Moves all leaders, then all replicas, off a node without interrupting clients.") { node, at, cancel };
         command.SetAction(async (parsed, cancellation) =>
         {
             await using var client = await NodeClient.ConnectAsync(parsed.GetValue(at)!, cancellation).ConfigureAwait(false);
@@ -63,7 +67,8 @@ internal static class ClusterVerbs
                 {
                     if (since == 0 || TimeProvider.System.GetElapsedTime(since) < Still) continue;
                     since = 0;
-                    output.WriteLine("nothing has left it for half a minute: a large copy is under way, or it waits for a node; `cluster placement` shows who is silent and how many shards have no leader");
+                    output.WriteLine("no progress for 30 s: a large replica is being copied, or a node is down. "
+                        + "`cluster placement` shows unreachable nodes and the number of shards without a leader");
                     continue;
                 }
 
@@ -76,14 +81,14 @@ internal static class ClusterVerbs
                 }
 
                 if (!line.Contains(" replicas=0 ", StringComparison.Ordinal)) continue;
-                output.WriteLine($"{name} is empty: stop it, or let it leave for good with `cluster forget {name}`");
+                output.WriteLine($"{name} is empty: stop it, or remove it permanently with `cluster forget {name}`");
                 return ExitCode.Ok;
             }
             while (await timer.WaitForNextTickAsync(cancellation).ConfigureAwait(false));
         }
         catch (OperationCanceledException)
         {
-            output.WriteLine($"the drain goes on: `cluster placement` shows it, `cluster drain {name} --cancel` ends it");
+            output.WriteLine($"the drain continues: watch it with `cluster placement`, or cancel it with `cluster drain {name} --cancel`");
         }
 
         return ExitCode.Interrupted;
@@ -117,7 +122,8 @@ internal static class ClusterVerbs
 
     private static Option<string> At() => new("--at")
     {
-        Description = $"Any node that runs, by its address for clients; tls:// before it if they speak TLS. Their password is taken from {ClientConnection.PasswordVariable}.",
+        Description = "Client address of any running node; prefix it with tls:// for TLS. "
+            + $"The password is read from {ClientConnection.PasswordVariable}.",
         HelpName = "HOST:PORT",
         DefaultValueFactory = _ => "127.0.0.1:7379",
     };

@@ -32,7 +32,8 @@ internal sealed class NodeClient : IAsyncDisposable
         if (first.StartsWith('-')) throw new NodeRefusedException(first[1..]);
         if (first.StartsWith('+')) return first[1..];
         // Administrative replies are lines of text, ASCII except for names. The terminator is a line of its own.
-        if (!first.StartsWith('$') || !int.TryParse(first.AsSpan(1), NumberStyles.None, CultureInfo.InvariantCulture, out int bytes)) throw new NodeRefusedException($"expected a text, got '{first}'");
+        if (!first.StartsWith('$') || !int.TryParse(first.AsSpan(1), NumberStyles.None, CultureInfo.InvariantCulture, out int bytes))
+            throw new NodeRefusedException($"expected a string reply, got '{first}'");
         var text = new StringBuilder();
         for (int read = 0; read < bytes;)
         {
@@ -52,5 +53,6 @@ internal sealed class NodeClient : IAsyncDisposable
     }
 
     private async Task<string> LineAsync(CancellationToken cancellation) =>
-        await _reader.ReadLineAsync(cancellation).ConfigureAwait(false) ?? throw new NodeRefusedException("the node has closed the connection: if it uses TLS, say --at tls://HOST:PORT; if it is stopping, name another one");
+        await _reader.ReadLineAsync(cancellation).ConfigureAwait(false) ?? throw new NodeRefusedException(
+            "the node closed the connection: if it uses TLS, use --at tls://HOST:PORT; if it is stopping, try another node");
 }

@@ -14,7 +14,7 @@ internal static class SlotVerb
 
     public static Command Create()
     {
-        var command = new Command("slot", "What the shards of a running cluster keep their logs for: replicas, archivers, readers of changes.");
+        var command = new Command("slot", "Manages replication slots, which retain the log for replicas, archivers and change consumers.");
         command.Add(List());
         command.Add(Make());
         command.Add(Advance());
@@ -31,14 +31,14 @@ internal static class SlotVerb
         DefaultValueFactory = _ => "127.0.0.1:8379",
     };
 
-    private static Option<int?> Shard() => new("--shard") { Description = "One shard; without it all of them.", HelpName = "N" };
+    private static Option<int?> Shard() => new("--shard") { Description = "Shard number. Default: all shards.", HelpName = "N" };
 
-    private static Argument<string> Name() => new("name") { Description = "Of the slot: 1 to 64 of a-z, 0-9, '.', '_', '-'." };
+    private static Argument<string> Name() => new("name") { Description = "Slot name: 1 to 64 characters from a-z, 0-9, '.', '_', '-'." };
 
     private static Command List()
     {
         var (node, json) = (Node(), SharedOptions.Json());
-        var command = new Command("list", "Shows all slots, each as its shard's leader knows it.") { node, json };
+        var command = new Command("list", "Lists all slots, as reported by the shard leaders.") { node, json };
         command.SetAction(async (parsed, cancellation) =>
         {
             using var document = await AskAsync(HttpMethod.Get, parsed.GetValue(node)!, SlotsEndpoint.Path, cancellation).ConfigureAwait(false);
@@ -53,12 +53,30 @@ internal static class SlotVerb
     private static Command Make()
     {
         var (node, shard, name) = (Node(), Shard(), Name());
-        var kind = new Option<string>("--kind") { Description = "Who holds it.", HelpName = "archiver|consumer", DefaultValueFactory = _ => "consumer" };
-        var from = new Option<long?>("--from") { Description = "First record that it holds, if it is still kept everywhere; without it from now on.", HelpName = "LSN" };
-        var bytes = new Option<long?>("--max-bytes") { Description = "Log that it may hold before it is given up; without it cluster.slots.max-bytes.", HelpName = "N" };
-        var records = new Option<long?>("--max-records") { Description = "Likewise, in records.", HelpName = "N" };
-        var idle = new Option<long?>("--max-idle") { Description = "Seconds without use before it is given up.", HelpName = "N" };
-        var command = new Command("create", "Makes a slot: from then on its records stay, whoever leads. Repeating it is harmless.") { name, node, shard, kind, from, bytes, records, idle };
+        var kind = new Option<string>("--kind")
+        {
+            Description = "What the slot is for.",
+            HelpName = "archiver|consumer",
+            DefaultValueFactory = _ => "consumer",
+        };
+        var from = new Option<long?>("--from")
+        {
+            Description = "First record to retain, if every replica still has it. Default: the next record.",
+            HelpName = "LSN",
+        };
+        var bytes = new Option<long?>("--max-bytes")
+        {
+            Description = "Bytes of log that the slot may retain before it is invalidated. Default: cluster.slots.max-bytes.",
+            HelpName = "N",
+        };
+        var records = new Option<long?>("--max-records")
+        {
+            Description = "Records that the slot may retain before it is invalidated.",
+            HelpName = "N",
+        };
+        var idle = new Option<long?>("--max-idle") { Description = "Idle seconds before the slot is invalidated.", HelpName = "N" };
+        var command = new Command("create", "Creates a slot, which retains records across leader changes. "
+            + "Safe to repeat.") { name, node, shard, kind, from, bytes, records, idle };
         command.SetAction((parsed, cancellation) => ChangeAsync(
             parsed, HttpMethod.Post, parsed.GetValue(node)!, parsed.GetValue(name)!, cancellation,
             ("shard", parsed.GetValue(shard)), ("kind", parsed.GetValue(kind)), ("from", parsed.GetValue(from)), ("maxBytes", parsed.GetValue(bytes)), ("maxRecords", parsed.GetValue(records)), ("maxIdle", parsed.GetValue(idle))));
@@ -68,9 +86,9 @@ internal static class SlotVerb
     private static Command Advance()
     {
         var (node, name) = (Node(), Name());
-        var shard = new Option<int>("--shard") { Description = "Of which shard.", HelpName = "N", Required = true };
-        var through = new Argument<long>("lsn") { Description = "The newest record that its holder does not need any more." };
-        var command = new Command("advance", "Gives up what a slot holds up to a record.") { name, through, node, shard };
+        var shard = new Option<int>("--shard") { Description = "Shard number.", HelpName = "N", Required = true };
+        var through = new Argument<long>("lsn") { Description = "The last record that the slot's consumer no longer needs." };
+        var command = new Command("advance", "Releases a slot's records up to an LSN.") { name, through, node, shard };
         command.SetAction((parsed, cancellation) => ChangeAsync(
             parsed, HttpMethod.Put, parsed.GetValue(node)!, parsed.GetValue(name)!, cancellation, ("shard", parsed.GetValue(shard)), ("through", parsed.GetValue(through)), ("now", "true")));
         return command;
@@ -79,7 +97,7 @@ internal static class SlotVerb
     private static Command Drop()
     {
         var (node, shard, name) = (Node(), Shard(), Name());
-        var command = new Command("drop", "Removes a slot; what only it held may go. Repeating it is harmless.") { name, node, shard };
+        var command = new Command("drop", "Removes a slot and releases the log that it retained. Safe to repeat.") { name, node, shard };
         command.SetAction((parsed, cancellation) => ChangeAsync(parsed, HttpMethod.Delete, parsed.GetValue(node)!, parsed.GetValue(name)!, cancellation, ("shard", parsed.GetValue(shard))));
         return command;
     }
@@ -87,10 +105,24 @@ internal static class SlotVerb
     private static Command Limits()
     {
         var node = Node();
-        var bytes = new Option<long>("--max-bytes") { Description = "Log that each may hold before it is given up; 0: no limit.", HelpName = "N", Required = true };
-        var records = new Option<long>("--max-records") { Description = "Likewise, in records.", HelpName = "N" };
-        var idle = new Option<long>("--max-idle") { Description = "Seconds without use before it is given up; 0: no limit.", HelpName = "N" };
-        var command = new Command("limits", "Sets, on all nodes, the limits of slots that have none of their own and are no replica's. They outlive the processes, and take the place of cluster.slots.") { node, bytes, records, idle };
+        var bytes = new Option<long>("--max-bytes")
+        {
+            Description = "Bytes of log that a slot may retain before it is invalidated; 0: no limit.",
+            HelpName = "N",
+            Required = true,
+        };
+        var records = new Option<long>("--max-records")
+        {
+            Description = "Records that a slot may retain before it is invalidated; 0: no limit.",
+            HelpName = "N",
+        };
+        var idle = new Option<long>("--max-idle")
+        {
+            Description = "Idle seconds before a slot is invalidated; 0: no limit.",
+            HelpName = "N",
+        };
+        var command = new Command("limits", "Sets the default limits of archiver and consumer slots on all nodes. "
+            + "They persist across restarts and override cluster.slots.") { node, bytes, records, idle };
         command.SetAction((parsed, cancellation) => SettingsAsync(
             parsed, HttpMethod.Put, parsed.GetValue(node)!,
             string.Create(CultureInfo.InvariantCulture, $"maxBytes={parsed.GetValue(bytes)}&maxRecords={parsed.GetValue(records)}&maxIdle={parsed.GetValue(idle)}"), withHistory: false, cancellation));
@@ -100,7 +132,7 @@ internal static class SlotVerb
     private static Command History()
     {
         var node = Node();
-        var command = new Command("history", "Shows what became of slots while the node led their shards, and its limits.") { node };
+        var command = new Command("history", "Shows the node's slot limits and the slot events that it recorded as leader.") { node };
         command.SetAction((parsed, cancellation) => SettingsAsync(parsed, HttpMethod.Get, parsed.GetValue(node)!, "view=history", withHistory: true, cancellation));
         return command;
     }
@@ -125,7 +157,8 @@ internal static class SlotVerb
 
         await output.WriteLineAsync(string.Create(
             CultureInfo.InvariantCulture,
-            $"limits of slots without own ones: {root.GetProperty("maxBytes").GetInt64()} bytes, {root.GetProperty("maxRecords").GetInt64()} records, {root.GetProperty("maxIdleSeconds").GetInt64()} s without use (0: none)")).ConfigureAwait(false);
+            $"default slot limits: {root.GetProperty("maxBytes").GetInt64()} bytes, {root.GetProperty("maxRecords").GetInt64()} records, "
+            + $"{root.GetProperty("maxIdleSeconds").GetInt64()} s idle (0: no limit)")).ConfigureAwait(false);
         return ExitCode.Ok;
     }
 
@@ -145,8 +178,11 @@ internal static class SlotVerb
         {
             int number = shard.GetProperty("shard").GetInt32();
             all &= !shard.TryGetProperty("error", out var refusal);
-            if (refusal.ValueKind == JsonValueKind.String) await errors.WriteLineAsync(string.Create(CultureInfo.InvariantCulture, $"shard {number}: {refusal.GetString()}")).ConfigureAwait(false);
-            else if (shard.TryGetProperty("restartLsn", out var restart)) await output.WriteLineAsync(string.Create(CultureInfo.InvariantCulture, $"shard {number}: {name} holds the log from LSN {restart.GetInt64()} on")).ConfigureAwait(false);
+            if (refusal.ValueKind == JsonValueKind.String)
+                await errors.WriteLineAsync(string.Create(CultureInfo.InvariantCulture, $"shard {number}: {refusal.GetString()}")).ConfigureAwait(false);
+            else if (shard.TryGetProperty("restartLsn", out var restart))
+                await output.WriteLineAsync(string.Create(CultureInfo.InvariantCulture,
+                    $"shard {number}: {name} holds the log from LSN {restart.GetInt64()} on")).ConfigureAwait(false);
             else await output.WriteLineAsync(string.Create(CultureInfo.InvariantCulture, $"shard {number}: there is no {name}")).ConfigureAwait(false);
         }
 
@@ -166,7 +202,8 @@ internal static class SlotVerb
         }
         catch (Exception e) when (e is HttpRequestException or JsonException or UriFormatException || (e is OperationCanceledException && !cancellation.IsCancellationRequested))
         {
-            throw new NodeRefusedException($"no node answers at http://{node}: {e.Message}. Give the HTTP address of a running node with --http HOST:PORT (its ready line says it)");
+            throw new NodeRefusedException($"no node answers at http://{node}: {e.Message}. "
+                + "Specify a running node with --http HOST:PORT (see http= in its ready line)");
         }
     }
 
@@ -190,7 +227,8 @@ internal static class SlotVerb
         }
 
         var widths = Header.Select((_, column) => rows.Max(row => row[column].Length)).ToArray();
-        foreach (var row in rows) output.WriteLine(string.Join("  ", row.Select((cell, column) => cell.PadRight(widths[column]))).TrimEnd());
+        foreach (var row in rows)
+            output.WriteLine(string.Join("  ", row.Select((cell, column) => cell.PadRight(widths[column]))).TrimEnd());
     }
 
     private static string Megabytes(long bytes) => string.Create(CultureInfo.InvariantCulture, $"{bytes / 1e6:F1} MB");

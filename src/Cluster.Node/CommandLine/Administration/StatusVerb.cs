@@ -48,7 +48,7 @@ internal static class StatusVerb
         try
         {
             byte[] answer = await client.GetByteArrayAsync(new Uri(node, StatusGatherer.Path), cancellation).ConfigureAwait(false);
-            return JsonSerializer.Deserialize<ClusterStatus>(answer, ClusterStatus.Json) ?? throw new JsonException("the answer is null");
+            return JsonSerializer.Deserialize<ClusterStatus>(answer, ClusterStatus.Json) ?? throw new JsonException("the response is null");
         }
         catch (HttpRequestException e) when (e.StatusCode == HttpStatusCode.Unauthorized)
         {

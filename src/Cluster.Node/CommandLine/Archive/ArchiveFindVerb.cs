@@ -20,18 +20,24 @@ internal static class ArchiveFindVerb
     {
         var source = new ArchiveSource();
         var key = new Option<string?>("--key") { Description = "Prints every change of this key.", HelpName = "K" };
-        var commandName = new Option<string?>("--command") { Description = "Prints every use of this command; FLUSHALL.", HelpName = "NAME" };
-        var since = new Option<string?>("--since") { Description = "Nothing before this time.", HelpName = "T" };
-        var until = new Option<string?>("--until") { Description = "Nothing behind this time.", HelpName = "T" };
+        var commandName = new Option<string?>("--command")
+        {
+            Description = "Prints every use of this command. Only FLUSHALL is supported.",
+            HelpName = "NAME",
+        };
+        var since = new Option<string?>("--since") { Description = "Ignores changes before this time.", HelpName = "T" };
+        var until = new Option<string?>("--until") { Description = "Ignores changes after this time.", HelpName = "T" };
         var json = SharedOptions.Json();
-        var command = new Command("find", "Says when a key was changed, or when everything was deleted: time, shard and record, to restore to what was before.") { key, commandName, since, until, json };
+        var command = new Command("find", "Finds the time, shard and record of a key's changes or of a FLUSHALL, so that you can restore "
+            + "to just before.") { key, commandName, since, until, json };
         source.AddTo(command);
         command.SetAction((parsed, cancellation) =>
         {
             string? name = parsed.GetValue(key);
             string? what = parsed.GetValue(commandName);
-            if ((name is null) == (what is null)) throw new NodeRefusedException("name either --key K or --command FLUSHALL");
-            if (what is not null && !what.Equals("FLUSHALL", StringComparison.OrdinalIgnoreCase)) throw new NodeRefusedException($"--command: only FLUSHALL leaves a record of its own, not {what}; look for a key with --key");
+            if ((name is null) == (what is null)) throw new NodeRefusedException("specify either --key K or --command FLUSHALL");
+            if (what is not null && !what.Equals("FLUSHALL", StringComparison.OrdinalIgnoreCase))
+                throw new NodeRefusedException($"--command: only FLUSHALL can be searched for, not {what}; use --key to search for a key");
             long from = parsed.GetValue(since) is { } after ? RestoreTime.Parse(after) : long.MinValue;
             long through = parsed.GetValue(until) is { } before ? RestoreTime.Parse(before) : long.MaxValue;
             return source.RunAsync(parsed, "nothing was changed", cancellation, async (archive, token) =>
@@ -67,7 +73,7 @@ internal static class ArchiveFindVerb
 
     private static string Describe(UnsearchedRecords records) => records.Last.IsNone
         ? $"all records of {ArchiveNames.Shard(records.Shard)} are missing"
-        : $"records {records.First} to {records.Last} of {ArchiveNames.Shard(records.Shard)} are missing or lie behind a hole";
+        : $"records {records.First} to {records.Last} of {ArchiveNames.Shard(records.Shard)} are missing or follow a gap";
 
     private static IEnumerable<int> ShardsOf(ArchiveCatalog catalog, byte[]? key)
     {
@@ -108,7 +114,7 @@ internal static class ArchiveFindVerb
             string what = change.Kind switch
             {
                 ArchivedChangeKind.Set => string.Create(CultureInfo.InvariantCulture, $"set, {change.ValueBytes} bytes{(change.ExpiresAt == 0 ? "" : $", expires {RestorePlanner.Moment(change.ExpiresAt)}")}"),
-                ArchivedChangeKind.Delete => "deleted (by a command, or because its time was over)",
+                ArchivedChangeKind.Delete => "deleted (by a command or by expiry)",
                 _ => "FLUSHALL",
             };
             if (change.Earliest is not null) what += " (then or earlier: a wrong clock stamped it)";
@@ -120,11 +126,11 @@ internal static class ArchiveFindVerb
         {
             output.WriteLine(missing.Count > 0
                 ? "nothing found in the rest"
-                : "nothing found: it was not changed in that time, or before the oldest archived record");
+                : "nothing found: the archived records contain no such change in that period");
             return;
         }
 
-        output.WriteLine($"to have what was before the last of them: cluster archive restore --time {target} …");
+        output.WriteLine($"to restore the state before the last change: cluster archive restore --time {target} …");
     }
 
     private static string Json(List<ArchivedChange> changes, List<string> missing) => JsonOutput.Write(writer =>

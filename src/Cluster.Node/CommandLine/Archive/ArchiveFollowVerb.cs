@@ -20,16 +20,30 @@ internal static class ArchiveFollowVerb
     public static Command Create()
     {
         var source = new ArchiveSource();
-        var to = new Option<string>("--to") { Description = "The standby's data folder: missing, empty, or that of an earlier run.", HelpName = "DIR", Required = true };
-        var interval = new Option<double>("--interval") { Description = "Seconds between two looks at the archive.", HelpName = "S", DefaultValueFactory = _ => IntervalDefault.TotalSeconds };
-        var once = new Option<bool>("--once") { Description = "Takes what is there now and ends; exit code 1 if something is missing." };
-        var command = new Command("follow", "Keeps a data folder up to date with an archive, until it is interrupted; `archive open` makes it a cluster of its own.") { to, interval, once };
+        var to = new Option<string>("--to")
+        {
+            Description = "The standby's data folder: new, empty, or from an earlier run.",
+            HelpName = "DIR",
+            Required = true,
+        };
+        var interval = new Option<double>("--interval")
+        {
+            Description = "Seconds between polls of the archive.",
+            HelpName = "S",
+            DefaultValueFactory = _ => IntervalDefault.TotalSeconds,
+        };
+        var once = new Option<bool>("--once")
+        {
+            Description = "Applies what is archived now and exits; exit code 1 if records are missing.",
+        };
+        var command = new Command("follow",
+            "Keeps a standby data folder up to date with an archive until interrupted. `archive open` promotes it.") { to, interval, once };
         source.AddTo(command);
         command.SetAction((parsed, cancellation) =>
         {
             double seconds = parsed.GetValue(interval);
             if (seconds is not (>= 0.1 and <= 86400)) throw new NodeRefusedException("--interval: expected 0.1 to 86400 seconds");
-            return source.RunAsync(parsed, "run the same command again to go on", cancellation, async (archive, token) =>
+            return source.RunAsync(parsed, "run the same command again to resume", cancellation, async (archive, token) =>
             {
                 using var writers = new WriterPool();
                 using var progress = new ProgressLine(parsed.InvocationConfiguration.Error);
@@ -54,8 +68,9 @@ internal static class ArchiveFollowVerb
 
     public static Command CreateOpen()
     {
-        var data = new Option<string>("--data") { Description = "Folder of a standby that does not run.", HelpName = "DIR", Required = true };
-        var command = new Command("open", "Makes a standby a cluster of its own: a node that starts on the folder is its first. Needs no archive.") { data };
+        var data = new Option<string>("--data") { Description = "Data folder of a stopped standby.", HelpName = "DIR", Required = true };
+        var command = new Command("open",
+            "Promotes a standby folder to the first node of a new cluster. Does not need the archive.") { data };
         command.SetAction(parsed =>
         {
             string folder = Path.GetFullPath(parsed.GetValue(data)!);
@@ -65,7 +80,7 @@ internal static class ArchiveFollowVerb
                 using var writers = new WriterPool();
                 var cluster = ArchiveStandby.OpenAsCluster(new RestoredFolderOptions { Folder = folder, Identity = new RestoredIdentity(FeatureRange.OfThisProcess()), FolderOf = ShardFolders.NameOf, Environment = StorageEnvironment.ForProcess(writers) });
                 output.WriteLine($"{folder} is the first node of a new cluster, {cluster.Cluster}");
-                output.WriteLine($"start it with `cluster node --data {folder}`; nodes that join it get their copies");
+                output.WriteLine($"start it with `cluster node --data {folder}`; nodes that join will replicate from it");
                 return ExitCode.Ok;
             }
             catch (StorageException e) when (e is not DataFolderInUseException)
@@ -108,7 +123,7 @@ internal static class ArchiveFollowVerb
         {
             if (problem == told) return;
             told = problem;
-            await errors.WriteLineAsync(problem.Length == 0 ? "cluster: the archive is whole again" : $"cluster: {problem}").ConfigureAwait(false);
+            await errors.WriteLineAsync(problem.Length == 0 ? "cluster: the archive is complete again" : $"cluster: {problem}").ConfigureAwait(false);
         }
     }
 }

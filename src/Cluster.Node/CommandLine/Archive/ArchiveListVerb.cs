@@ -14,7 +14,7 @@ internal static class ArchiveListVerb
     {
         var source = new ArchiveSource();
         var json = SharedOptions.Json();
-        var command = new Command("list", "Says to which moments an archive can be restored, which snapshots it has, and what is missing.") { json };
+        var command = new Command("list", "Lists an archive's restorable time ranges, snapshots and missing records.") { json };
         source.AddTo(command);
         command.SetAction((parsed, cancellation) => source.RunAsync(parsed, "nothing was changed", mayBeSeveral: !parsed.GetValue(json), cancellation, async (archive, token) =>
         {

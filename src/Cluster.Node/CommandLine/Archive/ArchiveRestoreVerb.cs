@@ -19,24 +19,52 @@ internal static class ArchiveRestoreVerb
     public static Command Create()
     {
         var source = new ArchiveSource();
-        var to = new Option<string?>("--to") { Description = "The new data folder: missing or empty, or what an interrupted run of the same command has left.", HelpName = "DIR" };
-        var latest = new Option<bool>("--latest") { Description = "Everything that is archived (the default)." };
-        var time = new Option<string?>("--time") { Description = "All shards as they were then, to the microsecond: 2026-01-31T09:15:00.123456Z.", HelpName = "T" };
-        var lsn = new Option<string?>("--lsn") { Description = "One shard up to that record, the others to its moment.", HelpName = "SHARD:LSN" };
+        var to = new Option<string?>("--to")
+        {
+            Description = "The data folder to create: new, empty, or left by an interrupted run of the same command.",
+            HelpName = "DIR",
+        };
+        var latest = new Option<bool>("--latest") { Description = "Restores everything that is archived (the default)." };
+        var time = new Option<string?>("--time")
+        {
+            Description = "Restores all shards to this time, to the microsecond: 2026-01-31T09:15:00.123456Z.",
+            HelpName = "T",
+        };
+        var lsn = new Option<string?>("--lsn")
+        {
+            Description = "Restores one shard up to this record, and the others to that record's time.",
+            HelpName = "SHARD:LSN",
+        };
         var onlyShard = new Option<bool>("--only-shard") { Description = "With --lsn: the other shards stay empty." };
-        var keepExpired = new Option<bool>("--keep-expired") { Description = "Keys that were alive at that moment stay, without an expiry; otherwise those whose time is over by now go." };
-        var acceptGap = new Option<bool>("--accept-gap") { Description = "With --latest: goes on although the newest records that were archived cannot be had any more; it is said which." };
+        var keepExpired = new Option<bool>("--keep-expired")
+        {
+            Description =
+                "Removes the expiry from keys that were live at the restore point. Otherwise keys that have expired since are deleted.",
+        };
+        var acceptGap = new Option<bool>("--accept-gap")
+        {
+            Description = "With --latest: continues even if the newest archived records are lost, and lists them.",
+        };
         var ifUncertain = new Option<string?>("--if-uncertain")
         {
-            Description = "If a wrong clock stamped writes around the moment: exclude them, include them, or go by their stamps.",
+            Description = "If writes near the restore point have wrong timestamps: exclude them, include them, or trust the timestamps.",
             HelpName = "earlier|later|stamped",
         };
-        var dryRun = new Option<bool>("--dry-run") { Description = "Says what would be restored and changes nothing; --to may be left out." };
-        var keys = new Option<string?>("--keys") { Description = "With --into: only keys that match, as SCAN's MATCH does.", HelpName = "PATTERN" };
-        var into = new Option<string?>("--into") { Description = $"Writes the keys to a running cluster, as a client with the password in {ClientConnection.PasswordVariable}; --to is then a folder for the time of the work.", HelpName = "HOST:PORT" };
-        var missing = new Option<bool>("--only-missing") { Description = "With --into: keys that exist stay as they are." };
+        var dryRun = new Option<bool>("--dry-run") { Description = "Shows what would be restored and changes nothing; --to is optional." };
+        var keys = new Option<string?>("--keys")
+        {
+            Description = "With --into: the keys to restore, as a SCAN MATCH pattern.",
+            HelpName = "PATTERN",
+        };
+        var into = new Option<string?>("--into")
+        {
+            Description = $"Writes the keys to a running cluster, using the password in {ClientConnection.PasswordVariable}. "
+                + "--to is then a temporary folder.",
+            HelpName = "HOST:PORT",
+        };
+        var missing = new Option<bool>("--only-missing") { Description = "With --into: does not overwrite existing keys." };
         var json = SharedOptions.Json();
-        var command = new Command("restore", "Makes a data folder of an archive: a node that starts on it is the first of a new cluster.")
+        var command = new Command("restore", "Restores an archive into a data folder for the first node of a new cluster.")
             { to, latest, time, lsn, onlyShard, keepExpired, acceptGap, ifUncertain, dryRun, keys, into, missing, json };
         source.AddTo(command);
         command.SetAction((parsed, cancellation) =>
@@ -59,15 +87,16 @@ internal static class ArchiveRestoreVerb
 
             if (parsed.GetValue(into) is { } address)
             {
-                string pattern = parsed.GetValue(keys) ?? throw new NodeRefusedException("--into goes with --keys PATTERN; '*' is all of them");
+                string pattern = parsed.GetValue(keys) ?? throw new NodeRefusedException(
+                    "--into requires --keys PATTERN; '*' matches all keys");
                 return source.RestoreAsync(
-                    parsed, request, "keys that were written stay", cancellation, (archive, token) => KeyReturn.RunAsync(
+                    parsed, request, "the keys written so far remain", cancellation, (archive, token) => KeyReturn.RunAsync(
                     archive, request, pattern, address, parsed.GetValue(missing), folder, parsed.GetValue(keepExpired), parsed.GetValue(acceptGap), output, parsed.InvocationConfiguration.Error, token));
             }
 
-            if (parsed.GetValue(keys) is not null) throw new NodeRefusedException("--keys goes with --into HOST:PORT");
+            if (parsed.GetValue(keys) is not null) throw new NodeRefusedException("--keys requires --into HOST:PORT");
             if (folder is null) throw new NodeRefusedException("--to is missing: name a new folder, or add --dry-run");
-            return source.RestoreAsync(parsed, request, "run the same command again to go on", cancellation, async (archive, token) =>
+            return source.RestoreAsync(parsed, request, "run the same command again to resume", cancellation, async (archive, token) =>
             {
                 using var writers = new WriterPool();
                 using var progress = new ProgressLine(parsed.InvocationConfiguration.Error);
@@ -103,12 +132,12 @@ internal static class ArchiveRestoreVerb
     {
         var text = new StringWriter { NewLine = "\n" };
         foreach (var lacking in report.Lacking) text.WriteLine(RestorePlanText.Of(lacking));
-        foreach (var damage in report.Damage) text.WriteLine($"done without {damage.Name}: {damage.Text}");
+        foreach (var damage in report.Damage) text.WriteLine($"restored without {damage.Name}: {damage.Text}");
         text.WriteLine(string.Create(
             CultureInfo.InvariantCulture,
             $"restored {report.Shards.Count} shards to {request}: {report.StoredBytes >> 20} MiB of the archive in {took.TotalSeconds:F1} s"));
         text.WriteLine($"{folder} is the first node of a new cluster, {report.Cluster.Cluster}");
-        text.Write($"start it with `cluster node --data {folder}`; nodes that join it get their copies");
+        text.Write($"start it with `cluster node --data {folder}`; nodes that join will replicate from it");
         return text.ToString();
     }
 }

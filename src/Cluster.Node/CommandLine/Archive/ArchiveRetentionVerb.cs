@@ -11,13 +11,25 @@ internal static class ArchiveRetentionVerb
     public static Command Create()
     {
         var source = new ArchiveSource();
-        var days = new Option<double>("--keep-for") { Description = "Every moment of so many days can still be restored.", HelpName = "DAYS", Required = true };
-        var snapshots = new Option<int>("--keep-snapshots") { Description = "So many snapshots of each shard stay in any case.", HelpName = "N", DefaultValueFactory = _ => 2 };
-        var dryRun = new Option<bool>("--dry-run") { Description = "Says what would be deleted, and deletes nothing." };
+        var days = new Option<double>("--keep-for")
+        {
+            Description = "Number of days that must remain restorable.",
+            HelpName = "DAYS",
+            Required = true,
+        };
+        var snapshots = new Option<int>("--keep-snapshots")
+        {
+            Description = "Minimum number of snapshots to keep per shard.",
+            HelpName = "N",
+            DefaultValueFactory = _ => 2,
+        };
+        var dryRun = new Option<bool>("--dry-run") { Description = "Shows what would be deleted and deletes nothing." };
         var json = SharedOptions.Json();
-        var command = new Command("retention", "Deletes what only older moments need. A chain that a snapshot which stays needs is never touched.") { days, snapshots, dryRun, json };
+        var command = new Command("retention", "Deletes objects that only older restore points need. "
+            + "Keeps every record that a retained snapshot needs.") { days, snapshots, dryRun, json };
         source.AddTo(command);
-        command.SetAction((parsed, cancellation) => source.RunAsync(parsed, "what was deleted until then is gone, the rest is whole", cancellation, async (archive, token) =>
+        command.SetAction((parsed, cancellation) => source.RunAsync(parsed,
+            "some objects may have been deleted, and the rest of the archive is intact", cancellation, async (archive, token) =>
         {
             var policy = new RetentionPolicy { KeepFor = TimeSpan.FromDays(Math.Clamp(parsed.GetValue(days), 0, 36500)), SnapshotsMin = Math.Max(1, parsed.GetValue(snapshots)) };
             bool only = parsed.GetValue(dryRun);
@@ -46,8 +58,8 @@ internal static class ArchiveRetentionVerb
         foreach (var root in plan.Generations) output.WriteLine($"{(dryRun ? "would delete" : "deleted")} generation {root.Generation}");
         foreach (var shard in plan.Shards)
             output.WriteLine(shard.Oldest is { } oldest
-                ? $"{ArchiveNames.Shard(shard.Shard)}: {shard.Snapshots} snapshots stay, the oldest at record {oldest.Ranges[0].Last}"
-                : $"{ArchiveNames.Shard(shard.Shard)}: everything stays: no snapshot is old enough that everything newer follows it");
+                ? $"{ArchiveNames.Shard(shard.Shard)}: {shard.Snapshots} snapshots kept, the oldest at record {oldest.Ranges[0].Last}"
+                : $"{ArchiveNames.Shard(shard.Shard)}: nothing to delete: no snapshot is old enough to cover the retention period");
         output.WriteLine(string.Create(CultureInfo.InvariantCulture, $"{plan.Deletions.Count} objects, {plan.Bytes >> 20} MiB"));
     }
 

@@ -10,9 +10,22 @@ namespace Cluster.Node.CommandLine.Archive;
 /// <summary>The options that select and open an archive, shared by every verb that reads one.</summary>
 internal sealed class ArchiveSource
 {
-    private readonly Option<string> _from = new("--from") { Description = "A folder, or s3://BUCKET/PREFIX[?endpoint=URL&region=NAME&path-style=off].", HelpName = "URL", Required = true };
-    private readonly Option<Guid?> _cluster = new("--cluster") { Description = "Which cluster's, if several lie there.", HelpName = "ID" };
-    private readonly Option<long?> _generation = new("--generation") { Description = "Recovery generation; the newest by default.", HelpName = "N" };
+    private readonly Option<string> _from = new("--from")
+    {
+        Description = "A folder, or s3://BUCKET/PREFIX[?endpoint=URL&region=NAME&path-style=off].",
+        HelpName = "URL",
+        Required = true,
+    };
+    private readonly Option<Guid?> _cluster = new("--cluster")
+    {
+        Description = "Cluster id, if the location holds archives of several clusters.",
+        HelpName = "ID",
+    };
+    private readonly Option<long?> _generation = new("--generation")
+    {
+        Description = "Recovery generation; the newest by default.",
+        HelpName = "N",
+    };
     private readonly Option<string[]> _identity = new("--identity")
     {
         Description = "A file of age identities, for an encrypted archive; may be repeated.",
@@ -79,8 +92,9 @@ internal sealed class ArchiveSource
                     List<ArchiveRoot> older = isImplied ? [.. roots.Where(other => other.Cluster == root.Cluster && other != root)] : [];
                     if (older.Count > 0)
                     {
-                        await errors.WriteLineAsync($"cluster: generation {root.Generation} began with an unsafe recovery; what was before "
-                            + $"is read with --generation {string.Join(" or ", older.Select(static other => other.Generation))}")
+                        await errors.WriteLineAsync($"cluster: generation {root.Generation} began with an unsafe recovery; "
+                            + "read earlier history with --generation "
+                            + $"{string.Join(" or ", older.Select(static other => other.Generation))}")
                                 .ConfigureAwait(false);
                     }
 
@@ -93,12 +107,14 @@ internal sealed class ArchiveSource
         }
         catch (OperationCanceledException) when (signals.Token.IsCancellationRequested)
         {
-            await errors.WriteLineAsync($"cluster: interrupted before the end; {interrupted}").ConfigureAwait(false);
+            await errors.WriteLineAsync($"cluster: interrupted; {interrupted}").ConfigureAwait(false);
             return ExitCode.Interrupted;
         }
         catch (AgeException e) when (e.Problem == AgeProblem.NoMatch)
         {
-            await errors.WriteLineAsync($"cluster: the archive is encrypted, and {(parsed.GetValue(_identity)!.Length == 0 ? "no identity was named" : "none of the identities opens it")}: add --identity FILE with the one that belongs to its recipients").ConfigureAwait(false);
+            await errors.WriteLineAsync("cluster: the archive is encrypted, and "
+                + $"{(parsed.GetValue(_identity)!.Length == 0 ? "no identity was given" : "none of the identities opens it")}: "
+                + "add --identity FILE with the identity of one of its recipients").ConfigureAwait(false);
             return ExitCode.Failed;
         }
         catch (StorageException e) when (e is not DataFolderInUseException)

@@ -15,13 +15,21 @@ internal static class ArchiveStatusVerb
     private static readonly TimeSpan RecoveryPatience = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
 
-    public static Command Create() => Create("status", "Says how far each node has archived the shards that it leads; exit code 1 if one is behind or fails.", order: false);
+    public static Command Create() => Create("status",
+        "Shows the archiving progress of each shard; exit code 1 if one is behind or failing.", order: false);
 
-    public static Command CreateSnapshot() => Create("snapshot", "Orders a snapshot of every shard; exit code 1 if a shard cannot take the order. `archive status` shows when they are there.", order: true);
+    public static Command CreateSnapshot() => Create("snapshot", "Requests a snapshot of every shard; "
+        + "exit code 1 if a shard cannot take one. `archive status` shows when they are done.",
+        order: true);
 
     private static Command Create(string name, string description, bool order)
     {
-        var http = new Option<string>("--http") { Description = "HTTP address of any node.", HelpName = "HOST:PORT", DefaultValueFactory = _ => "127.0.0.1:8379" };
+        var http = new Option<string>("--http")
+        {
+            Description = "HTTP address of any node.",
+            HelpName = "HOST:PORT",
+            DefaultValueFactory = _ => "127.0.0.1:8379",
+        };
         var json = SharedOptions.Json();
         var command = new Command(name, description) { http, json };
         command.SetAction(async (parsed, cancellation) =>

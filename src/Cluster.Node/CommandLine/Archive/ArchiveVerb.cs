@@ -5,7 +5,7 @@ namespace Cluster.Node.CommandLine.Archive;
 /// <summary>`archive …`: the archive verbs. Only `status` and `snapshot` need a running node.</summary>
 internal static class ArchiveVerb
 {
-    public static Command Create() => new("archive", "Looks into an archive, verifies it, and restores from it.")
+    public static Command Create() => new("archive", "Inspects, verifies and restores archives.")
     {
         ArchiveListVerb.Create(),
         ArchiveVerifyVerb.Create(),

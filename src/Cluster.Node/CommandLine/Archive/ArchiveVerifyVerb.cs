@@ -11,9 +11,15 @@ internal static class ArchiveVerifyVerb
     public static Command Create()
     {
         var source = new ArchiveSource();
-        var http = new Option<string?>("--http") { Description = "HTTP address of a running node of the cluster: what its leaders know to be archived has to be there, also if the archive itself has forgotten it.", HelpName = "HOST:PORT" };
+        var http = new Option<string?>("--http")
+        {
+            Description =
+                "HTTP address of a running node. Also checks that the archive contains everything the leaders report as archived.",
+            HelpName = "HOST:PORT",
+        };
         var json = SharedOptions.Json();
-        var command = new Command("verify", "Reads all of an archive: hashes, the chain of digests, and the records as far as an identity lets it; exit code 1 if something is missing or changed.") { http, json };
+        var command = new Command("verify", "Checks an archive's hashes, digest chain and records (encrypted records need --identity); "
+            + "exit code 1 if anything is missing or changed.") { http, json };
         source.AddTo(command);
         command.SetAction((parsed, cancellation) => source.RunAsync(parsed, "nothing was changed", cancellation, async (archive, token) =>
         {
@@ -41,6 +47,6 @@ internal static class ArchiveVerifyVerb
         string read = found.HashesOnly == 0 ? "every record read" : string.Create(CultureInfo.InvariantCulture, $"hashes only of {found.HashesOnly} encrypted objects (--identity FILE reads them)");
         output.WriteLine(string.Create(
             CultureInfo.InvariantCulture,
-            $"cluster {root.Cluster} generation {root.Generation}: {found.Objects} objects, {found.Bytes >> 20} MiB, {read}; {(found.IsSound ? "sound" : "NOT SOUND: what is named above cannot be used by a restore")}"));
+            $"cluster {root.Cluster} generation {root.Generation}: {found.Objects} objects, {found.Bytes >> 20} MiB, {read}; {(found.IsSound ? "sound" : "NOT SOUND: a restore cannot use the objects listed above")}"));
     }
 }

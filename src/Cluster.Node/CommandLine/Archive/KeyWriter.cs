@@ -101,7 +101,7 @@ internal sealed class KeyWriter(string address, bool onlyMissing, CancellationTo
             if (line == "+OK") Written++;
             else if (line is "$-1" or "_") Kept++;
             else if (line.Split(' ') is ["-MOVED", _, var leader]) Redirect(item, leader);
-            else throw Refusal($"the cluster does not take a key: {line.TrimStart('-')}");
+            else throw Refusal($"the cluster rejected a key: {line.TrimStart('-')}");
         }
     }
 
@@ -112,7 +112,7 @@ internal sealed class KeyWriter(string address, bool onlyMissing, CancellationTo
     }
 
     private NodeRefusedException Refusal(string cause) =>
-        new($"{cause}; {Written} keys were written, run the same command again for all of them");
+        new($"{cause}; {Written} keys were written, run the same command again to write the rest");
 
     private static string Line(Stream input)
     {

@@ -11,8 +11,10 @@ internal static class RestorePlanText
     public static string Of(RestoreRequest request, RestorePlan plan, IReadOnlyList<ArchiveFinding> damage)
     {
         var text = new StringWriter { NewLine = "\n" };
-        foreach (var finding in damage) text.WriteLine($"DAMAGE: {finding.Name}: {finding.Text}; the plan does without it");
-        foreach (var hole in plan.Holes) text.WriteLine($"MISSING: records {hole.First} to {hole.Last} of {ArchiveNames.Shard(hole.Shard)}{(hole.Gap is { } gap ? $" ({gap.Reason})" : "")}");
+        foreach (var finding in damage) text.WriteLine($"DAMAGE: {finding.Name}: {finding.Text}; the plan does not use it");
+        foreach (var hole in plan.Holes)
+            text.WriteLine($"MISSING: records {hole.First} to {hole.Last} of "
+                + $"{ArchiveNames.Shard(hole.Shard)}{(hole.Gap is { } gap ? $" ({gap.Reason})" : "")}");
         foreach (var lacking in plan.Lacking.Concat(plan.Approximations)) text.WriteLine(Of(lacking));
         foreach (var problem in plan.Problems) text.WriteLine(problem.Text);
         WriteWindows(plan.Windows, text);
@@ -29,7 +31,7 @@ internal static class RestorePlanText
             text.WriteLine($"{ArchiveNames.Shard(shard.Shard),-10} {shard.Through,-12} {moment,-28} {shard.Start.Start?.Name ?? "the first record"}, then {shard.Steps.Count} objects");
         }
 
-        text.Write(string.Create(CultureInfo.InvariantCulture, $"{request}: possible{(plan.Lacking.Count > 0 ? " without what is lacking (--accept-gap)" : "")}; reads {plan.StoredBytes >> 20} MiB, makes about {plan.PlainBytes >> 20} MiB"));
+        text.Write(string.Create(CultureInfo.InvariantCulture, $"{request}: possible{(plan.Lacking.Count > 0 ? " without the missing records (--accept-gap)" : "")}; reads {plan.StoredBytes >> 20} MiB, writes about {plan.PlainBytes >> 20} MiB"));
         return text.ToString();
     }
 

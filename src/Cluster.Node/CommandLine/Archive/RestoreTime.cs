@@ -13,6 +13,7 @@ internal static class RestoreTime
         bool hasZone = text.EndsWith('Z') || (text.Length > 6 && text[^6] is '+' or '-' && text[^3] == ':');
         if (hasZone && DateTimeOffset.TryParse(text, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var time))
             return (time - DateTimeOffset.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond;
-        throw new NodeRefusedException($"--time: expected a time with its zone, as 2026-01-31T09:15:00.123456Z or 2026-01-31T10:15:00+01:00, or µs since 1970, got '{text}'");
+        throw new NodeRefusedException("--time: expected a time with its zone, such as 2026-01-31T09:15:00.123456Z or "
+            + $"2026-01-31T10:15:00+01:00, or µs since 1970, got '{text}'");
     }
 }

@@ -10,7 +10,12 @@ namespace Cluster.Node.CommandLine;
 /// <summary>Options and locking for verbs that work on a stopped node's data folder.</summary>
 internal static class OfflineData
 {
-    public static Option<string> Folder() => new("--data") { Description = "Folder of the data; its node must not run.", HelpName = "DIR", Required = true };
+    public static Option<string> Folder() => new("--data")
+    {
+        Description = "Data folder of a stopped node.",
+        HelpName = "DIR",
+        Required = true,
+    };
 
     public static Option<string?> Shard() => new("--shard") { Description = "One shard: its number, or meta.", HelpName = "N" };
 
@@ -20,9 +25,9 @@ internal static class OfflineData
     /// </summary>
     public static int Run(string dataFolder, bool onlyLooks, TextWriter errors, CancellationToken cancellation, Func<CancellationToken, int> action)
     {
-        if (!Directory.Exists(dataFolder)) throw new NodeRefusedException($"--data: {dataFolder} is no folder");
+        if (!Directory.Exists(dataFolder)) throw new NodeRefusedException($"--data: {dataFolder} is not a folder");
         if (DataFolderFiles.HoldsNoData(dataFolder))
-            throw new NodeRefusedException($"--data: {dataFolder} holds no data of a node: check the path, and that its disk is mounted");
+            throw new NodeRefusedException($"--data: {dataFolder} contains no node data: check the path, and that its disk is mounted");
         using var signals = new InterruptSignals(cancellation);
         try
         {
@@ -31,7 +36,7 @@ internal static class OfflineData
         }
         catch (OperationCanceledException) when (signals.Token.IsCancellationRequested)
         {
-            errors.WriteLine("cluster: interrupted before the end; nothing was changed");
+            errors.WriteLine("cluster: interrupted; nothing was changed");
             return ExitCode.Interrupted;
         }
         catch (DataFolderInUseException)
@@ -69,6 +74,6 @@ internal static class OfflineData
     {
         if (shard is null) return ShardFolders.In(dataFolder);
         string folder = Path.Combine(dataFolder, ShardFolders.NameOf(NumberOf(shard)));
-        return Directory.Exists(folder) ? [folder] : throw new NodeRefusedException($"--shard: {folder} is no folder");
+        return Directory.Exists(folder) ? [folder] : throw new NodeRefusedException($"--shard: {folder} is not a folder");
     }
 }

@@ -17,9 +17,11 @@ internal static class RepairVerb
         shard.Required = true;
         var acceptLoss = new Option<bool>("--accept-loss")
         {
-            Description = "The replica counts at once, although acknowledged records may be missing. Only where no majority of whole replicas is left.",
+            Description = "Lets the replica vote immediately, although it may lack acknowledged records. "
+                + "Use only if no majority of intact replicas remains.",
         };
-        var command = new Command("repair", "Cuts the damage out of a shard's log on a node that does not run.") { data, shard, acceptLoss };
+        var command = new Command("repair",
+            "Truncates a shard's log before the damage. The node must be stopped.") { data, shard, acceptLoss };
         command.SetAction((parsed, cancellation) =>
         {
             string folder = Path.GetFullPath(parsed.GetValue(data)!);
@@ -52,28 +54,30 @@ internal static class RepairVerb
         if (node?.Find(number) is { Incarnation: < 0 } state)
         {
             if (!acceptLoss) report = report with { Counts = false };
-            else if (report.Kept.IsNone) throw new LogRepairException($"{folder} has no records: bring back the original folder first");
+            else if (report.Kept.IsNone) throw new LogRepairException($"{folder} has no records: restore the original folder first");
             else
             {
                 Save(node, number, state with { Incarnation = -state.Incarnation });
-                output.WriteLine($"{NodeStateFile.FileName}: the replica has its incarnation {-state.Incarnation} again");
+                output.WriteLine($"{NodeStateFile.FileName}: restored the replica's incarnation {-state.Incarnation}");
             }
         }
 
         if (report.CopyFolder is null)
         {
             output.WriteLine(report.Counts
-                ? $"{Path.GetFileName(folder)}: nothing to repair, the log is whole up to LSN {report.Kept}"
-                : $"{Path.GetFileName(folder)}: the log is whole up to LSN {report.Kept}, but may lack acknowledged records: it counts when a leader has taken it in again, or after --accept-loss");
+                ? $"{Path.GetFileName(folder)}: nothing to repair, the log is intact up to LSN {report.Kept}"
+                : $"{Path.GetFileName(folder)}: the log is intact up to LSN {report.Kept}, but may lack acknowledged records. "
+                    + "The replica cannot vote until a leader readmits it or you use --accept-loss");
             return ExitCode.Ok;
         }
 
-        output.WriteLine($"{Path.GetFileName(folder)}: kept up to LSN {report.Kept}; what was changed is kept in {report.CopyFolder}");
+        output.WriteLine($"{Path.GetFileName(folder)}: kept up to LSN {report.Kept}; the original files are saved in {report.CopyFolder}");
         if (!report.LostFrom.IsNone) output.WriteLine($"lost: LSN {report.LostFrom} to {report.LostThrough}");
-        if (report.StateRebuilt) output.WriteLine("the state file was made anew from the log: whether records are missing at its end cannot be known");
+        if (report.StateRebuilt)
+            output.WriteLine("the state file was rebuilt from the log: records missing at the end of the log cannot be detected");
         output.WriteLine(report.Counts
-            ? "the replica counts at once: acknowledged records that are lost here are lost for good unless another replica has them"
-            : "the replica does not count until a leader has taken it in again");
+            ? "the replica can vote immediately: acknowledged records lost here are lost permanently unless another replica has them"
+            : "the replica cannot vote until a leader readmits it");
         return ExitCode.Ok;
     }
 

@@ -23,7 +23,8 @@ internal static class SnapshotLeftovers
             string name = Path.GetFileName(path);
             if (ShardOf(name) is not { } shard) continue;
             shards.Add(shard);
-            if (name.Contains(Evidence, StringComparison.Ordinal)) output.WriteLine($"{name}: a replica that was given up; kept until somebody deletes it");
+            if (name.Contains(Evidence, StringComparison.Ordinal))
+                output.WriteLine($"{name}: a discarded replica; kept until you delete it");
         }
 
         foreach (string shard in shards)

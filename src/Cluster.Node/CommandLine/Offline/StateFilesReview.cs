@@ -37,11 +37,12 @@ internal static class StateFilesReview
 
             string text = $"node {node.NodeId}, cluster {node.ClusterId?.ToString() ?? "none"}, {node.Shards.Count} shards";
             string marked = string.Join(", ", node.Shards.Where(entry => entry.Poisoned).Select(entry => ShardFolders.NameOf(entry.Shard)));
-            if (marked.Length > 0) text += $"; a write or sync of {marked} failed: the next opening copies what is in doubt";
-            return missing.Count == 0 ? (text + "; ok", true) : (text + $"; MISSING: {string.Join(", ", missing)}: bring the folder back, or the replica waits for a copy from a leader on another node", false);
+            if (marked.Length > 0) text += $"; a write or sync of {marked} failed: the affected data is rewritten at the next start";
+            return missing.Count == 0 ? (text + "; ok", true) : (text + $"; MISSING: {string.Join(", ", missing)}: "
+                + "restore the folder, or the replica will wait for a resync from a leader on another node", false);
         });
         whole &= Judge(RestoreMark.FileName, output, () => RestoreMark.Read(files, dataFolder) is { } mark
-            ? ($"UNFINISHED: {(mark.Phase == RestorePhase.Following ? "a standby that follows an archive" : $"a restore to {mark.Request}")}; no node starts here", false)
+            ? ($"UNFINISHED: {(mark.Phase == RestorePhase.Following ? "a standby that follows an archive" : $"a restore to {mark.Request}")}; a node cannot start on this folder", false)
             : null);
         whole &= Judge(BootstrapFile.FileName, output, () =>
         {
@@ -49,7 +50,8 @@ internal static class StateFilesReview
             var state = new BootstrapFile(files, dataFolder).Load();
             if (state.Committed is not { } topology) return ("no topology yet; ok", true);
             string text = $"{topology.Lineage}, topology {topology.Epoch}, {topology.Nodes.Length} nodes, {topology.ShardCount} shards";
-            if (state.Refusal(dataFolder, cluster, FeatureRange.OfThisProcess()) is { } refusal) text += $"; the node does not run with it: {refusal}";
+            if (state.Refusal(dataFolder, cluster, FeatureRange.OfThisProcess()) is { } refusal)
+                text += $"; the node cannot start: {refusal}";
             return cluster is null || cluster == topology.ClusterId ? (text + "; ok", true) : (text + $"; DAMAGED: {NodeStateFile.FileName} belongs to cluster {cluster}", false);
         });
         return whole;

@@ -15,19 +15,28 @@ internal static class UnsafeRecoverVerb
         var data = OfflineData.Folder();
         var givenUp = new Option<string[]>("--give-up")
         {
-            Description = "A node that is gone for good, by name or id; repeated or separated by commas. Every node that does not go on has to be named.",
+            Description =
+                "Name or id of a permanently lost node; repeat the option or separate with commas. List every node that is not a survivor.",
             HelpName = "NODE",
             DefaultValueFactory = _ => [],
         };
         var with = new Option<string[]>("--with")
         {
-            Description = "With several survivors: the reports of all of them, the same on each.",
+            Description = "With several survivors: the reports of all survivors. Use the same files on each.",
             HelpName = "FILE",
             DefaultValueFactory = _ => [],
         };
-        var report = new Option<string?>("--report") { Description = "Only writes down what this node has, for --with.", HelpName = "FILE" };
-        var acceptLoss = new Option<bool>("--accept-loss") { Description = "Does it. Without this it is only said what would be done, and what may be lost." };
-        var command = new Command("unsafe-recover", "Lets a node that does not run go on without nodes that are gone for good. Acknowledged writes may be lost.") { data, givenUp, with, report, acceptLoss };
+        var report = new Option<string?>("--report")
+        {
+            Description = "Only writes this node's report, for use with --with.",
+            HelpName = "FILE",
+        };
+        var acceptLoss = new Option<bool>("--accept-loss")
+        {
+            Description = "Performs the recovery. Without it, only shows the plan and what may be lost.",
+        };
+        var command = new Command("unsafe-recover", "Recovers a stopped node so that it can run without permanently lost nodes. "
+            + "Acknowledged writes may be lost.") { data, givenUp, with, report, acceptLoss };
         command.SetAction((parsed, cancellation) =>
         {
             string folder = Path.GetFullPath(parsed.GetValue(data)!);

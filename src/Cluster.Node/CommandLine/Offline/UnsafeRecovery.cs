@@ -37,10 +37,13 @@ internal sealed class UnsafeRecovery(string folder, TextWriter output, StorageEn
         var topology = Topology(out var state);
         if (state.SupersededBy is { } newer) throw new NodeRefusedException(BootstrapState.GivenUpText(topology.Lineage, newer, folder));
         if (state.Recovering is not null)
-            throw new NodeRefusedException($"an unsafe recovery of {folder} was interrupted, and some of its shards have gone on: finish it with the same `cluster unsafe-recover` command as before; no other can be planned from what is here");
+            throw new NodeRefusedException($"an unsafe recovery of {folder} was interrupted, and some shards may already be recovered: "
+                + "finish it with the same `cluster unsafe-recover` command as before. "
+                + "A different recovery cannot be planned from this folder");
         var report = Examine(node, topology, CancellationToken.None);
         StateFile.Write(environment.Files, Path.GetFullPath(file), ReportMagic, ReportVersion, report.Encode());
-        output.WriteLine($"{file}: {report.Shards.Length} shards of {NameOf(report.Topology, report.Node)}; use it with --with on every survivor, this one too, and do not start this node before");
+        output.WriteLine($"{file}: {report.Shards.Length} shards of {NameOf(report.Topology, report.Node)}. "
+            + "Pass it to --with on every survivor, including this one. Do not start this node until then");
     }
 
     /// <returns>Whether the node is recovered. False if the loss was not accepted.</returns>
@@ -50,7 +53,7 @@ internal sealed class UnsafeRecovery(string folder, TextWriter output, StorageEn
         var topology = Topology(out var state);
         if (state.Recovering is { } begun)
         {
-            output.WriteLine("an unsafe recovery was interrupted: it is finished as it was begun");
+            output.WriteLine("an unsafe recovery was interrupted: resuming its original plan");
             Finish(node, state, topology, begun);
             return true;
         }
@@ -65,7 +68,7 @@ internal sealed class UnsafeRecovery(string folder, TextWriter output, StorageEn
         Tell(plan, topology, node.NodeId);
         if (!acceptLoss)
         {
-            output.WriteLine("nothing was changed; the same command with --accept-loss does it");
+            output.WriteLine("nothing was changed; add --accept-loss to perform the recovery");
             return false;
         }
 
@@ -88,7 +91,8 @@ internal sealed class UnsafeRecovery(string folder, TextWriter output, StorageEn
         }
 
         new BootstrapFile(environment.Files, folder).Save(new BootstrapState(null, state.Refused, content));
-        output.WriteLine($"{NameOf(content, node.NodeId)} is of recovery generation {content.RecoveryGeneration}: start it as always. Nodes that were given up are refused if they come back: move their data folders away and start them with empty ones, as new nodes");
+        output.WriteLine($"{NameOf(content, node.NodeId)} is now in recovery generation {content.RecoveryGeneration}: start it normally. "
+            + "Nodes that were given up are rejected if they return. To reuse one, move its data folder away and start it as a new node");
     }
 
     private NodeStateFile OpenNode()
@@ -101,7 +105,8 @@ internal sealed class UnsafeRecovery(string folder, TextWriter output, StorageEn
     private TopologyContent Topology(out BootstrapState state)
     {
         state = new BootstrapFile(environment.Files, folder).Load();
-        var topology = state.Committed ?? throw new NodeRefusedException($"{folder} has no {BootstrapFile.FileName} with a topology: nobody can say who the other nodes were; restore the file");
+        var topology = state.Committed ?? throw new NodeRefusedException(
+            $"{folder} has no {BootstrapFile.FileName} with a topology, so the other nodes are unknown; restore the file");
         return FeatureRange.OfThisProcess().Refusal("this program", topology.RequiredLevel) is { } otherLevel ? throw new NodeRefusedException(otherLevel) : topology;
     }
 
@@ -143,7 +148,8 @@ internal sealed class UnsafeRecovery(string folder, TextWriter output, StorageEn
 
         // All survivors must plan from the same reports. A node that has run since its report would produce a different recovery.
         if (files.Count > 0 && !ownGiven)
-            throw new NodeRefusedException("--with: this node's own report is not among them, or the node has run since: make it anew with --report, and use the same files on every survivor");
+            throw new NodeRefusedException("--with: this node's own report is missing, or the node has run since it was written: "
+                + "create it again with --report, and use the same files on every survivor");
         return reports;
     }
 
@@ -158,8 +164,10 @@ internal sealed class UnsafeRecovery(string folder, TextWriter output, StorageEn
         if (answering.Count == 0) return;
         string who = string.Join(", ", answering.Select(answer => $"{answer.Node.Name} at {answer.Address}"));
         if (answering.All(answer => plan.Content.Find(answer.Node.Id) is not null))
-            throw new RecoveryRefusedException($"somebody answers as {who}, which goes on as well: stop it until this command has been run on every survivor, and start none before");
-        throw new RecoveryRefusedException($"somebody answers as {who}: with a majority of the nodes nothing has to be given up; start this node normally, or, if that node is to be given up all the same, stop it for good first");
+            throw new RecoveryRefusedException(
+                $"a survivor is still running ({who}): stop it, and start no survivor until this command has been run on all of them");
+        throw new RecoveryRefusedException($"still reachable: {who}. If a majority of the nodes is left, no recovery is needed: "
+            + "start this node normally. To give up a reachable node anyway, stop it permanently first");
     }
 
     private void Tell(RecoveryPlan plan, TopologyContent before, Guid self)
@@ -171,18 +179,22 @@ internal sealed class UnsafeRecovery(string folder, TextWriter output, StorageEn
             output.WriteLine(shard switch
             {
                 { Fate: ShardFate.KeepsQuorum } => $"{name}: a majority is left, nothing is lost",
-                { Replica: { } replica } => $"{name}: goes on at {holder} with LSN {replica.LastLsn}, known there as committed to {replica.CommitLsn}, newest record of {TimeOf(replica.Timestamp)}; MAY BE LOST: whatever the others acknowledged behind that{(replica.Counts ? "" : ", and before, for this replica may lack records as well")}",
-                _ => $"{name}: LOST: none of those that go on has a replica; it begins again, empty, at {holder}",
+                { Replica: { } replica } => $"{name}: continues on {holder} from LSN {replica.LastLsn}, known committed up to "
+                    + $"{replica.CommitLsn}, newest record at {TimeOf(replica.Timestamp)}; MAY BE LOST: "
+                    + "all writes acknowledged after "
+                    + $"that{(replica.Counts ? "" : ", and earlier ones, because this replica may lack records")}",
+                _ => $"{name}: LOST: no survivor has a replica; the shard restarts empty on {holder}",
             });
         }
 
         var givenUp = before.Nodes.Where(node => plan.Content.Find(node.Id) is null).Select(node => node.Name);
-        output.WriteLine($"given up: {string.Join(", ", givenUp)}; {NameOf(before, self)} goes on{(plan.Content.Nodes.Length == 1 ? " alone" : "")}, in recovery generation {plan.Content.RecoveryGeneration}");
+        output.WriteLine($"given up: {string.Join(", ", givenUp)}; {NameOf(before, self)} "
+            + $"continues{(plan.Content.Nodes.Length == 1 ? " alone" : "")}, in recovery generation {plan.Content.RecoveryGeneration}");
     }
 
     private string FolderOf(int shard) => Path.Combine(folder, ShardFolders.NameOf(shard));
 
     private static string NameOf(TopologyContent topology, Guid node) => topology.Find(node)?.Name ?? node.ToString();
 
-    private static string TimeOf(long micros) => micros <= 0 ? "no known time" : DateTime.UnixEpoch.AddMicroseconds(micros).ToString("yyyy-MM-dd HH:mm:ss'Z'", CultureInfo.InvariantCulture);
+    private static string TimeOf(long micros) => micros <= 0 ? "an unknown time" : DateTime.UnixEpoch.AddMicroseconds(micros).ToString("yyyy-MM-dd HH:mm:ss'Z'", CultureInfo.InvariantCulture);
 }

@@ -12,7 +12,8 @@ internal static class VerifyVerb
     {
         var data = OfflineData.Folder();
         var shard = OfflineData.Shard();
-        var command = new Command("verify", "Checks the files of a node that does not run; exit code 1 if one is damaged or missing.") { data, shard };
+        var command = new Command("verify",
+            "Checks the files of a stopped node; exit code 1 if one is damaged or missing.") { data, shard };
         command.SetAction((parsed, cancellation) =>
         {
             string folder = Path.GetFullPath(parsed.GetValue(data)!);
@@ -88,11 +89,13 @@ internal static class VerifyVerb
         {
             { StateDamage: { } state } => $"DAMAGED: {state}",
             { ManifestDamage: { } list } => $"DAMAGED: {list}",
-            { Damage: { IsTornTail: true } torn } => $"ok; a torn tail at offset {torn.Offset} of {Path.GetFileName(torn.Path)} ({torn.Reason}) will be cut, nothing durable is missing",
+            { Damage: { IsTornTail: true } torn } => $"ok; a torn tail at offset {torn.Offset} of {Path.GetFileName(torn.Path)} "
+                + $"({torn.Reason}) will be truncated, nothing durable is missing",
             { Damage: { } damage } => $"DAMAGED at offset {damage.Offset} of {Path.GetFileName(damage.Path)}, LSN {damage.Lsn}: {damage.Reason}, but {damage.Evidence}; records up to {Lsn.Max(damage.LastKnown, damage.Lsn)} are affected",
-            { CutUnfinished: true } => "ok; an interrupted cut will be finished",
+            { CutUnfinished: true } => "ok; an interrupted truncation will be finished",
             _ => "ok",
         };
-        return found.IsDoubtful && found.StateDamage is null ? $"{records}; {verdict}; may lack acknowledged records and does not count" : $"{records}; {verdict}";
+        return found.IsDoubtful && found.StateDamage is null ? $"{records}; {verdict}; may lack acknowledged records "
+            + "and cannot vote" : $"{records}; {verdict}";
     }
 }

@@ -10,7 +10,7 @@ internal static class WalVerb
 {
     public static Command Create()
     {
-        var command = new Command("wal", "Looks into files of a shard.");
+        var command = new Command("wal", "Inspects the files of a shard.");
         command.Add(CreateDump());
         command.Add(CreateVerify());
         return command;
@@ -18,7 +18,10 @@ internal static class WalVerb
 
     private static Command CreateDump()
     {
-        var file = new Argument<string>("FILE") { Description = "A segment file, the saved tail of a cut, a data file, or shard.manifest." };
+        var file = new Argument<string>("FILE")
+        {
+            Description = "A segment file, a tail saved by a truncation, a data file, or shard.manifest.",
+        };
         var records = new Option<bool>("--records") { Description = "Prints the records of each batch too." };
         var dump = new Command("dump", "Prints the header and the batches of a file; exit code 1 if it is damaged.") { file, records };
         dump.SetAction((parsed, cancellation) => Task.FromResult(

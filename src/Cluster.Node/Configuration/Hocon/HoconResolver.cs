@@ -84,7 +84,7 @@ internal sealed class HoconResolver(SourceValue root)
         {
             if (pieces[i] is HoconArray list) joined.AddRange(list);
             else if (value.Parts[i] is not ValuePart.Text { IsSpace: true })
-                throw HoconScanner.Error(value.Line, "only texts with texts and lists with lists can be joined");
+                throw HoconScanner.Error(value.Line, "only strings with strings and lists with lists can be joined");
         }
 
         return joined;

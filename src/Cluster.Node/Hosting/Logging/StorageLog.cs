@@ -23,7 +23,9 @@ internal sealed class StorageLog(ILogger log, TimeProvider time) : IStorageEvent
         if (progress.Phase == OpeningPhase.Open)
         {
             _openings.TryRemove(progress.Folder, out _);
-            if (slow) log.LogInformation("shard {Shard}: open after {Seconds:F1} s, {Bytes} bytes in {Folder}", ShardId.TextOf(progress.Shard), time.GetElapsedTime(since, now).TotalSeconds, progress.BytesTotal, progress.Folder);
+            if (slow)
+                log.LogInformation("shard {Shard}: open after {Seconds:F1} s, {Bytes} bytes in {Folder}",
+                    ShardId.TextOf(progress.Shard), time.GetElapsedTime(since, now).TotalSeconds, progress.BytesTotal, progress.Folder);
             return;
         }
 
@@ -33,34 +35,52 @@ internal sealed class StorageLog(ILogger log, TimeProvider time) : IStorageEvent
     }
 
     public void TornTailCut(int shard, string path, long offset, Lsn firstLost, string reason) =>
-        log.LogWarning("shard {Shard}: cut the torn tail of {Path} at offset {Offset} (from LSN {Lsn} on; {Reason}): it was never durable as a whole", ShardId.TextOf(shard), path, offset, firstLost.Value, reason);
+        log.LogWarning("shard {Shard}: truncated the torn tail of {Path} at offset {Offset} (from LSN {Lsn}; {Reason}): "
+            + "it was never fully synced",
+            ShardId.TextOf(shard), path, offset, firstLost.Value, reason);
 
     public void SuffixCut(int shard, Lsn keep, Lsn last, string tailPath) =>
-        log.LogWarning("shard {Shard}: records {First} to {Last} were not committed and gave way to the leader's; saved in {Path}, which `cluster wal dump FILE --records` shows", ShardId.TextOf(shard), keep.Value + 1, last.Value, tailPath);
+        log.LogWarning("shard {Shard}: truncated uncommitted records {First} to {Last}, which conflict with the leader's log; "
+            + "saved in {Path} (view with `cluster wal dump FILE --records`)",
+            ShardId.TextOf(shard), keep.Value + 1, last.Value, tailPath);
 
     public void SuffixCutUnsaved(int shard, string folder, Lsn keep, Lsn last, string reason) =>
-        log.LogWarning("shard {Shard}: records {First} to {Last} in {Folder} were not committed and gave way to the leader's; they could not be saved ({Reason})", ShardId.TextOf(shard), keep.Value + 1, last.Value, folder, reason);
+        log.LogWarning("shard {Shard}: truncated uncommitted records {First} to {Last} in {Folder}, which conflict with the leader's log; "
+            + "they could not be saved ({Reason})",
+            ShardId.TextOf(shard), keep.Value + 1, last.Value, folder, reason);
 
     public void AcknowledgedMayBeMissing(int shard, string folder, Lsn last) =>
         log.LogError(
-            "shard {Shard}: {Folder} was written with fsync = interval or os and the machine went down: acknowledged writes behind LSN {Lsn} may be lost here. The replica neither votes nor counts until a leader has taken it in again; an only voter goes on with what it has. Where no majority of whole replicas is left: cluster repair --shard {Argument} --accept-loss (docs/operations.md)",
+            "shard {Shard}: {Folder} was written with fsync = interval or os and the machine went down: "
+            + "this replica may have lost acknowledged writes after LSN {Lsn}. "
+            + "It does not vote or count toward a quorum until a leader readmits it. A sole voter continues with the data it has. "
+            + "If no majority of intact replicas remains, run `cluster repair --shard {Argument} --accept-loss` "
+            + "(docs/operations/repair.md)",
             ShardId.TextOf(shard), folder, last.Value, ShardId.TextOf(shard));
 
     public void DoubtfulRecordsCopied(int shard, Lsn first, Lsn last) =>
-        log.LogInformation("shard {Shard}: records {First} to {Last} were copied and synced anew after an unclean end", ShardId.TextOf(shard), first.Value, last.Value);
+        log.LogInformation("shard {Shard}: rewrote and synced records {First} to {Last} after an unclean shutdown",
+            ShardId.TextOf(shard), first.Value, last.Value);
 
     public void LogPinRevoked(int shard, Lsn after, long bytesHeld) =>
-        log.LogWarning("shard {Shard}: log from LSN {First} on is no longer kept for a snapshot or a stream: that held {Bytes} bytes; who still needs it needs another snapshot", ShardId.TextOf(shard), after.Value + 1, bytesHeld);
+        log.LogWarning("shard {Shard}: released the log from LSN {First} ({Bytes} bytes) that a snapshot or stream retained; "
+            + "its reader needs a new snapshot",
+            ShardId.TextOf(shard), after.Value + 1, bytesHeld);
 
     public void Merged(int shard, Lsn through, long replacedBytes, long writtenBytes) =>
         log.LogDebug("shard {Shard}: merged {Replaced} bytes into {Written}, through LSN {Lsn}", ShardId.TextOf(shard), replacedBytes, writtenBytes, through.Value);
 
     public void MergeFailed(int shard, Exception cause) =>
-        log.LogError(cause, "shard {Shard}: merging has failed; the shard serves as before, but its disk fills: mend the cause, then restart the node", ShardId.TextOf(shard));
+        log.LogError(cause, "shard {Shard}: merging has failed. The shard still serves, but its disk will fill up: "
+            + "fix the cause, then restart the node",
+            ShardId.TextOf(shard));
 
     public void SpaceLow(string folder, long freeBytes) =>
-        log.LogError("{Folder}: the disk is nearly full, {FreeBytes} bytes are free; shards are handed to nodes with room; where there is none, client writes are refused until there is space again. Reads go on. Make room, or enlarge the disk: *.damaged-*, *.evidence-* and cut-*.tail below it may be deleted", folder, freeBytes);
+        log.LogError("{Folder}: the disk is nearly full, {FreeBytes} bytes are free. Leaderships move to nodes with free space; "
+            + "if there is none, client writes are rejected. Reads continue. Free some space or enlarge the disk: "
+            + "*.damaged-*, *.evidence-* and cut-*.tail in this folder may be deleted",
+            folder, freeBytes);
 
     public void SpaceRecovered(string folder, long freeBytes) =>
-        log.LogInformation("{Folder}: {FreeBytes} bytes are free; client writes go on", folder, freeBytes);
+        log.LogInformation("{Folder}: {FreeBytes} bytes are free; client writes resume", folder, freeBytes);
 }

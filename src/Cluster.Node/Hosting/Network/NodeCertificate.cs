@@ -71,7 +71,7 @@ internal sealed class NodeCertificate : IDisposable
         }
         catch (SettingsException e)
         {
-            _log.LogError("the former certificate stays in use, valid until {NotAfter:u}: {Cause}", NotAfter, e.Message);
+            _log.LogError("the previous certificate stays in use, valid until {NotAfter:u}: {Cause}", NotAfter, e.Message);
         }
     }
 
@@ -86,8 +86,12 @@ internal sealed class NodeCertificate : IDisposable
             (_told, _toldAt) = (state, _time.GetTimestamp());
         }
 
-        if (left <= TimeSpan.Zero) _log.LogError("the certificate {File} of this node has expired at {NotAfter:u}: other nodes refuse new connections to it; put a valid one in its place, no restart is needed", _files.Certificate, NotAfter);
-        else _log.LogWarning("the certificate {File} of this node expires at {NotAfter:u}: put the next one in its place, no restart is needed", _files.Certificate, NotAfter);
+        if (left <= TimeSpan.Zero)
+            _log.LogError("this node's certificate {File} expired at {NotAfter:u}: other nodes cannot open new connections to it. "
+                + "Replace the file; no restart is needed",
+                _files.Certificate, NotAfter);
+        else _log.LogWarning(
+            "this node's certificate {File} expires at {NotAfter:u}: replace the file; no restart is needed", _files.Certificate, NotAfter);
     }
 
     private static IEnumerable<string> ThumbprintsOf(SslStreamCertificateContext chain) =>
@@ -112,7 +116,8 @@ internal sealed class NodeCertificate : IDisposable
 
         var certificate = chain.TargetCertificate;
         if (!mayHaveExpired && certificate.NotAfter.ToUniversalTime() <= DateTime.UtcNow)
-            throw new SettingsException($"cluster.tls: the certificate {files.Certificate} has expired at {certificate.NotAfter.ToUniversalTime():u}: no other node would connect to this one; renew it");
+            throw new SettingsException($"cluster.tls: the certificate {files.Certificate} expired at "
+                + $"{certificate.NotAfter.ToUniversalTime():u}: other nodes would reject it; renew it");
         return chain;
     }
 

@@ -42,11 +42,14 @@ internal static class NodeMetrics
         foreach (var (code, count) in metrics.FailedWrites.Refused) refused.Sample("code", code, count);
         to.Counter("cluster_resp_unknown_writes_total", "Writes that were answered with UNKNOWN.").Sample(metrics.FailedWrites.Unknown);
         to.Counter("cluster_resp_rounds_total", "Reads of connections that held at least one command.").Sample(metrics.Rounds);
-        to.Counter("cluster_resp_protocol_errors_total", "Connections closed because their bytes were no RESP.").Sample(metrics.ProtocolErrors);
+        to.Counter("cluster_resp_protocol_errors_total",
+            "Connections closed because of a RESP protocol error.").Sample(metrics.ProtocolErrors);
         to.Counter("cluster_connections_rejected_total", "Connections refused at a port's limit.").Sample(metrics.RejectedConnections);
-        to.Counter("cluster_clients_evicted_total", "Clients closed for stalling or for their memory.").Sample(metrics.EvictedClients);
+        to.Counter("cluster_clients_evicted_total",
+            "Clients disconnected for stalling or for using too much memory.").Sample(metrics.EvictedClients);
         to.Gauge("cluster_resp_memory_bytes", "Commands and replies that are held for clients.").Sample(resp.Guard.Bytes);
-        to.Counter("cluster_resp_refused_batches_total", "Batches that no shard took (its queue was full, or nobody served it).").Sample(metrics.RefusedBatches);
+        to.Counter("cluster_resp_refused_batches_total",
+            "Batches rejected because the shard's queue was full or the shard was not running.").Sample(metrics.RefusedBatches);
         to.Counter("cluster_resp_received_bytes_total", "Bytes from clients.").Sample(metrics.BytesIn);
         to.Counter("cluster_resp_sent_bytes_total", "Bytes to clients.").Sample(metrics.BytesOut);
     }
@@ -67,12 +70,12 @@ internal static class NodeMetrics
         var state = to.Gauge("cluster_shard_state", "State of the local replica: 0 recovering, 1 catching up, 2 replicating, 3 leading, 4 fenced, 5 stopping.");
         for (int i = 0; i < directory.Shards; i++)
             if (directory[i].HasLocalReplica) state.Sample("shard", i, (int)directory[i].State);
-        to.Counter("cluster_storage_syncs_total", "Files that were synced since the start of the process, by whichever shard.").Sample(DiskCounters.Syncs);
+        to.Counter("cluster_storage_syncs_total", "File syncs since the process started, over all shards.").Sample(DiskCounters.Syncs);
         to.Counter("cluster_storage_written_bytes_total", "Bytes written to files since the start of the process.").Sample(DiskCounters.WrittenBytes);
-        to.Histogram("cluster_storage_sync_duration_seconds", "Duration of the syncs of files.", DiskCounters.SyncDurations);
+        to.Histogram("cluster_storage_sync_duration_seconds", "Duration of file syncs.", DiskCounters.SyncDurations);
         Storage(to, directory);
         Keys(to, directory, self);
-        var waiting = to.Gauge("cluster_shard_queue_batches", "Batches of clients that wait for the shard's actor.");
+        var waiting = to.Gauge("cluster_shard_queue_batches", "Client batches queued for the shard's actor.");
         for (int i = 0; i < directory.Shards; i++) waiting.Sample("shard", i, backend.Router.QueueOf(i).Count);
     }
 
@@ -95,16 +98,16 @@ internal static class NodeMetrics
         var log = to.Gauge("cluster_shard_log_bytes", "Bytes of the local replica's log files.");
         for (int i = 0; i < directory.Shards; i++)
             if (directory[i].Storage is { } status) log.Sample("shard", i, status.LogBytes);
-        var data = to.Gauge("cluster_shard_data_bytes", "Bytes of the files that values were merged into.");
+        var data = to.Gauge("cluster_shard_data_bytes", "Bytes of merged data files.");
         for (int i = 0; i < directory.Shards; i++)
             if (directory[i].Storage is { } status) data.Sample("shard", i, status.DataBytes);
-        var live = to.Gauge("cluster_shard_live_bytes", "Of both, about what a key still has.");
+        var live = to.Gauge("cluster_shard_live_bytes", "Approximate bytes of live data in the log and data files.");
         for (int i = 0; i < directory.Shards; i++)
             if (directory[i].Storage is { } status) live.Sample("shard", i, status.LiveBytes);
         var merged = to.Counter("cluster_shard_merged_bytes_total", "Bytes of files that merges have replaced since the shard was opened.");
         for (int i = 0; i < directory.Shards; i++)
             if (directory[i].Storage is { } status) merged.Sample("shard", i, status.BytesReplaced);
-        var failed = to.Gauge("cluster_shard_merge_failed", "1 if nothing is merged until the node is restarted.");
+        var failed = to.Gauge("cluster_shard_merge_failed", "1 if merging has failed and is stopped until the node restarts.");
         for (int i = 0; i < directory.Shards; i++)
             if (directory[i].Storage is { } status) failed.Sample("shard", i, status.Failure is null ? 0 : 1);
     }
@@ -112,7 +115,8 @@ internal static class NodeMetrics
     private static void Topology(PrometheusWriter to, TopologyView topology)
     {
         to.Gauge("cluster_topology_epoch", "Version of the cluster map on this node.").Sample(topology.Epoch);
-        to.Gauge("cluster_feature_level", "What the cluster may use of the formats and messages of its builds.").Sample(topology.Level);
+        to.Gauge("cluster_feature_level",
+            "The cluster's feature level, which decides the formats and messages in use.").Sample(topology.Level);
         var nodes = to.Gauge("cluster_nodes", "Nodes of the cluster by status.");
         foreach (var status in Enum.GetValues<NodeStatus>())
         {
@@ -130,11 +134,12 @@ internal static class NodeMetrics
         to.Counter("process_cpu_seconds_total", "Processor time of the process.").Sample(Environment.CpuUsage.TotalTime.TotalSeconds);
         to.Gauge("process_resident_memory_bytes", "Resident memory of the process.").Sample(Environment.WorkingSet);
         to.Gauge("dotnet_heap_bytes", "Managed heap.").Sample(GC.GetTotalMemory(false));
-        to.Counter("dotnet_allocated_bytes_total", "Allocated on the managed heap; what makes collections frequent.").Sample(GC.GetTotalAllocatedBytes(false));
+        to.Counter("dotnet_allocated_bytes_total", "Bytes allocated on the managed heap.").Sample(GC.GetTotalAllocatedBytes(false));
         var collections = to.Counter("dotnet_collections_total", "Garbage collections.");
         for (int generation = 0; generation <= GC.MaxGeneration; generation++) collections.Sample("generation", generation, GC.CollectionCount(generation));
-        to.Counter("dotnet_collection_pause_seconds_total", "Time for which collections stopped the process.").Sample(GC.GetTotalPauseDuration().TotalSeconds);
-        to.Gauge("dotnet_threadpool_threads", "Threads of the pool.").Sample(ThreadPool.ThreadCount);
-        to.Gauge("dotnet_threadpool_queue_length", "Work that waits for a thread of the pool.").Sample(ThreadPool.PendingWorkItemCount);
+        to.Counter("dotnet_collection_pause_seconds_total",
+            "Total garbage collection pause time.").Sample(GC.GetTotalPauseDuration().TotalSeconds);
+        to.Gauge("dotnet_threadpool_threads", "Thread pool threads.").Sample(ThreadPool.ThreadCount);
+        to.Gauge("dotnet_threadpool_queue_length", "Work items queued for the thread pool.").Sample(ThreadPool.PendingWorkItemCount);
     }
 }

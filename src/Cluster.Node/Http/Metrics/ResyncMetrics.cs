@@ -8,26 +8,38 @@ internal static class ResyncMetrics
 {
     public static void Write(PrometheusWriter to, ShardDirectory directory)
     {
-        PerShard(to.Counter("cluster_shard_partial_resyncs_total", "How often the replica here has caught up from a leader's log after a start or a break of the link."), directory, static cell => cell.Resyncs.Partial);
-        PerShard(to.Counter("cluster_shard_full_resyncs_total", "How often a whole copy took the place of the data of the replica here."), directory, static cell => cell.Resyncs.Full);
-        var needed = to.Counter("cluster_shard_copies_needed_total", "How often the leader's log did not reach back to the replica here: it was away for too long (behind), or new or without its data (empty).");
+        PerShard(to.Counter("cluster_shard_partial_resyncs_total", "Times the local replica caught up from the leader's log after a start "
+            + "or a lost link."), directory, static cell => cell.Resyncs.Partial);
+        PerShard(to.Counter("cluster_shard_full_resyncs_total",
+            "Times the local replica was replaced by a snapshot."), directory, static cell => cell.Resyncs.Full);
+        var needed = to.Counter("cluster_shard_copies_needed_total",
+            "Times the local replica needed a snapshot: it lagged past the leader's log (behind) or had no data (empty).");
         ForEach(directory, cell =>
         {
             needed.Sample("shard", cell.Shard, "cause", "behind", cell.Resyncs.NeededBehind);
             needed.Sample("shard", cell.Shard, "cause", "empty", cell.Resyncs.NeededEmpty);
         });
-        PerShard(to.Gauge("cluster_shard_stale", "1 while the replica here serves old data, or none yet, because it waits for a whole copy."), directory, static cell => cell.IsStale ? 1 : 0);
-        PerShard(to.Gauge("cluster_shard_copy_bytes", "Bytes of the copy under way that are here; 0 without one."), directory, static cell => cell.Bootstrap?.BytesReceived ?? 0);
+        PerShard(to.Gauge("cluster_shard_stale",
+            "1 while the local replica waits for a snapshot and serves old data or none."), directory, static cell => cell.IsStale ? 1 : 0);
+        PerShard(to.Gauge("cluster_shard_copy_bytes",
+            "Bytes received of the current snapshot; 0 without one."), directory, static cell => cell.Bootstrap?.BytesReceived ?? 0);
         to.RenamedGauge("cluster_shard_copy_size_bytes", "cluster_shard_copy_total_bytes",
-            "Bytes of the whole copy under way; 0 without one.",
+            "Total size of the snapshot being received; 0 without one.",
             gauge => PerShard(gauge, directory, static cell => cell.Bootstrap?.BytesTotal ?? 0));
-        PerShard(to.Counter("cluster_shard_copy_received_bytes_total", "Bytes of copies that came, repetitions included."), directory, static cell => cell.Resyncs.BytesReceived);
-        PerShard(to.Counter("cluster_shard_copy_sent_bytes_total", "Bytes of copies that left for other replicas, repetitions included."), directory, static cell => cell.Resyncs.BytesSent);
-        PerShard(to.Counter("cluster_shard_copies_served_total", "Copies of this replica that others have installed."), directory, static cell => cell.Resyncs.Served);
-        PerShard(to.Gauge("cluster_shard_copies_sending", "Copies on their way from here to other replicas."), directory, static cell => cell.SnapshotsSent);
-        PerShard(to.Gauge("cluster_shard_writers_slowed", "1 while writers are slowed: a majority of the replicas, or a new copy, cannot follow them."), directory, static cell => IsSlowed(cell) ? 1 : 0);
-        PerShard(to.Counter("cluster_shard_writers_slowed_seconds_total", "For how long they were."), directory, static cell => cell.Resyncs.WritersSlowedMicros / 1e6);
-        PerShard(to.Gauge("cluster_shard_writers_limit_bytes_per_second", "What they may append to the log; 0 while they are free."), directory, static cell => IsSlowed(cell) ? cell.Resyncs.WritersLimit : 0);
+        PerShard(to.Counter("cluster_shard_copy_received_bytes_total",
+            "Snapshot bytes received, including retransmissions."), directory, static cell => cell.Resyncs.BytesReceived);
+        PerShard(to.Counter("cluster_shard_copy_sent_bytes_total",
+            "Snapshot bytes sent, including retransmissions."), directory, static cell => cell.Resyncs.BytesSent);
+        PerShard(to.Counter("cluster_shard_copies_served_total",
+            "Snapshots of this replica that other replicas installed."), directory, static cell => cell.Resyncs.Served);
+        PerShard(to.Gauge("cluster_shard_copies_sending",
+            "Snapshots being sent to other replicas."), directory, static cell => cell.SnapshotsSent);
+        PerShard(to.Gauge("cluster_shard_writers_slowed", "1 while writes are throttled because a majority or a resyncing replica "
+            + "cannot keep up."), directory, static cell => IsSlowed(cell) ? 1 : 0);
+        PerShard(to.Counter("cluster_shard_writers_slowed_seconds_total",
+            "Total time that writes were throttled."), directory, static cell => cell.Resyncs.WritersSlowedMicros / 1e6);
+        PerShard(to.Gauge("cluster_shard_writers_limit_bytes_per_second",
+            "Log append rate allowed by the throttle; 0 while not throttled."), directory, static cell => IsSlowed(cell) ? cell.Resyncs.WritersLimit : 0);
     }
 
     public static void Write(Utf8JsonWriter json, ShardCell cell)

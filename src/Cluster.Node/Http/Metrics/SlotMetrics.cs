@@ -17,13 +17,15 @@ internal static class SlotMetrics
             }
         }
 
-        Each(to.Gauge("cluster_slot_state", "0 reserved: what the replication slot needs stays. 1 at risk: it comes near a limit. 2 lost: it was given up."), static s => (int)s.State);
-        Each(to.Gauge("cluster_slot_retained_bytes", "Log files that the slot holds."), static s => s.RetainedBytes);
+        Each(to.Gauge("cluster_slot_state",
+            "State of the replication slot: 0 reserved, 1 at risk (near a limit), 2 lost (invalidated)."), static s => (int)s.State);
+        Each(to.Gauge("cluster_slot_retained_bytes", "Bytes of log files that the slot retains."), static s => s.RetainedBytes);
         Each(to.Gauge("cluster_slot_restart_lsn", "Oldest record that the slot needs."), static s => s.Slot.Restart.Value);
         to.RenamedGauge("cluster_slot_headroom_bytes", "cluster_slot_bytes_before_loss",
-            "Log that may still be written before the slot is given up; -1: it has no such limit.",
+            "Bytes that can be written before the slot is invalidated; -1 without a byte limit.",
             gauge => Each(gauge, static s => s.BytesBeforeLoss));
-        Each(to.Gauge("cluster_slot_last_seen_timestamp_seconds", "When the slot's holder was last heard, as recorded."), static s => s.Slot.LastSeen / 1e6);
+        Each(to.Gauge("cluster_slot_last_seen_timestamp_seconds",
+            "Last recorded activity of the slot's consumer."), static s => s.Slot.LastSeen / 1e6);
         var oldest = to.Gauge("cluster_shard_oldest_required_lsn", "Oldest record that a valid replication slot of the shard needs.");
         for (int shard = 0; shard < directory.Shards; shard++)
         {

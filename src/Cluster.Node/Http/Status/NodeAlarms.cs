@@ -46,7 +46,7 @@ internal static class NodeAlarms
             .. Where(cell => cell.Storage?.Failure is not null, "merging has failed"),
             .. Where(cell => cell.WritesStopped, "writes are stopped until the archive catches up"),
         ];
-        if (backend.Archive is { Report.IsWell: false }) alarms.Add("archiving is behind or fails; see `cluster archive status`");
+        if (backend.Archive is { Report.IsWell: false }) alarms.Add("archiving is behind or failing; see `cluster archive status`");
         var slots =
             from cell in cells
             where cell.Leadership.Leader == self

@@ -146,7 +146,7 @@ internal static class TopologyJson
         where T : struct, Enum
     {
         int at = Array.IndexOf(names, text);
-        if (at < 0) throw new FormatException($"'{text}' is no {typeof(T).Name}");
+        if (at < 0) throw new FormatException($"'{text}' is not a valid {typeof(T).Name}");
         return Enum.GetValues<T>()[at];
     }
 }

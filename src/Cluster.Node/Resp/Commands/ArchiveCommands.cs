@@ -25,7 +25,7 @@ internal static class ArchiveCommands
         }
         else if (backend.Archive is not { } archive)
         {
-            router.Fail("ERR nothing is archived: set cluster.archive.url on all nodes");
+            router.Fail("ERR archiving is off: set cluster.archive.url on all nodes");
         }
         else
         {

@@ -51,7 +51,7 @@ internal static class BookmarkCommands
         for (var rest = arguments[2]; rest.Length > 0;)
         {
             if (TryTake(ref rest, out int shard, out _, out _) && shard < backend.Router.Shards) continue;
-            router.Fail("ERR expected a bookmark, shard:lsn:term,…, as CLUSTER BOOKMARK gives it");
+            router.Fail("ERR expected a bookmark, shard:lsn:term,…, as returned by CLUSTER BOOKMARK");
             return;
         }
 

@@ -13,8 +13,10 @@ internal static class ClusterSession
     {
         if (arguments.Count == 3 && arguments.Is(2, "NEW"u8)) New(router);
         else if (arguments.Count != 4) router.Fail("ERR CLUSTER SESSION takes NEW, or a session id and a sequence"u8);
-        else if (!router.Services.Sessions.TryReadId(arguments[2], out var id)) router.Fail("ERR a session id is 32 hexadecimal digits, as CLUSTER SESSION NEW gives them"u8);
-        else if (!Utf8Parser.TryParse(arguments[3], out long sequence, out int read) || read != arguments[3].Length || sequence <= 0) router.Fail("ERR a sequence is a whole number from 1 on"u8);
+        else if (!router.Services.Sessions.TryReadId(arguments[2], out var id))
+            router.Fail("ERR a session id is 32 hexadecimal digits, as returned by CLUSTER SESSION NEW"u8);
+        else if (!Utf8Parser.TryParse(arguments[3], out long sequence, out int read) || read != arguments[3].Length || sequence <= 0)
+            router.Fail("ERR a sequence must be a positive integer"u8);
         else
         {
             router.Session.NextWrite = new NamedWrite(id, sequence);

@@ -29,7 +29,7 @@ internal sealed partial class CommandRouter
         _round.SealUntilAnswered();
     }
 
-    public void FailNamed() => Fail("CROSSSLOT nothing was applied: a write of a session has keys, and all of one shard"u8);
+    public void FailNamed() => Fail("CROSSSLOT nothing was applied: a session write must have keys, all in one shard"u8);
 
     private void ExecuteNamed(CommandSpec spec, CommandArguments arguments)
     {

@@ -43,7 +43,7 @@ internal sealed partial class ReplyRound(ConnectionLane lane) : IBatchOwner
     /// <summary>Reply bytes that the batches of a round share among them.</summary>
     private const int AllowanceBytes = 8 << 20;
 
-    private static ReadOnlySpan<byte> QueueFull => "TRYAGAIN the shard takes no more commands right now"u8;
+    private static ReadOnlySpan<byte> QueueFull => "TRYAGAIN the shard cannot accept more commands right now"u8;
 
     private readonly List<Plan> _plans = [];
     private readonly List<Part> _parts = [];
@@ -309,7 +309,8 @@ internal sealed partial class ReplyRound(ConnectionLane lane) : IBatchOwner
         if (plan.Kind == PlanKind.Joined)
         {
             var text = new System.Text.StringBuilder();
-            foreach (var part in parts) text.Append(text.Length > 0 ? "," : "").Append(System.Text.Encoding.ASCII.GetString(_batches[part.Batch].ReplyBytes(part.Index)));
+            foreach (var part in parts)
+                text.Append(text.Length > 0 ? "," : "").Append(System.Text.Encoding.ASCII.GetString(_batches[part.Batch].ReplyBytes(part.Index)));
             output.Bulk(text.ToString());
             return;
         }

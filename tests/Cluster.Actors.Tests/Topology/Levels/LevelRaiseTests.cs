@@ -38,7 +38,7 @@ public sealed class LevelRaiseTests
         Assert.Equal(("", 1, 2), (error, required!.Level, required.RequiredLevel));
         stored = [2, 2, 1];
         Assert.Null(LevelRules.Finish(required, Levels));
-        Assert.Contains("once node-3 has taken note", LevelRules.Begin(required, Levels).Error);
+        Assert.Contains("waiting for node-3 to store it", LevelRules.Begin(required, Levels).Error);
         stored = [2, 2, 2];
         var raised = LevelRules.Finish(required, Levels)!;
         Assert.Equal((2, 2), (raised.Level, raised.RequiredLevel));
@@ -52,7 +52,7 @@ public sealed class LevelRaiseTests
     public void A_raise_is_rejected_while_a_node_is_older_or_unreachable()
     {
         Assert.Contains("node-2 runs an older build", LevelRules.Begin(Content, node => new NodeLevels(node == Nodes[1].Id ? Old : New, 1)).Error);
-        Assert.Contains("node-2 is away", LevelRules.Begin(Content, node => node == Nodes[1].Id ? null : new NodeLevels(New, 1)).Error);
+        Assert.Contains("node-2 is unreachable", LevelRules.Begin(Content, node => node == Nodes[1].Id ? null : new NodeLevels(New, 1)).Error);
         Assert.Equal(("", null), LevelRules.Begin(Content, _ => new NodeLevels(Old, 1)));
     }
 

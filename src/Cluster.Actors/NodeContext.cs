@@ -20,7 +20,7 @@ public sealed class NodeContext
     private volatile TopologySnapshot? _topology;
     private TaskCompletionSource _changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    public required ContactSettings Contact { get; init; }
+    public required DiscoverySettings Contact { get; init; }
 
     public required IBootstrapStore BootstrapStore { get; init; }
 
@@ -135,7 +135,7 @@ public sealed record MembershipSettings
     public int MovesPerNode { get; init; } = 8;
 
     /// <summary>An administrative request fails if no leader has accepted it by then.</summary>
-    public TimeSpan OrderTimeout { get; init; } = TimeSpan.FromSeconds(5);
+    public TimeSpan AdminTimeout { get; init; } = TimeSpan.FromSeconds(5);
 
     /// <summary>The heartbeat interval of peer links: a third of the election timeout.</summary>
     public TimeSpan LinkHeartbeat { get; init; } = TimeSpan.FromMilliseconds(250);

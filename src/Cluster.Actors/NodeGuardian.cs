@@ -11,17 +11,17 @@ using Cluster.Actors.Topology;
 namespace Cluster.Actors;
 
 /// <summary>
-/// Asks the guardian to transfer all leaderships before the node stops. The reply is <see cref="LeadershipHandedOver"/>. Local.
+/// Asks the guardian to transfer all leaderships before the node stops. The reply is <see cref="LeadershipsTransferred"/>. Local.
 /// </summary>
-public sealed class HandOverLeadership
+public sealed class TransferAllLeaderships
 {
-    public static readonly HandOverLeadership Instance = new();
+    public static readonly TransferAllLeaderships Instance = new();
 }
 
 /// <summary>Every leadership that could be transferred has been.</summary>
-public sealed class LeadershipHandedOver
+public sealed class LeadershipsTransferred
 {
-    public static readonly LeadershipHandedOver Instance = new();
+    public static readonly LeadershipsTransferred Instance = new();
 }
 
 /// <summary>
@@ -42,7 +42,7 @@ public sealed class NodeGuardian : ReceiveActor, IWithTimers
     private IActorRef? _topology;
     private readonly Dictionary<int, IActorRef> _shards = [];
     private readonly List<IActorRef> _leaveAskers = [];
-    private HandOverQueue? _handOvers;
+    private LeadershipTransferQueue? _handOvers;
     private bool _opening;
 
     public NodeGuardian(NodeContext node)
@@ -52,18 +52,18 @@ public sealed class NodeGuardian : ReceiveActor, IWithTimers
         Receive<TopologyKnown>(OnTopologyKnown);
         Receive<ShardsOpened>(OnShardsOpened);
         Receive<Status.Failure>(OnOpenFailed);
-        Receive<HandOverLeadership>(_ => OnHandOver());
+        Receive<TransferAllLeaderships>(_ => OnHandOver());
         Receive<SlotManagerEnded>(_ => OnSlotManagerEnded());
         Receive<SlotManagerDue>(_ => StartSlotManager());
         Receive<ShardHandedOver>(_ =>
         {
             _handOvers?.Ended();
-            HandOverNext();
+            StartNextTransfers();
         });
-        Receive<HandOverOverdue>(_ =>
+        Receive<TransfersOverdue>(_ =>
         {
             _handOvers?.Overdue();
-            HandOverNext();
+            StartNextTransfers();
         });
         Receive<ThisActorSystemQuarantinedEvent>(_ => _node.Host.RebuildNeeded("a peer has quarantined this ActorSystem"));
     }
@@ -78,7 +78,7 @@ public sealed class NodeGuardian : ReceiveActor, IWithTimers
     protected override void PreStart()
     {
         Context.System.EventStream.Subscribe(Self, typeof(ThisActorSystemQuarantinedEvent));
-        _contact = Context.ActorOf(ContactActor.Props(_node), ContactActor.Name);
+        _contact = Context.ActorOf(DiscoveryActor.Props(_node), DiscoveryActor.Name);
     }
 
     // The children belong to one guardian instance, so a failure makes the host rebuild the ActorSystem.
@@ -137,7 +137,7 @@ public sealed class NodeGuardian : ReceiveActor, IWithTimers
         for (int shard = 0; shard < content.ShardCount; shard++) StartShard(shard, content, shards);
         StartSlotManager();
         _topology = Context.ActorOf(TopologyActor.Props(_node, content, _peers, gate, _contact), TopologyActor.Name);
-        if (shards.Archive is { } archive) Context.ActorOf(ArchiverActor.Props(_node, shards, archive), ArchiverActor.Name);
+        if (shards.Archive is { } archive) Context.ActorOf(ArchiveSchedulerActor.Props(_node, shards, archive), ArchiveSchedulerActor.Name);
         _node.Host.Started(content);
     }
 
@@ -174,25 +174,25 @@ public sealed class NodeGuardian : ReceiveActor, IWithTimers
         _leaveAskers.Add(Sender);
         if (_leaveAskers.Count > 1) return;
         foreach (var shard in _shards.Values) shard.Tell(NodeLeaves.Instance);
-        _handOvers = new HandOverQueue(_shards.Keys.Where(LeadsHere));
-        HandOverNext();
+        _handOvers = new LeadershipTransferQueue(_shards.Keys.Where(LeadsHere));
+        StartNextTransfers();
     }
 
     private bool LeadsHere(int shard) => _node.Shards!.Directory[shard].Leadership.Leader == _node.Contact.Self.Id;
 
-    private void HandOverNext()
+    private void StartNextTransfers()
     {
         if (_handOvers is not { } queue) return;
         while (queue.TryStart(out int shard))
         {
             _shards[shard].Tell(HandOverShard.Instance, Self);
-            Timers.StartSingleTimer("hand-over", HandOverOverdue.Instance, HandOverQueue.Patience);
+            Timers.StartSingleTimer("hand-over", TransfersOverdue.Instance, LeadershipTransferQueue.Patience);
         }
 
         if (!queue.IsDone) return;
         _handOvers = null;
         Timers.Cancel("hand-over");
-        foreach (var asker in _leaveAskers) asker.Tell(LeadershipHandedOver.Instance);
+        foreach (var asker in _leaveAskers) asker.Tell(LeadershipsTransferred.Instance);
         _leaveAskers.Clear();
     }
 
@@ -202,9 +202,9 @@ public sealed class NodeGuardian : ReceiveActor, IWithTimers
         _node.Host.Refused(message.Cause.Message);
     }
 
-    private sealed class HandOverOverdue
+    private sealed class TransfersOverdue
     {
-        public static readonly HandOverOverdue Instance = new();
+        public static readonly TransfersOverdue Instance = new();
     }
 
     private sealed record ShardsOpened(TopologyContent Content, NodeShards Shards);

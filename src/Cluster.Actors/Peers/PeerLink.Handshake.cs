@@ -34,7 +34,7 @@ public sealed partial class PeerLink
             _settings.ProcessId, _address.Node, _attempt, _settings.ShardCount, _settings.Lineage.Recovery, _nonce, _settings.Levels, _settings.RequiredLevel());
         Context.ActorSelection($"{_address.Remote}/user/node/{PeerGate.Name}").Tell(hello, Self);
         var wait = _backOff.Next(_refusal, refused: _refusal.Length > 0);
-        if (_refusal.Length == 0 && wait > SilentWaitMax) wait = SilentWaitMax;
+        if (_refusal.Length == 0 && wait > UnreachableRetryMax) wait = UnreachableRetryMax;
         Timers.StartSingleTimer("hello", HelloTick.Instance, wait);
     }
 

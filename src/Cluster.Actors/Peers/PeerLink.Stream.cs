@@ -30,7 +30,7 @@ public sealed partial class PeerLink
     private long _inStream;
     private long _inBytes;
 
-    private readonly GatheredItems _gathered = new();
+    private readonly ItemReassembler _gathered = new();
 
     private void OpenStream()
     {

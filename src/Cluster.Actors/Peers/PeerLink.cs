@@ -28,7 +28,7 @@ public sealed partial class PeerLink : ReceiveActor, IWithTimers
     /// <summary>
     /// The longest retry interval for an unreachable peer. An attempt costs one packet, and recovery should be noticed quickly.
     /// </summary>
-    private static readonly TimeSpan SilentWaitMax = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan UnreachableRetryMax = TimeSpan.FromMilliseconds(200);
 
     private readonly PeerSettings _settings;
     private readonly NodePeers _peers;

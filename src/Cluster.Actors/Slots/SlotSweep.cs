@@ -33,7 +33,7 @@ internal sealed class SlotSweep(Guid self)
                 var slot = standing.Slot;
                 slots[slot.Name] = new Seen(slot.Created, standing.State, slot.Kind, slot.Restart.Value);
                 if (isKnown && What(before, standing) is { } kind)
-                    events.Add(new SlotEvent(time, shard, slot.Name, kind, slot.Restart.Value, standing.RetainedBytes, SlotWords.Of(slot.Invalidation)));
+                    events.Add(new SlotEvent(time, shard, slot.Name, kind, slot.Restart.Value, standing.RetainedBytes, SlotLabels.Of(slot.Invalidation)));
             }
 
             foreach (var (name, gone) in before)

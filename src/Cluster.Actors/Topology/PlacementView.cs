@@ -43,7 +43,7 @@ public sealed record PlacementView(ImmutableArray<NodePlacement> Nodes, int Movi
         var nodes = content.Nodes.Select(node =>
         {
             var mark = content.MarkOf(node.Id);
-            int known = OrderRules.ReplicasOn(content, members, node.Id);
+            int known = AdminRules.ReplicasOn(content, members, node.Id);
             return new NodePlacement(node.Id, mark.Duty, mark.AwaySince, known > 0 ? known : leaderless, leaders.GetValueOrDefault(node.Id))
             {
                 IsHeard = isHeard(node.Id),

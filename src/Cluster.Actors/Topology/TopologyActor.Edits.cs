@@ -93,7 +93,7 @@ public sealed partial class TopologyActor
     }
 
     private void Push(NodeEntry node) =>
-        Context.ActorSelection($"{_node.AddressOf(node)}/user/node/{ContactActor.Name}")
+        Context.ActorSelection($"{_node.AddressOf(node)}/user/node/{DiscoveryActor.Name}")
             .Tell(new TopologyCommitted(_content), Self);
 
     private void LogChanges(TopologyContent next)

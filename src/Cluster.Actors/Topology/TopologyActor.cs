@@ -68,9 +68,9 @@ public sealed partial class TopologyActor : ReceiveActor, IWithTimers
         Receive<Announce>(OnAnnounce);
         Receive<NodeReport>(OnReport);
         Receive<NodeReportRequest>(_ => Sender.Tell(Report(after: 0, _led.All), Self));
-        Receive<OrdersWait>(_ => TakeOrders());
-        Receive<ClusterOrder>(OnOrder);
-        Receive<ClusterOrderDone>(OnOrderDone);
+        Receive<AdminRequestsQueued>(_ => DequeueAdminRequests());
+        Receive<AdminRequest>(OnAdminRequest);
+        Receive<AdminReply>(OnAdminReply);
         Receive<ClusterEvent.IClusterDomainEvent>(_ => Publish());
         Receive<ClusterEvent.CurrentClusterState>(_ => Publish());
     }
@@ -86,7 +86,7 @@ public sealed partial class TopologyActor : ReceiveActor, IWithTimers
         Timers.StartPeriodicTimer("tick", Tick.Instance, TickInterval);
         _node.MetaShard?.Tell(new SubscribeTopology(Self), Self);
         _node.Members.SetCount(_content.ShardCount);
-        BeginOrders();
+        StartAdminRequests();
         // A restart repeats the arguments of the first start, and the disk may be behind when the ActorSystem is rebuilt.
         if (_node.Topology is { } published) TakeUp(published.Content);
         TellPeers();
@@ -96,7 +96,7 @@ public sealed partial class TopologyActor : ReceiveActor, IWithTimers
     protected override void PostStop()
     {
         AkkaCluster.Get(Context.System).Unsubscribe(Self);
-        EndOrders();
+        StopAdminRequests();
     }
 
     private void OnTick()
@@ -104,7 +104,7 @@ public sealed partial class TopologyActor : ReceiveActor, IWithTimers
         long now = _clock.Now;
         Publish();
         TellReport(now);
-        RepeatOrders(now);
+        RetryAdminRequests(now);
         StoreLevel();
         // After a local pause, do not mark others unreachable: their reports are queued behind this tick.
         bool wasHeldUp = now - _tickedAt > HeldUpMicros;

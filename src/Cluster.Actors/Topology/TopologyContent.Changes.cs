@@ -35,7 +35,7 @@ public sealed partial record TopologyContent
             {
                 // Two members that exchange their names and addresses have lost nothing.
                 if (nodes[i].Remote == announced.Remote && Find(announced.Id) is null)
-                    life = (life ?? ClusterLife.Begin(this)).With(MarkOf(nodes[i].Id) with { Duty = NodeDuty.GivenUp });
+                    life = (life ?? MembershipHistory.Begin(this)).With(MarkOf(nodes[i].Id) with { Duty = NodeDuty.GivenUp });
                 nodes[i] = nodes[i].Displaced();
             }
         }
@@ -47,7 +47,7 @@ public sealed partial record TopologyContent
     }
 
     public TopologyContent? WithMark(NodeMark mark) =>
-        MarkOf(mark.Node) == mark || Find(mark.Node) is null ? null : this with { Epoch = Epoch + 1, Life = (Life ?? ClusterLife.Begin(this)).With(mark) };
+        MarkOf(mark.Node) == mark || Find(mark.Node) is null ? null : this with { Epoch = Epoch + 1, Life = (Life ?? MembershipHistory.Begin(this)).With(mark) };
 
     public TopologyContent? WithMoves(ImmutableArray<PlacementMove> moves)
     {
@@ -60,11 +60,11 @@ public sealed partial record TopologyContent
             else placements[move.Shard] = move.Desired;
         }
 
-        return this with { Epoch = Epoch + 1, MetaVoters = meta, Placements = placements.MoveToImmutable(), Life = Life ?? ClusterLife.Begin(this) };
+        return this with { Epoch = Epoch + 1, MetaVoters = meta, Placements = placements.MoveToImmutable(), Life = Life ?? MembershipHistory.Begin(this) };
     }
 
     public TopologyContent? WithPinned(ImmutableArray<int> pinned) =>
-        (Life?.Pinned ?? []).SequenceEqual(pinned) ? null : this with { Epoch = Epoch + 1, Life = (Life ?? ClusterLife.Begin(this)) with { Pinned = pinned } };
+        (Life?.Pinned ?? []).SequenceEqual(pinned) ? null : this with { Epoch = Epoch + 1, Life = (Life ?? MembershipHistory.Begin(this)) with { Pinned = pinned } };
 
     public TopologyContent? WithReplicas(int replicas) => replicas == Replicas ? null : this with { Epoch = Epoch + 1, Replicas = replicas };
 
@@ -72,7 +72,7 @@ public sealed partial record TopologyContent
     public TopologyContent? WithoutNode(Guid node)
     {
         if (Find(node) is null) return null;
-        var life = Life ?? ClusterLife.Begin(this);
+        var life = Life ?? MembershipHistory.Begin(this);
         return this with
         {
             Epoch = Epoch + 1,

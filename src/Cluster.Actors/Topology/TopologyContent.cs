@@ -32,7 +32,7 @@ public sealed partial record TopologyContent(
     ImmutableArray<ImmutableArray<Guid>> Placements,
     long RecoveryGeneration = 0,
     Guid Recovery = default,
-    ClusterLife? Life = null,
+    MembershipHistory? Life = null,
     int Level = FeatureLevels.First,
     int RequiredLevel = FeatureLevels.First)
 {
@@ -151,6 +151,6 @@ public sealed partial record TopologyContent(
             hasLife = from.Bool();
         }
 
-        return hasLife ? content with { Life = ClusterLife.Read(ref from) } : content;
+        return hasLife ? content with { Life = MembershipHistory.Read(ref from) } : content;
     }
 }

@@ -13,7 +13,7 @@ namespace Cluster.Actors.Wire;
 /// Every failure is a <see cref="SerializationException"/> or an <see cref="ArgumentException"/>, which remoting logs and drops without
 /// closing the association.
 /// With a shared secret, a message ends with an HMAC of its name and bytes, and its manifest ends with '+'. An unauthenticated message is
-/// not parsed: the receiver gets an <see cref="UnprovenMessage"/> instead.
+/// not parsed: the receiver gets an <see cref="UnauthenticatedMessage"/> instead.
 /// </summary>
 public sealed class ControlSerializer : SerializerWithStringManifest
 {
@@ -68,12 +68,12 @@ public sealed class ControlSerializer : SerializerWithStringManifest
         bool proven = manifest.EndsWith(ProvenMark);
         if (proven) manifest = manifest[..^1];
         if (bytes.Length > BytesMax) throw new WireFormatException($"a '{manifest}' of {bytes.Length} bytes exceeds {BytesMax}");
-        if (!proven && _secrets.AreNeeded && ControlMessages.ShapeOf(manifest) != SecretRefusedShape) return new UnprovenMessage(SecretProblem.SenderHasNone);
+        if (!proven && _secrets.AreNeeded && ControlMessages.ShapeOf(manifest) != SecretRefusedShape) return new UnauthenticatedMessage(SecretProblem.SenderHasNone);
         if (proven)
         {
-            if (!_secrets.AreNeeded) return new UnprovenMessage(SecretProblem.ReceiverHasNone);
+            if (!_secrets.AreNeeded) return new UnauthenticatedMessage(SecretProblem.ReceiverHasNone);
             int length = bytes.Length - SharedSecrets.ProofBytes;
-            if (length < 0 || _secrets.Verify(Proven(manifest, bytes.AsSpan(0, length)), bytes.AsSpan(length)) is null) return new UnprovenMessage(SecretProblem.TheyDiffer);
+            if (length < 0 || _secrets.Verify(Proven(manifest, bytes.AsSpan(0, length)), bytes.AsSpan(length)) is null) return new UnauthenticatedMessage(SecretProblem.TheyDiffer);
             bytes = bytes[..length];
         }
 

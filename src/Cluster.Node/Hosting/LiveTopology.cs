@@ -52,7 +52,7 @@ internal sealed class LiveTopology : ITopologyView
             var leadership = cell.Leadership;
             // Clients ask for the leaders while this node's replicas still open.
             if (leadership.Leader is null && availability.LeaderOf(cell) is { } leader) leadership = new(node.Members[shard].Term, leader);
-            shards.Add(new ShardView(shard, leadership.Term, leadership.Leader, cell.CommitLsn, cell.HasLocalReplica ? [.. cell.Replicas] : Hearsay(node.Members[shard])));
+            shards.Add(new ShardView(shard, leadership.Term, leadership.Leader, cell.CommitLsn, cell.HasLocalReplica ? [.. cell.Replicas] : ReportedReplicas(node.Members[shard])));
         }
 
         return new TopologyView(topology.Epoch, nodes.MoveToImmutable(), shards.MoveToImmutable())
@@ -64,7 +64,7 @@ internal sealed class LiveTopology : ITopologyView
     }
 
     /// <summary>A node without a replica knows only which nodes have one.</summary>
-    private static ImmutableArray<ReplicaStatus> Hearsay(ShardMembers members) =>
+    private static ImmutableArray<ReplicaStatus> ReportedReplicas(ShardMembers members) =>
     [
         .. members.Voters.Select(node => new ReplicaStatus(node, node == members.Leader ? ShardRole.Leader : ShardRole.Follower, node == members.Leader ? ShardState.Leading : ShardState.Replicating, 0, 0)),
         .. members.Learners.Select(node => new ReplicaStatus(node, ShardRole.Learner, ShardState.CatchingUp, 0, 0)),

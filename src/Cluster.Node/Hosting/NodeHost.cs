@@ -53,7 +53,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
     private WatchedFile? _secretFile;
     private NodeCertificate? _certificate;
     private NodeContext? _node;
-    private ClockKeeper? _clockKeeper;
+    private ClockService? _clockKeeper;
     private Task _becomingReady = Task.CompletedTask;
     private volatile bool _stopping;
     private int _started;
@@ -102,7 +102,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         RefuseUnfit(_storage);
         _health.Space = _storage.Environment.Space;
         _health.Clocks = _clocks;
-        _clockKeeper = new ClockKeeper(_clocks, _storage, _logs.CreateLogger("clock"));
+        _clockKeeper = new ClockService(_clocks, _storage, _logs.CreateLogger("clock"));
         _resp = new RespServices(_storage.State.NodeId, _settings.NodeName, VersionVerb.Version, _settings.Routing, _topology, new RespMetrics())
         {
             Sessions = new SessionIssuer(_clocks.Hybrid),
@@ -119,7 +119,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         }
 
         _resp.Admission = _admission.Task;
-        if (_settings.SecretFile.Length > 0) _secretFile = new WatchedFile(TakeUpSecrets, _settings.SecretFile);
+        if (_settings.SecretFile.Length > 0) _secretFile = new WatchedFile(ReloadSecrets, _settings.SecretFile);
         _actors = new ActorSystemRunner(_settings, _loaded.AkkaConfig, _certificate, _logs, Populate);
         var listening = Task.Run(() => Listeners.StartAsync(_settings, _resp, _health, _logs));
         try
@@ -144,7 +144,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
     }
 
     /// <summary>Reloads the secrets. Authenticated links stay open.</summary>
-    private void TakeUpSecrets()
+    private void ReloadSecrets()
     {
         try
         {
@@ -199,7 +199,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         var state = _storage!.State;
         return new NodeContext
         {
-            Contact = new ContactSettings
+            Contact = new DiscoverySettings
             {
                 Self = new NodeEntry(state.NodeId, _settings.NodeName, address.ToString(), RespAddress, AnnouncedHttpAddress, _settings.Region),
                 DataFolder = _storage.Folder,
@@ -221,7 +221,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
                 LinkHeartbeat = _settings.ElectionTimeout / 3,
                 ReplaceAfter = _settings.ReplaceAfter,
                 MovesPerNode = _settings.MovesPerNode,
-                OrderTimeout = _settings.WriteTimeout,
+                AdminTimeout = _settings.WriteTimeout,
             },
             Secrets = _settings.Secret,
             OpenShards = OpenShards,
@@ -283,7 +283,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         if (_guardian is not { } guardian || _node?.Shards is null) return;
         try
         {
-            await guardian.Ask<LeadershipHandedOver>(HandOverLeadership.Instance, HandOverTimeout).ConfigureAwait(false);
+            await guardian.Ask<LeadershipsTransferred>(TransferAllLeaderships.Instance, HandOverTimeout).ConfigureAwait(false);
         }
         catch (AskTimeoutException)
         {

@@ -29,7 +29,7 @@ internal static class Preloading
         handler.Compile();
         FirstLeadership.Prepare(
         [
-            typeof(Akka.Cluster.Cluster), typeof(NodeGuardian), typeof(ContactActor), typeof(BootstrapCore), typeof(HostedShards),
+            typeof(Akka.Cluster.Cluster), typeof(NodeGuardian), typeof(DiscoveryActor), typeof(BootstrapCore), typeof(HostedShards),
             typeof(ShardActor), typeof(TopologyActor), typeof(ShardStore), typeof(ReplicaCore),
             typeof(RespConnection), typeof(RespParser), typeof(ReplyRound), typeof(CommandRouter),
         ]);

@@ -32,7 +32,7 @@ public sealed class ArchiverRulesTests
     [Fact]
     public void Upload_starts_are_half_the_target_apart_and_move_closer_while_the_store_is_slow()
     {
-        var round = new ArchiveRound("test", new TailCadence(TimeSpan.FromSeconds(1)).Next, static _ => Task.FromResult(false));
+        var round = new ArchiveRound("test", new TailUploadSchedule(TimeSpan.FromSeconds(1)).Next, static _ => Task.FromResult(false));
         double now = 0;
         foreach (var (took, next) in ((double, double)[])[(0, 0.5), (0.1, 0.5), (0.3, 0.4), (0.2, 0.43), (0.45, 0.45), (2, 2)])
         {
@@ -57,7 +57,7 @@ public sealed class ArchiverRulesTests
     public void Writes_stop_at_the_backlog_limit_and_resume_at_three_quarters_of_it()
     {
         var directory = new ShardDirectory(1);
-        var watch = new BehindWatch(new ArchiveSettings { BehindBytesMax = 1000 }, directory, NoLogger.Instance);
+        var watch = new ArchiveBacklogMonitor(new ArchiveSettings { BehindBytesMax = 1000 }, directory, NoLogger.Instance);
         (long Held, bool Stopped)[] story = [(0, false), (600, false), (999, false), (1000, true), (900, true), (751, true), (750, false), (999, false), (1500, true), (0, false)];
         foreach (var (held, stopped) in story)
         {
@@ -70,7 +70,7 @@ public sealed class ArchiverRulesTests
     public void In_gap_mode_the_backlog_limit_causes_a_gap_and_writes_continue()
     {
         var directory = new ShardDirectory(1);
-        var watch = new BehindWatch(new ArchiveSettings { BehindBytesMax = 1000, WhenBehind = WhenBehind.Gap }, directory, NoLogger.Instance);
+        var watch = new ArchiveBacklogMonitor(new ArchiveSettings { BehindBytesMax = 1000, WhenBehind = WhenBehind.Gap }, directory, NoLogger.Instance);
         Assert.Empty(watch.Look([Status(999)]));
         Assert.Equal([0], watch.Look([Status(1000)]));
         Assert.False(directory[0].WritesStopped);

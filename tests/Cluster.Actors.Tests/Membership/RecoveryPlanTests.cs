@@ -18,11 +18,11 @@ public sealed class RecoveryPlanTests
     public void Each_shard_keeps_its_quorum_continues_alone_or_is_lost_according_to_its_survivors()
     {
         var plan = RecoveryPlan.Make([Report(0), Report(1)], ["node-3", "node-4", "node-5"]);
-        Assert.Equal(ShardFate.KeepsQuorum, Fate(plan, 0)); // on 1, 2, 3
+        Assert.Equal(ShardRecoveryKind.KeepsQuorum, Fate(plan, 0)); // on 1, 2, 3
         Assert.Equal([Id(0), Id(1)], plan.Content.Placements[0].AsEnumerable());
-        Assert.Equal(ShardFate.GoesOn, Fate(plan, 1)); // on 2, 3, 4
+        Assert.Equal(ShardRecoveryKind.GoesOn, Fate(plan, 1)); // on 2, 3, 4
         Assert.Equal([Id(1)], plan.Content.Placements[1].AsEnumerable());
-        Assert.Equal(ShardFate.Lost, Fate(plan, 2)); // on 3, 4, 5
+        Assert.Equal(ShardRecoveryKind.Lost, Fate(plan, 2)); // on 3, 4, 5
         Assert.Single(plan.Content.Placements[2]);
         Assert.Equal([Id(0), Id(1)], plan.Content.Nodes.Select(node => node.Id));
         Assert.Equal(Kinship.GivenUp, plan.Content.Lineage.Judge(Topology.Lineage));
@@ -52,7 +52,7 @@ public sealed class RecoveryPlanTests
         Assert.Equal(Id(1), Holder(RecoveryPlan.Make([longer, newer], givenUp)));
         Assert.Equal(Id(1), Holder(RecoveryPlan.Make([newer], ["node-1", .. givenUp])));
 
-        static Guid Holder(RecoveryPlan plan) => plan.Shards.Single(shard => shard is { Shard: 0, Fate: ShardFate.GoesOn }).Holder;
+        static Guid Holder(RecoveryPlan plan) => plan.Shards.Single(shard => shard is { Shard: 0, Fate: ShardRecoveryKind.GoesOn }).Holder;
     }
 
     /// <summary>Voters are nodes 1 to 3. Every order of three logs, with and without doubt, for each set of survivors.</summary>
@@ -72,7 +72,7 @@ public sealed class RecoveryPlanTests
             var plan = RecoveryPlan.Make([.. nodes.Select((node, i) => new SurvivorReport(Id(node), topology, [held[i]]))], givenUp);
             var outcome = plan.Shards.Single(shard => shard.Shard == 0);
             bool elects = second == 1 && held[0].Counts && held[1].Counts;
-            Assert.Equal(elects ? ShardFate.KeepsQuorum : ShardFate.GoesOn, outcome.Fate);
+            Assert.Equal(elects ? ShardRecoveryKind.KeepsQuorum : ShardRecoveryKind.GoesOn, outcome.Fate);
             if (elects) continue;
             var chosen = held[Array.FindIndex(nodes, node => Id(node) == outcome.Holder)];
             Assert.Equal(held.Max(replica => (replica.LastTerm, replica.LastLsn)), (chosen.LastTerm, chosen.LastLsn));
@@ -80,9 +80,9 @@ public sealed class RecoveryPlanTests
     }
 
     [Theory]
-    [InlineData(90, ShardFate.KeepsQuorum)]
-    [InlineData(110, ShardFate.GoesOn)]
-    public void A_learner_counts_for_a_quorum_only_if_a_newer_log_has_promoted_it(long learnerLsn, ShardFate fate)
+    [InlineData(90, ShardRecoveryKind.KeepsQuorum)]
+    [InlineData(110, ShardRecoveryKind.GoesOn)]
+    public void A_learner_counts_for_a_quorum_only_if_a_newer_log_has_promoted_it(long learnerLsn, ShardRecoveryKind fate)
     {
         var voter = new SurvivorReport(Id(0), Topology, [new HeldShard(0, 3, 100, 0, 0, true, [Id(0), Id(1), Id(2)])]);
         var learner = new SurvivorReport(Id(1), Topology, [new HeldShard(0, 3, learnerLsn, 0, 0, true, [Id(0), Id(2)])]);
@@ -126,7 +126,7 @@ public sealed class RecoveryPlanTests
     private static string Refusal(SurvivorReport[] reports, string[] givenUp) =>
         Assert.Throws<RecoveryRefusedException>(() => RecoveryPlan.Make(reports, givenUp)).Message;
 
-    private static ShardFate Fate(RecoveryPlan plan, int shard) => plan.Shards.Single(outcome => outcome.Shard == shard).Fate;
+    private static ShardRecoveryKind Fate(RecoveryPlan plan, int shard) => plan.Shards.Single(outcome => outcome.Shard == shard).Fate;
 
     private static SurvivorReport Report(int node, long lastTerm = 3, long lastLsn = 10, TopologyContent? topology = null)
     {

@@ -125,5 +125,5 @@ public sealed class InterruptedDrainTests
     private static ImmutableArray<Guid> NodesOf(ImmutableArray<Member> members) => [.. members.Select(member => member.Node)];
 
     private (string Error, TopologyContent? Changed) Forget(ShardMembersMap members, Guid[] heard) =>
-        OrderRules.Apply(_content, new ClusterOrder(1, ClusterVerb.Forget, Drained, 0), heard.Contains, members);
+        AdminRules.Apply(_content, new AdminRequest(1, AdminOperation.Forget, Drained, 0), heard.Contains, members);
 }

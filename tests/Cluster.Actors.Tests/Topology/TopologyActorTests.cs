@@ -43,7 +43,7 @@ public sealed class TopologyActorTests() : TestKit("""
     /// <summary>Without shards the actor sends nothing to other nodes.</summary>
     private static NodeContext ContextOf(NodeEntry self) => new()
     {
-        Contact = new ContactSettings
+        Contact = new DiscoverySettings
         {
             Self = self, DataFolder = "", ProcessId = 1, StartedAt = 1, Seeds = [], Expect = 1, Shards = 1, Replicas = 3,
         },

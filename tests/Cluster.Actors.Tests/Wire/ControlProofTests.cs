@@ -22,9 +22,9 @@ public sealed class ControlProofTests : IDisposable
         var message = new GrantRequest(Guid.NewGuid(), 5);
         Assert.Equal(message, Pass(mine, mine, message));
         Assert.Equal(message, Pass(none, none, message));
-        Assert.Equal(new UnprovenMessage(SecretProblem.TheyDiffer), Pass(other, mine, message));
-        Assert.Equal(new UnprovenMessage(SecretProblem.SenderHasNone), Pass(none, mine, message));
-        Assert.Equal(new UnprovenMessage(SecretProblem.ReceiverHasNone), Pass(mine, none, message));
+        Assert.Equal(new UnauthenticatedMessage(SecretProblem.TheyDiffer), Pass(other, mine, message));
+        Assert.Equal(new UnauthenticatedMessage(SecretProblem.SenderHasNone), Pass(none, mine, message));
+        Assert.Equal(new UnauthenticatedMessage(SecretProblem.ReceiverHasNone), Pass(mine, none, message));
     }
 
     [Fact]
@@ -32,10 +32,10 @@ public sealed class ControlProofTests : IDisposable
     {
         var mine = Serializer("0123456789abcdef-mine");
         var bytes = mine.ToBinary(new AbandonProposal(Guid.NewGuid()));
-        Assert.Equal(new UnprovenMessage(SecretProblem.TheyDiffer), mine.FromBinary(bytes, "topology-request+"));
+        Assert.Equal(new UnauthenticatedMessage(SecretProblem.TheyDiffer), mine.FromBinary(bytes, "topology-request+"));
         bytes[10] ^= 1;
-        Assert.IsType<UnprovenMessage>(mine.FromBinary(bytes, "proposal-abandon+"));
-        Assert.IsType<UnprovenMessage>(mine.FromBinary([], "proposal-abandon+"));
+        Assert.IsType<UnauthenticatedMessage>(mine.FromBinary(bytes, "proposal-abandon+"));
+        Assert.IsType<UnauthenticatedMessage>(mine.FromBinary([], "proposal-abandon+"));
     }
 
     [Fact]

@@ -5,7 +5,7 @@ using Cluster.Actors.Topology;
 namespace Cluster.Actors.Membership.Recovery;
 
 /// <summary>The effect of an unsafe recovery on a shard.</summary>
-public enum ShardFate
+public enum ShardRecoveryKind
 {
     /// <summary>The survivors are a majority of its voters, so nothing is lost.</summary>
     KeepsQuorum,
@@ -17,9 +17,9 @@ public enum ShardFate
     Lost,
 }
 
-/// <param name="Holder">For <see cref="ShardFate.KeepsQuorum"/>, the first surviving voter.</param>
+/// <param name="Holder">For <see cref="ShardRecoveryKind.KeepsQuorum"/>, the first surviving voter.</param>
 /// <param name="Replica">The holder's replica; null if the shard is lost.</param>
-public sealed record ShardOutcome(int Shard, ShardFate Fate, Guid Holder, HeldShard? Replica);
+public sealed record ShardOutcome(int Shard, ShardRecoveryKind Fate, Guid Holder, HeldShard? Replica);
 
 /// <summary>
 /// The plan of an unsafe recovery: the survivors, and the replica that each shard continues from. Pure and deterministic: every survivor
@@ -53,7 +53,7 @@ public sealed record RecoveryPlan(TopologyContent Content, ImmutableArray<ShardO
             placements.Add(placement);
         }
 
-        if (outcomes.All(outcome => outcome.Fate == ShardFate.KeepsQuorum))
+        if (outcomes.All(outcome => outcome.Fate == ShardRecoveryKind.KeepsQuorum))
             throw new RecoveryRefusedException("the survivors have a majority of every shard's replicas: nothing has to be given up. "
                 + "Start these nodes; the lost replicas are re-created automatically");
 
@@ -68,7 +68,7 @@ public sealed record RecoveryPlan(TopologyContent Content, ImmutableArray<ShardO
             RecoveryGeneration = lineage.Generation,
             Recovery = lineage.Recovery,
             // The survivors become the shards' initial voters, unless a log has a configuration record.
-            Life = topology.Life is null ? null : new ClusterLife(metaVoters, remaining, [], [.. topology.Life.Left, .. topology.Nodes.Where(node => !survivors.Contains(node.Id)).Select(node => node.Id)], []),
+            Life = topology.Life is null ? null : new MembershipHistory(metaVoters, remaining, [], [.. topology.Life.Left, .. topology.Nodes.Where(node => !survivors.Contains(node.Id)).Select(node => node.Id)], []),
         };
         return new RecoveryPlan(content, outcomes.MoveToImmutable());
     }
@@ -84,7 +84,7 @@ public sealed record RecoveryPlan(TopologyContent Content, ImmutableArray<ShardO
         if (newestFirst.Count == 0)
         {
             var next = survivors[(shard - ShardId.Meta) % survivors.Length];
-            return (new ShardOutcome(shard, ShardFate.Lost, next, null), [next]);
+            return (new ShardOutcome(shard, ShardRecoveryKind.Lost, next, null), [next]);
         }
 
         // R1: the best candidate gets the votes of those of its voters whose logs are not newer than its own.
@@ -94,11 +94,11 @@ public sealed record RecoveryPlan(TopologyContent Content, ImmutableArray<ShardO
             var voting = newestFirst.Skip(at).Where(replica => replica.Held.Counts).Select(replica => replica.Node).ToHashSet();
             var left = candidate.Voters.RemoveAll(voter => !voting.Contains(voter));
             if (left.Length * 2 > candidate.Voters.Length)
-                return (new ShardOutcome(shard, ShardFate.KeepsQuorum, left[0], candidate), left);
+                return (new ShardOutcome(shard, ShardRecoveryKind.KeepsQuorum, left[0], candidate), left);
         }
 
         var (holder, best) = newestFirst[0];
-        return (new ShardOutcome(shard, ShardFate.GoesOn, holder, best), [holder]);
+        return (new ShardOutcome(shard, ShardRecoveryKind.GoesOn, holder, best), [holder]);
     }
 
     private static bool MayStand((Guid Node, HeldShard Held) replica) => replica.Held.Counts && replica.Held.Voters.Contains(replica.Node);

@@ -94,7 +94,7 @@ public enum CommandKind : byte
     /// <summary>Name of a replication slot and a <see cref="Slots.SlotCommand"/> → bulk with the first LSN that it holds, or ok if it is dropped; committed.</summary>
     ReplicationSlot = 206,
 
-    /// <summary>A cluster-wide request (ClusterOrder). The local topology actor handles it, and it is never forwarded as a batch.</summary>
+    /// <summary>A cluster-wide request (AdminRequest). The local topology actor handles it, and it is never forwarded as a batch.</summary>
     Order = 210,
 }
 

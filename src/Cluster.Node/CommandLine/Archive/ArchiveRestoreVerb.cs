@@ -90,7 +90,7 @@ internal static class ArchiveRestoreVerb
                 string pattern = parsed.GetValue(keys) ?? throw new NodeRefusedException(
                     "--into requires --keys PATTERN; '*' matches all keys");
                 return source.RestoreAsync(
-                    parsed, request, "the keys written so far remain", cancellation, (archive, token) => KeyReturn.RunAsync(
+                    parsed, request, "the keys written so far remain", cancellation, (archive, token) => KeyRestore.RunAsync(
                     archive, request, pattern, address, parsed.GetValue(missing), folder, parsed.GetValue(keepExpired), parsed.GetValue(acceptGap), output, parsed.InvocationConfiguration.Error, token));
             }
 

@@ -64,7 +64,7 @@ internal sealed class UnsafeRecovery(string folder, TextWriter output, StorageEn
         // A survivor started before its own recovery may have learned of the others' recovery and marked itself as given up. Only the same
         // plan has the same lineage.
         if (state.SupersededBy is { } newer && newer != plan.Content.Lineage) throw new NodeRefusedException(BootstrapState.GivenUpText(topology.Lineage, newer, folder));
-        RefuseIfSomebodyAnswers(topology, plan, node.NodeId, isBegun: state.SupersededBy is not null, cancellation);
+        RejectIfReachable(topology, plan, node.NodeId, isBegun: state.SupersededBy is not null, cancellation);
         Tell(plan, topology, node.NodeId);
         if (!acceptLoss)
         {
@@ -157,7 +157,7 @@ internal sealed class UnsafeRecovery(string folder, TextWriter output, StorageEn
     /// Rejects the recovery if a node of the old topology is reachable. Other survivors may be running if they have already recovered
     /// (<paramref name="isBegun"/>).
     /// </summary>
-    private static void RefuseIfSomebodyAnswers(TopologyContent topology, RecoveryPlan plan, Guid self, bool isBegun, CancellationToken cancellation)
+    private static void RejectIfReachable(TopologyContent topology, RecoveryPlan plan, Guid self, bool isBegun, CancellationToken cancellation)
     {
         var asked = topology.Nodes.Where(node => node.Id != self && !(isBegun && plan.Content.Find(node.Id) is not null));
         var answering = NodeProbe.FindAsync(asked, cancellation).GetAwaiter().GetResult();
@@ -178,7 +178,7 @@ internal sealed class UnsafeRecovery(string folder, TextWriter output, StorageEn
             string holder = NameOf(before, shard.Holder);
             output.WriteLine(shard switch
             {
-                { Fate: ShardFate.KeepsQuorum } => $"{name}: a majority is left, nothing is lost",
+                { Fate: ShardRecoveryKind.KeepsQuorum } => $"{name}: a majority is left, nothing is lost",
                 { Replica: { } replica } => $"{name}: continues on {holder} from LSN {replica.LastLsn}, known committed up to "
                     + $"{replica.CommitLsn}, newest record at {TimeOf(replica.Timestamp)}; MAY BE LOST: "
                     + "all writes acknowledged after "

@@ -23,7 +23,7 @@ internal static class VerifyVerb
             return Task.FromResult(OfflineData.Run(folder, onlyLooks: true, errors, cancellation, token =>
             {
                 using var progress = new ProgressLine(errors);
-                bool whole = one is not null || StateFilesReview.Write(folder, output);
+                bool whole = one is not null || StateFilesCheck.Write(folder, output);
                 foreach (string shardFolder in OfflineData.Select(folder, one)) whole &= Verify(shardFolder, Path.GetFileName(shardFolder), output, progress, token);
                 if (one is null) whole &= SnapshotLeftovers.Write(folder, output);
                 if (one is null) whole &= VerifyOthers(folder, output, progress, token);

@@ -60,9 +60,9 @@ internal static class SlotsJson
         var slot = standing.Slot;
         json.WriteStartObject();
         json.WriteString("name", slot.Name);
-        json.WriteString("kind", SlotWords.Of(slot.Kind));
+        json.WriteString("kind", SlotLabels.Of(slot.Kind));
         if (slot.Node != Guid.Empty) json.WriteString("node", topology.NameOf(slot.Node));
-        json.WriteString("state", SlotWords.Of(standing.State));
+        json.WriteString("state", SlotLabels.Of(standing.State));
         json.WriteNumber("createdLsn", slot.Created.Value);
         json.WriteNumber("restartLsn", slot.Restart.Value);
         json.WriteNumber("writtenLsn", slot.Confirmed.Written.Value);
@@ -76,7 +76,7 @@ internal static class SlotsJson
         else json.WriteNumber("idleSecondsBeforeLoss", standing.IdleBeforeLoss / 1e6);
         if (!slot.IsValid)
         {
-            json.WriteString("lostBecause", SlotWords.Of(slot.Invalidation));
+            json.WriteString("lostBecause", SlotLabels.Of(slot.Invalidation));
             json.WriteString("lostAt", DateTime.UnixEpoch.AddMicroseconds(slot.InvalidatedAt));
         }
 

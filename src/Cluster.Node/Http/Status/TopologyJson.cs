@@ -39,7 +39,7 @@ internal static class TopologyJson
         {
             json.WriteStartObject();
             json.WriteString("node", topology.NameOf(node.Node));
-            json.WriteString("duty", ClusterOrders.DutyText(node.Duty));
+            json.WriteString("duty", TopologyCommands.DutyText(node.Duty));
             json.WriteNumber("silentSinceMicros", node.Away);
             json.WriteNumber("replicas", node.Replicas);
             json.WriteNumber("leaders", node.Leaders);

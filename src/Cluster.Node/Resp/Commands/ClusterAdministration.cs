@@ -20,7 +20,7 @@ internal static class ClusterAdministration
         else if (arguments.Is(1, "MAXSTALENESS"u8)) StalenessCommands.Max(router, arguments);
         else if (arguments.Is(1, "REPLSLOT"u8)) ReplicationSlotCommands.Execute(router, arguments);
         else if (arguments.Is(1, "ARCHIVE"u8)) ArchiveCommands.Archive(router, arguments);
-        else return ClusterOrders.TryExecute(router, arguments);
+        else return TopologyCommands.TryExecute(router, arguments);
         return true;
     }
 
@@ -76,7 +76,7 @@ internal static class ClusterAdministration
             return false;
         }
 
-        return TryShard(router, arguments.Text(2), out shard) && ClusterOrders.TryFind(router, arguments.Text(3), out node);
+        return TryShard(router, arguments.Text(2), out shard) && TopologyCommands.TryFind(router, arguments.Text(3), out node);
     }
 
     private static void Transfer(CommandRouter router, CommandArguments arguments)

@@ -97,14 +97,14 @@ internal static class ReplicationSlotCommands
         output.MapHeader(10);
         Field(ref output, "shard", shard);
         Field(ref output, "name", slot.Name);
-        Field(ref output, "kind", SlotWords.Of(slot.Kind));
-        Field(ref output, "state", SlotWords.Of(standing.State));
+        Field(ref output, "kind", SlotLabels.Of(slot.Kind));
+        Field(ref output, "state", SlotLabels.Of(standing.State));
         Field(ref output, "restart-lsn", slot.Restart.Value);
         Field(ref output, "confirmed-lsn", slot.Confirmed.Flushed.Value);
         Field(ref output, "retained-bytes", standing.RetainedBytes);
         Field(ref output, "bytes-before-loss", standing.BytesBeforeLoss);
         Field(ref output, "last-seen-us", slot.LastSeen);
-        Field(ref output, "lost-because", SlotWords.Of(slot.Invalidation));
+        Field(ref output, "lost-because", SlotLabels.Of(slot.Invalidation));
     }
 
     private static void Field(ref RespOutput output, string name, long value)

@@ -76,8 +76,8 @@ public sealed class PlacementSweepTests
     public void A_shard_that_an_operator_has_placed_stays_until_it_has_to_leave_a_node()
     {
         var one = _content.Placements[0][0];
-        var order = new ClusterOrder(1, ClusterVerb.RemoveVoter, one, 0);
-        (_, var changed) = OrderRules.Apply(_content, order, _ => true, _members);
+        var order = new AdminRequest(1, AdminOperation.RemoveVoter, one, 0);
+        (_, var changed) = AdminRules.Apply(_content, order, _ => true, _members);
         _content = changed!;
         After(20, []);
         Assert.Equal(2, _content.Placements[0].Length);

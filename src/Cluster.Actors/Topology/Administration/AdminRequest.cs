@@ -5,7 +5,7 @@ using Cluster.Actors.Wire;
 namespace Cluster.Actors.Topology;
 
 /// <summary>An administrative operation. The values are on the wire: append only.</summary>
-public enum ClusterVerb : byte
+public enum AdminOperation : byte
 {
     None = 0,
 
@@ -37,15 +37,15 @@ public enum ClusterVerb : byte
     RaiseLevel = 9,
 }
 
-/// <summary>An idempotent administrative request to the meta shard's leader. The reply is <see cref="ClusterOrderDone"/>.</summary>
+/// <summary>An idempotent administrative request to the meta shard's leader. The reply is <see cref="AdminReply"/>.</summary>
 /// <param name="Number">The sender's request id.</param>
 /// <param name="Argument">A shard number or the verb's count.</param>
-public sealed record ClusterOrder(long Number, ClusterVerb Verb, Guid Node, int Argument) : IControlMessage
+public sealed record AdminRequest(long Number, AdminOperation Verb, Guid Node, int Argument) : IControlMessage
 {
     private const int ValueBytes = 5;
 
     /// <summary>Encodes the request as a command that <see cref="ShardRouter"/> accepts for <see cref="ShardId.Meta"/>.</summary>
-    public static int AddTo(CommandBatch batch, ClusterVerb verb, Guid node, int argument)
+    public static int AddTo(CommandBatch batch, AdminOperation verb, Guid node, int argument)
     {
         Span<byte> id = stackalloc byte[16];
         Span<byte> value = stackalloc byte[ValueBytes];
@@ -55,12 +55,12 @@ public sealed record ClusterOrder(long Number, ClusterVerb Verb, Guid Node, int 
         return batch.Add(CommandKind.Order, id, value);
     }
 
-    internal static ClusterOrder Of(CommandBatch batch, long number)
+    internal static AdminRequest Of(CommandBatch batch, long number)
     {
         var value = batch.Value(0);
-        return new ClusterOrder(number, (ClusterVerb)value[0], new Guid(batch.Key(0)), BinaryPrimitives.ReadInt32LittleEndian(value[1..]));
+        return new AdminRequest(number, (AdminOperation)value[0], new Guid(batch.Key(0)), BinaryPrimitives.ReadInt32LittleEndian(value[1..]));
     }
 }
 
 /// <summary>The change is committed, or nothing changed and <paramref name="Error"/> is a RESP error text.</summary>
-public sealed record ClusterOrderDone(long Number, string Error) : IControlMessage;
+public sealed record AdminReply(long Number, string Error) : IControlMessage;

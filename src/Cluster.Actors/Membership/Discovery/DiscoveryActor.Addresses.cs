@@ -7,7 +7,7 @@ namespace Cluster.Actors.Membership;
 
 // Tracks nodes whose address differs from the topology. Nodes pass on the new addresses they know, so one correct seed node is enough. A
 // second-hand address is only probed: links use only the address that a node reports itself.
-public sealed partial class ContactActor
+public sealed partial class DiscoveryActor
 {
     private void FollowAddress(ContactInfo info, long now)
     {

@@ -9,7 +9,7 @@ public enum SecretProblem : byte
 }
 
 /// <summary>Delivered instead of a control message that failed authentication. It contains nothing from that message. Local.</summary>
-public sealed record UnprovenMessage(SecretProblem Problem);
+public sealed record UnauthenticatedMessage(SecretProblem Problem);
 
 /// <summary>The reply to an unauthenticated message, and the only unsigned one. Its only effect is a log line about the secret.</summary>
 public sealed record SecretRefused(SecretProblem Problem) : IControlMessage;

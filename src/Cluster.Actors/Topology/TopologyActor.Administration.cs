@@ -8,19 +8,19 @@ namespace Cluster.Actors.Topology;
 // Forwards this node's administrative requests to the meta shard's leader, and retries until a reply or the timeout.
 public sealed partial class TopologyActor
 {
-    private const long RepeatOrderMicros = 1_000_000;
+    private const long AdminRetryMicros = 1_000_000;
 
-    private readonly Dictionary<long, GivenOrder> _orders = [];
+    private readonly Dictionary<long, PendingAdminRequest> _orders = [];
     private Action? _ordersWake;
 
     /// <summary>Starts at a random value, so that a late reply to an earlier actor matches no request.</summary>
     private long _nextOrder = Random.Shared.NextInt64(long.MaxValue / 2);
 
-    private sealed class GivenOrder(CommandBatch batch, ClusterOrder order, long givenAt)
+    private sealed class PendingAdminRequest(CommandBatch batch, AdminRequest order, long givenAt)
     {
         public CommandBatch Batch { get; } = batch;
 
-        public ClusterOrder Order { get; } = order;
+        public AdminRequest Order { get; } = order;
 
         public long GivenAt { get; } = givenAt;
 
@@ -30,15 +30,15 @@ public sealed partial class TopologyActor
         public string? Waits { get; set; }
     }
 
-    private void BeginOrders()
+    private void StartAdminRequests()
     {
         if (_node.Shards is not { } shards) return;
         var self = Self;
-        _ordersWake = () => self.Tell(OrdersWait.Instance, ActorRefs.NoSender);
+        _ordersWake = () => self.Tell(AdminRequestsQueued.Instance, ActorRefs.NoSender);
         shards.Router.QueueOf(ShardId.Meta).Attach(_ordersWake);
     }
 
-    private void EndOrders()
+    private void StopAdminRequests()
     {
         if (_ordersWake is not null) _node.Shards?.Router.QueueOf(ShardId.Meta).Detach(_ordersWake);
         // The request may have been applied, but is safe to repeat.
@@ -46,35 +46,35 @@ public sealed partial class TopologyActor
         _orders.Clear();
     }
 
-    private void TakeOrders()
+    private void DequeueAdminRequests()
     {
         var queue = _node.Shards!.Router.QueueOf(ShardId.Meta);
         queue.BeginDrain();
         while (queue.TryTake(out var batch))
         {
-            var given = new GivenOrder(batch, ClusterOrder.Of(batch, ++_nextOrder), _clock.Now);
+            var given = new PendingAdminRequest(batch, AdminRequest.Of(batch, ++_nextOrder), _clock.Now);
             _orders.Add(given.Order.Number, given);
         }
 
-        RepeatOrders(_clock.Now);
+        RetryAdminRequests(_clock.Now);
     }
 
-    private void RepeatOrders(long now)
+    private void RetryAdminRequests(long now)
     {
         if (_orders.Count == 0) return;
         foreach (var given in _orders.Values.ToArray())
         {
-            if (now - given.GivenAt >= (long)_node.Membership.OrderTimeout.TotalMicroseconds)
+            if (now - given.GivenAt >= (long)_node.Membership.AdminTimeout.TotalMicroseconds)
             {
                 _orders.Remove(given.Order.Number);
                 Answer(given.Batch, given.Waits ?? $"TRYAGAIN the meta shard has no leader: a majority of {string.Join(", ", _content.MetaVoters.Select(NameOf))} is needed, start those that are down");
             }
-            else if (now - given.SentAt >= RepeatOrderMicros)
+            else if (now - given.SentAt >= AdminRetryMicros)
             {
                 given.SentAt = now;
-                if (_node.LeadsMeta) OnOrder(given.Order);
+                if (_node.LeadsMeta) OnAdminRequest(given.Order);
                 else if (_node.Members[ShardId.Meta].Leader is { } leader && _content.Find(leader) is { } node) At(node).Tell(given.Order, Self);
-                else given.SentAt = now - RepeatOrderMicros;
+                else given.SentAt = now - AdminRetryMicros;
             }
         }
     }
@@ -82,25 +82,25 @@ public sealed partial class TopologyActor
     private void AskAgain()
     {
         foreach (var given in _orders.Values) given.SentAt = long.MinValue / 2;
-        RepeatOrders(_clock.Now);
+        RetryAdminRequests(_clock.Now);
     }
 
-    private void OnOrder(ClusterOrder order)
+    private void OnAdminRequest(AdminRequest order)
     {
         var asker = _orders.ContainsKey(order.Number) && ReferenceEquals(_orders[order.Number].Order, order) ? Self : Sender;
         Edit(
-            content => order.Verb == ClusterVerb.RaiseLevel ? LevelRules.Begin(content, LevelsOf) : OrderRules.Apply(content, order, node => _sweep.IsHere(_node.Members, node, _clock.Now), _node.Members),
-            error => asker.Tell(new ClusterOrderDone(order.Number, error.Length == 0 && order.Verb == ClusterVerb.RaiseLevel && _content.IsBeingRaised ? LevelRules.WaitingText(_content, LevelsOf) : error), Self));
+            content => order.Verb == AdminOperation.RaiseLevel ? LevelRules.Begin(content, LevelsOf) : AdminRules.Apply(content, order, node => _sweep.IsHere(_node.Members, node, _clock.Now), _node.Members),
+            error => asker.Tell(new AdminReply(order.Number, error.Length == 0 && order.Verb == AdminOperation.RaiseLevel && _content.IsBeingRaised ? LevelRules.WaitingText(_content, LevelsOf) : error), Self));
     }
 
-    private void OnOrderDone(ClusterOrderDone done)
+    private void OnAdminReply(AdminReply done)
     {
         if (!_orders.TryGetValue(done.Number, out var given)) return;
         // Leader changes, raises and missing reports are transient, so retry until the timeout. These texts come from other builds too and
         // must not change.
         if (done.Error == MetaMoved) return;
         if (done.Error.StartsWith(LevelRules.UnderWay, StringComparison.Ordinal)
-            || done.Error.StartsWith(OrderRules.Unconfirmed, StringComparison.Ordinal))
+            || done.Error.StartsWith(AdminRules.Unconfirmed, StringComparison.Ordinal))
         {
             given.Waits = done.Error;
             return;
@@ -119,8 +119,8 @@ public sealed partial class TopologyActor
         batch.Complete();
     }
 
-    private sealed class OrdersWait : IDeadLetterSuppression
+    private sealed class AdminRequestsQueued : IDeadLetterSuppression
     {
-        public static readonly OrdersWait Instance = new();
+        public static readonly AdminRequestsQueued Instance = new();
     }
 }

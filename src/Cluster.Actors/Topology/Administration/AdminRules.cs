@@ -4,7 +4,7 @@ using Cluster.Actors.Topology.Placement;
 namespace Cluster.Actors.Topology;
 
 /// <summary>Applies an administrative request to the topology, or rejects it with advice. Pure; run by the meta shard's leader.</summary>
-internal static class OrderRules
+internal static class AdminRules
 {
     /// <summary>The prefix of a FORGET error that later reports may resolve. Other nodes match this text, so it must not change.</summary>
     public const string Unconfirmed = "TRYAGAIN cannot confirm";
@@ -14,24 +14,24 @@ internal static class OrderRules
 
     /// <summary>Returns an empty error and no content if there is nothing to change.</summary>
     /// <param name="isHere">Whether a node is reachable.</param>
-    public static (string Error, TopologyContent? Changed) Apply(TopologyContent content, ClusterOrder order, Func<Guid, bool> isHere, ShardMembersMap members)
+    public static (string Error, TopologyContent? Changed) Apply(TopologyContent content, AdminRequest order, Func<Guid, bool> isHere, ShardMembersMap members)
     {
-        if (order.Verb == ClusterVerb.Rebalance) return ("", content.WithPinned([]));
-        if (order.Verb == ClusterVerb.Replicas)
+        if (order.Verb == AdminOperation.Rebalance) return ("", content.WithPinned([]));
+        if (order.Verb == AdminOperation.Replicas)
             return order.Argument is >= 1 and <= ReplicasMax ? ("", content.WithReplicas(order.Argument)) : (
                 $"ERR expected 1 to {ReplicasMax} replicas, got {order.Argument}", null);
         if (content.Find(order.Node) is not { } node)
-            return order.Verb == ClusterVerb.Forget && content.HasLeft(order.Node) ? ("", null) : (
+            return order.Verb == AdminOperation.Forget && content.HasLeft(order.Node) ? ("", null) : (
                 "ERR that node is not in the cluster: CLUSTER NODES lists the members", null);
         return order.Verb switch
         {
-            ClusterVerb.Drain => Drain(content, node),
-            ClusterVerb.EndDrain => ("", content.WithMark(content.MarkOf(node.Id) with { Duty = NodeDuty.Serving })),
-            ClusterVerb.Replace when isHere(node.Id) => ($"ERR {node.Name} is reachable: use CLUSTER DRAIN {node.Name} to empty it", null),
-            ClusterVerb.Replace => ("", content.WithMark(content.MarkOf(node.Id) with { Duty = NodeDuty.GivenUp })),
-            ClusterVerb.Forget => Forget(content, node, isHere, members),
-            ClusterVerb.AddVoter => Place(content, order.Argument, node, adds: true),
-            ClusterVerb.RemoveVoter => Place(content, order.Argument, node, adds: false),
+            AdminOperation.Drain => Drain(content, node),
+            AdminOperation.EndDrain => ("", content.WithMark(content.MarkOf(node.Id) with { Duty = NodeDuty.Serving })),
+            AdminOperation.Replace when isHere(node.Id) => ($"ERR {node.Name} is reachable: use CLUSTER DRAIN {node.Name} to empty it", null),
+            AdminOperation.Replace => ("", content.WithMark(content.MarkOf(node.Id) with { Duty = NodeDuty.GivenUp })),
+            AdminOperation.Forget => Forget(content, node, isHere, members),
+            AdminOperation.AddVoter => Place(content, order.Argument, node, adds: true),
+            AdminOperation.RemoveVoter => Place(content, order.Argument, node, adds: false),
             _ => ("ERR this node does not support that operation: run the same version on all nodes", null),
         };
     }

@@ -6,7 +6,7 @@ namespace Cluster.Actors.Peers;
 /// Reassembles incoming large messages, one per shard and kind. A gap in the stream drops them all, and their senders retry. Owned by the
 /// link's actor.
 /// </summary>
-internal sealed class GatheredItems
+internal sealed class ItemReassembler
 {
     private readonly Dictionary<(int Shard, PeerItemKind Kind), Item> _items = [];
 

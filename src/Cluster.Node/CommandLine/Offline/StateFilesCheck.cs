@@ -10,7 +10,7 @@ using Cluster.Storage.State;
 namespace Cluster.Node.CommandLine;
 
 /// <summary>Checks a data folder's state files against each other and against the shard folders. Read-only.</summary>
-internal static class StateFilesReview
+internal static class StateFilesCheck
 {
     /// <summary>Prints one line per file. Returns false if a file is unreadable or refers to something missing.</summary>
     public static bool Write(string dataFolder, TextWriter output)

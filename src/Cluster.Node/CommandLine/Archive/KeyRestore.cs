@@ -11,7 +11,7 @@ namespace Cluster.Node.CommandLine.Archive;
 /// `archive restore --keys PATTERN --into HOST:PORT`: restores keys into a running cluster, for example after an accidental delete. It
 /// restores to a temporary folder, then writes the keys as a client, with their remaining time to live.
 /// </summary>
-internal static class KeyReturn
+internal static class KeyRestore
 {
     public static async Task<int> RunAsync(OpenArchive archive, RestoreRequest request, string pattern, string address, bool onlyMissing, string? scratch, bool keepExpired, bool acceptGap, TextWriter output, TextWriter errors, CancellationToken cancellation)
     {

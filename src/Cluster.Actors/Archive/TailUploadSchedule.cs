@@ -5,7 +5,7 @@ namespace Cluster.Actors.Archive;
 /// So starts are timed, not pauses, and the interval shrinks while the store is slow. Pure; not thread-safe.
 /// </summary>
 /// <param name="target">The maximum age of that record.</param>
-internal sealed class TailCadence(TimeSpan target)
+internal sealed class TailUploadSchedule(TimeSpan target)
 {
     /// <summary>The decay of the slowest upload time per upload: a half-life of about seven seconds.</summary>
     private const double Memory = 0.95;

@@ -6,24 +6,24 @@ namespace Cluster.Actors.Membership;
 /// <summary>
 /// Conflicts with other nodes: a foreign cluster or lineage, a different secret, or a duplicate identity. Each is logged once.
 /// </summary>
-public sealed partial class ContactActor
+public sealed partial class DiscoveryActor
 {
-    private const int QuarrelsMax = 256;
-    private const long QuarrelsMicros = 600_000_000;
+    private const int ConflictsMax = 256;
+    private const long ConflictsMicros = 600_000_000;
 
     /// <summary>The conflicts already logged.</summary>
-    private readonly HashSet<string> _quarrels = new(StringComparer.Ordinal);
-    private long _quarrelsSince;
+    private readonly HashSet<string> _conflicts = new(StringComparer.Ordinal);
+    private long _conflictsSince;
 
     private void OnSameIdentity(ContactInfo info)
     {
-        if (info.ProcessId == _settings.ProcessId || !IsElder(info)) return;
+        if (info.ProcessId == _settings.ProcessId || !HasPrecedence(info)) return;
         Refuse($"node {info.Node.Id} already runs at {info.Node.Remote} (name {info.Node.Name}): this data folder is a copy of its folder. "
             + "A new node must start with an empty folder");
     }
 
     /// <summary>Handles a node of another lineage. Only its existence is acted on.</summary>
-    private void OnStranger(ContactInfo info, ClusterLineage theirs, Kinship kinship, long now)
+    private void OnForeignNode(ContactInfo info, ClusterLineage theirs, Kinship kinship, long now)
     {
         var own = Topology!.Lineage;
         string other = $"{info.Node.Name} ({info.Node.Id}) at {info.Node.Remote}";
@@ -31,36 +31,36 @@ public sealed partial class ContactActor
         {
             case Kinship.OtherCluster:
                 string line = $"this node's data folder belongs to cluster {own.ClusterId}, but {info.Node.Name} at {info.Node.Remote} belongs to cluster {theirs.ClusterId}: check data-dir and seed-nodes";
-                if (info.Established && IsElder(info) && !SeesMajority(now)) Refuse(line);
-                else Quarrel(line);
+                if (info.Established && HasPrecedence(info) && !SeesMajority(now)) Refuse(line);
+                else LogConflict(line);
                 break;
             case Kinship.Superseded:
                 _bootstrap.GivenUpBy(theirs);
                 Refuse(BootstrapState.GivenUpText(own, theirs, _settings.DataFolder));
                 break;
             case Kinship.GivenUp:
-                Quarrel($"{other} is rejected: it was given up by an unsafe recovery (its data is from generation {theirs.Generation}, "
+                LogConflict($"{other} is rejected: it was given up by an unsafe recovery (its data is from generation {theirs.Generation}, "
                     + $"this cluster is in generation {own.Generation}). "
                     + "Move its data folder away and start it with an empty one, as a new node");
                 break;
             default:
-                Quarrel($"{other} is rejected: both sides ran an unsafe recovery, and each gave up the other. "
+                LogConflict($"{other} is rejected: both sides ran an unsafe recovery, and each gave up the other. "
                     + "Choose which side's data to keep, then move the other side's data folders away and start those nodes empty, "
                     + "as new nodes");
                 break;
         }
     }
 
-    private void OnUnproven(UnprovenMessage message)
+    private void OnUnproven(UnauthenticatedMessage message)
     {
         Sender.Tell(new SecretRefused(message.Problem), Self);
-        SecretQuarrel(message.Problem, ownIsSender: false);
+        LogSecretConflict(message.Problem, ownIsSender: false);
     }
 
-    private void OnSecretRefused(SecretRefused message) => SecretQuarrel(message.Problem, ownIsSender: true);
+    private void OnSecretRefused(SecretRefused message) => LogSecretConflict(message.Problem, ownIsSender: true);
 
     /// <summary>Both sides detect the mismatch, possibly twice. Each logs it once.</summary>
-    private void SecretQuarrel(SecretProblem problem, bool ownIsSender)
+    private void LogSecretConflict(SecretProblem problem, bool ownIsSender)
     {
         var other = Sender.Path.Address;
         string cause = problem switch
@@ -70,27 +70,27 @@ public sealed partial class ContactActor
             SecretProblem.ReceiverHasNone when !ownIsSender => "it has a shared secret, and this node has none",
             _ => "it has no shared secret, and this node has one",
         };
-        Quarrel($"cannot communicate with {other}: {cause}; set the same cluster.secret on both", key: $"secret {other}");
+        LogConflict($"cannot communicate with {other}: {cause}; set the same cluster.secret on both", key: $"secret {other}");
     }
 
     /// <param name="key">Identifies the conflict if its text can vary.</param>
-    private void Quarrel(string line, string? key = null)
+    private void LogConflict(string line, string? key = null)
     {
-        if (_quarrels.Count >= QuarrelsMax)
+        if (_conflicts.Count >= ConflictsMax)
         {
             // Bound the set: foreign nodes can invent any number of names.
-            if (Now - _quarrelsSince < QuarrelsMicros) return;
-            _quarrels.Clear();
+            if (Now - _conflictsSince < ConflictsMicros) return;
+            _conflicts.Clear();
         }
 
-        if (_quarrels.Count == 0) _quarrelsSince = Now;
-        if (_quarrels.Add(key ?? line)) _log.Error("{0}", line);
+        if (_conflicts.Count == 0) _conflictsSince = Now;
+        if (_conflicts.Add(key ?? line)) _log.Error("{0}", line);
     }
 
     /// <summary>
     /// Whether the other process wins a conflict. An established node beats a starting one. Otherwise the earlier start wins.
     /// </summary>
-    private bool IsElder(ContactInfo other) => (other.Established, _phase == Phase.Settled) switch
+    private bool HasPrecedence(ContactInfo other) => (other.Established, _phase == Phase.Settled) switch
     {
         (true, false) => true,
         (false, true) => false,

@@ -5,7 +5,7 @@ using Cluster.Actors.Wire;
 namespace Cluster.Actors.Membership;
 
 /// <summary>
-/// A node's self-description, exchanged between ContactActor instances before and after it has a cluster. The receiver replies with its own
+/// A node's self-description, exchanged between DiscoveryActor instances before and after it has a cluster. The receiver replies with its own
 /// unless <see cref="IsAnswer"/> is set.
 /// </summary>
 /// <param name="ProcessId">Random per process. Distinguishes a node from a second process on a copy of its folder.</param>
@@ -43,7 +43,7 @@ public sealed record ContactInfo(
 /// <summary>Sent after a contact reply: new addresses that the sender's topology does not list yet.</summary>
 public sealed record NodesMoved(ImmutableArray<string> Remotes) : IControlMessage;
 
-/// <summary>A node was heard at another address. From ContactActor to TopologyActor; local.</summary>
+/// <summary>A node was heard at another address. From DiscoveryActor to TopologyActor; local.</summary>
 internal sealed class AddressesChanged
 {
     public static readonly AddressesChanged Instance = new();
@@ -103,7 +103,7 @@ public sealed record GrantRequest(Guid Candidate, long ProcessId) : IControlMess
 /// <summary>The answer: granted, or the address of a formed cluster to join instead, or neither (another candidate holds it).</summary>
 public sealed record GrantAnswer(Guid Node, bool Granted, string Formed) : IControlMessage;
 
-/// <summary>A topology to start with, or a newer one heard of. From ContactActor to NodeGuardian; local.</summary>
+/// <summary>A topology to start with, or a newer one heard of. From DiscoveryActor to NodeGuardian; local.</summary>
 public sealed record TopologyKnown(TopologyContent Content);
 
 /// <summary>The node adopted this topology. From TopologyActor; the reply is <see cref="TopologyStored"/>. Local.</summary>

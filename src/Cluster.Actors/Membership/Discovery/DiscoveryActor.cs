@@ -20,8 +20,9 @@ using AkkaCluster = Akka.Cluster.Cluster;
 /// Forming: also runs the bootstrap. Ends when a topology is committed, or immediately if one is on disk.
 /// Settled: also handles the Akka join, announcements and newer topologies. Never ends.
 /// </summary>
-public sealed partial class ContactActor : ReceiveActor, IWithTimers
+public sealed partial class DiscoveryActor : ReceiveActor, IWithTimers
 {
+    /// <summary>Other builds address this actor by its path, so the name must not change.</summary>
     public const string Name = "bootstrap";
 
     private const long ProbeEveryMicros = 300_000;
@@ -34,7 +35,7 @@ public sealed partial class ContactActor : ReceiveActor, IWithTimers
 
     private static readonly TimeSpan TickInterval = TimeSpan.FromMilliseconds(100);
 
-    private readonly ContactSettings _settings;
+    private readonly DiscoverySettings _settings;
     private readonly NodeContext _node;
     private readonly BootstrapCore _bootstrap;
     private readonly JoinCore _join;
@@ -51,7 +52,7 @@ public sealed partial class ContactActor : ReceiveActor, IWithTimers
     private long _announcedAt = long.MinValue / 2;
     private bool _ended;
 
-    public ContactActor(NodeContext node)
+    public DiscoveryActor(NodeContext node)
     {
         var settings = node.Contact;
         _node = node;
@@ -76,7 +77,7 @@ public sealed partial class ContactActor : ReceiveActor, IWithTimers
         Receive<AnnounceRefused>(OnAnnounceRefused);
         Receive<GrantRequest>(OnGrantRequest);
         Receive<GrantAnswer>(OnGrantAnswer);
-        Receive<UnprovenMessage>(OnUnproven);
+        Receive<UnauthenticatedMessage>(OnUnproven);
         Receive<SecretRefused>(OnSecretRefused);
     }
 
@@ -85,7 +86,7 @@ public sealed partial class ContactActor : ReceiveActor, IWithTimers
     private long Now => _clock.Now;
 
     public static Props Props(NodeContext node) =>
-        Akka.Actor.Props.Create(() => new ContactActor(node)).WithDispatcher("akka.actor.default-blocking-io-dispatcher");
+        Akka.Actor.Props.Create(() => new DiscoveryActor(node)).WithDispatcher("akka.actor.default-blocking-io-dispatcher");
 
     protected override void PreStart()
     {
@@ -140,7 +141,7 @@ public sealed partial class ContactActor : ReceiveActor, IWithTimers
 
         if (Topology is { } own && info.Lineage is { } theirs && own.Lineage.Judge(theirs) is not Kinship.Same and var kinship)
         {
-            OnStranger(info, theirs, kinship, now);
+            OnForeignNode(info, theirs, kinship, now);
             return;
         }
 
@@ -151,7 +152,7 @@ public sealed partial class ContactActor : ReceiveActor, IWithTimers
             return;
         }
 
-        if (info.Node.Name == _settings.Self.Name && IsElder(info) && Topology?.Find(info.Node.Id) is null)
+        if (info.Node.Name == _settings.Self.Name && HasPrecedence(info) && Topology?.Find(info.Node.Id) is null)
         {
             Refuse($"the name {info.Node.Name} is in use by the running node {info.Node.Id} at {info.Node.Remote}: "
                 + "give this node another cluster.node-name");

@@ -7,7 +7,7 @@ using Microsoft.Extensions.Logging;
 namespace Cluster.Node.Hosting;
 
 /// <summary>Runs the node's clocks: ticks them, logs what changes, and keeps their state in the data folder.</summary>
-internal sealed class ClockKeeper : IAsyncDisposable
+internal sealed class ClockService : IAsyncDisposable
 {
     private const long SaveMicros = 60_000_000;
     private const long WaitWarningMicros = 10_000_000;
@@ -23,7 +23,7 @@ internal sealed class ClockKeeper : IAsyncDisposable
     private ClockState? _saved;
     private volatile Action? _wakeShards;
 
-    public ClockKeeper(NodeClocks clocks, NodeStorage storage, ILogger log)
+    public ClockService(NodeClocks clocks, NodeStorage storage, ILogger log)
     {
         (_clocks, _storage, _log) = (clocks, storage, log);
         _boot = SteadyClockId(storage.Environment.BootId);

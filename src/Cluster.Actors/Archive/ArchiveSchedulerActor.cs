@@ -12,7 +12,7 @@ namespace Cluster.Actors.Archive;
 /// Archives the shards that this node leads (/user/node/archiver). It passes them to the <see cref="NodeArchiver"/>, schedules its tasks,
 /// requests snapshots and logs stalls. It persists nothing: the next leader finds its position in the archive.
 /// </summary>
-public sealed class ArchiverActor : ReceiveActor, IWithTimers
+public sealed class ArchiveSchedulerActor : ReceiveActor, IWithTimers
 {
     public const string Name = "archiver";
 
@@ -46,7 +46,7 @@ public sealed class ArchiverActor : ReceiveActor, IWithTimers
     private readonly ArchiveRound _newest;
     private readonly ArchiveHeartbeat _heartbeat;
     private readonly ArchiveSlots _slots;
-    private readonly BehindWatch _behind;
+    private readonly ArchiveBacklogMonitor _behind;
     private readonly CancellationTokenSource _ending = new();
     private readonly MonotonicClock _clock;
     private readonly ILoggingAdapter _log = Context.GetLogger();
@@ -61,12 +61,12 @@ public sealed class ArchiverActor : ReceiveActor, IWithTimers
     private bool _failing;
     private bool _missingTold;
 
-    public ArchiverActor(NodeContext node, NodeShards shards, NodeArchive archive)
+    public ArchiveSchedulerActor(NodeContext node, NodeShards shards, NodeArchive archive)
     {
         (_node, _archive, _archiver) = (node, archive, archive.Archiver);
         _clock = new MonotonicClock(node.Time);
         _heartbeat = new ArchiveHeartbeat(archive);
-        _behind = new BehindWatch(archive.Settings, shards.Directory, _log);
+        _behind = new ArchiveBacklogMonitor(archive.Settings, shards.Directory, _log);
         var (context, self) = (Context, Self);
         _slots = new ArchiveSlots((shard, request) => context.ActorSelection($"../{NodeGuardian.ShardName(shard)}").Tell(request, self));
         _snapshots = new SnapshotQueue(archive.Settings.SnapshotInterval);
@@ -81,7 +81,7 @@ public sealed class ArchiverActor : ReceiveActor, IWithTimers
         [
             new("renewing the lease", LeaseInterval, Quietly(_archiver.RenewLeaseAsync)),
             new("finding the archived position", rpo / 2, Quietly(_archiver.TakeOverAsync)),
-            new("uploading the newest records", new TailCadence(rpo).Next, _archiver.UploadTailsAsync, MayUpload),
+            new("uploading the newest records", new TailUploadSchedule(rpo).Next, _archiver.UploadTailsAsync, MayUpload),
             new("whole segments", Second, _archiver.UploadSegmentsAsync, MayUpload),
             new("merging", archive.Settings.MergeInterval, Quietly(_archiver.MergeTailsAsync), MayUpload),
             new("checking archived objects",
@@ -101,7 +101,7 @@ public sealed class ArchiverActor : ReceiveActor, IWithTimers
 
     public ITimerScheduler Timers { get; set; } = null!;
 
-    public static Props Props(NodeContext node, NodeShards shards, NodeArchive archive) => Akka.Actor.Props.Create(() => new ArchiverActor(node, shards, archive));
+    public static Props Props(NodeContext node, NodeShards shards, NodeArchive archive) => Akka.Actor.Props.Create(() => new ArchiveSchedulerActor(node, shards, archive));
 
     protected override void PreStart()
     {

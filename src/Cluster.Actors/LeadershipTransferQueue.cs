@@ -5,7 +5,7 @@ namespace Cluster.Actors;
 /// and these queue up if many shards elect at once. Shards that wait their turn keep serving.
 /// Invariant: at most <see cref="AtOnce"/> transfers are in progress, not counting <see cref="Overdue"/> ones.
 /// </summary>
-internal sealed class HandOverQueue
+internal sealed class LeadershipTransferQueue
 {
     /// <summary>
     /// Bounds the total time for any shard count: this many rounds of <see cref="Patience"/> fit in the shutdown timeout.
@@ -19,7 +19,7 @@ internal sealed class HandOverQueue
     private int _underWay;
     private int _overdue;
 
-    public HandOverQueue(IEnumerable<int> shards)
+    public LeadershipTransferQueue(IEnumerable<int> shards)
     {
         _waiting = new Queue<int>(shards);
         AtOnce = Math.Max(1, (_waiting.Count + RoundsMax - 1) / RoundsMax);

@@ -9,16 +9,16 @@ namespace Cluster.Node.Resp;
 /// CLUSTER DRAIN node [CANCEL], REPLACE node, FORGET node, ADDVOTER and REMOVEVOTER shard node, REBALANCE, REPLICAS n and LEVEL RAISE. Each
 /// replies once the topology change is committed. CLUSTER PLACEMENT and CLUSTER LEVEL show the progress.
 /// </summary>
-internal static class ClusterOrders
+internal static class TopologyCommands
 {
     public static bool TryExecute(CommandRouter router, CommandArguments arguments)
     {
         if (arguments.Is(1, "DRAIN"u8)) Drain(router, arguments);
-        else if (arguments.Is(1, "REPLACE"u8)) OfNode(router, arguments, ClusterVerb.Replace);
-        else if (arguments.Is(1, "FORGET"u8)) OfNode(router, arguments, ClusterVerb.Forget);
-        else if (arguments.Is(1, "ADDVOTER"u8)) OfShard(router, arguments, ClusterVerb.AddVoter);
-        else if (arguments.Is(1, "REMOVEVOTER"u8)) OfShard(router, arguments, ClusterVerb.RemoveVoter);
-        else if (arguments.Is(1, "REBALANCE"u8)) Give(router, ClusterVerb.Rebalance, Guid.Empty, 0);
+        else if (arguments.Is(1, "REPLACE"u8)) OfNode(router, arguments, AdminOperation.Replace);
+        else if (arguments.Is(1, "FORGET"u8)) OfNode(router, arguments, AdminOperation.Forget);
+        else if (arguments.Is(1, "ADDVOTER"u8)) OfShard(router, arguments, AdminOperation.AddVoter);
+        else if (arguments.Is(1, "REMOVEVOTER"u8)) OfShard(router, arguments, AdminOperation.RemoveVoter);
+        else if (arguments.Is(1, "REBALANCE"u8)) Give(router, AdminOperation.Rebalance, Guid.Empty, 0);
         else if (arguments.Is(1, "REPLICAS"u8)) Replicas(router, arguments);
         else if (arguments.Is(1, "PLACEMENT"u8)) Placement(router, arguments);
         else if (arguments.Is(1, "LEVEL"u8)) Level(router, arguments);
@@ -42,23 +42,23 @@ internal static class ClusterOrders
     {
         bool cancels = arguments.Count == 4 && arguments.Is(3, "CANCEL"u8);
         if (arguments.Count != 3 && !cancels) router.Fail("ERR expected CLUSTER DRAIN node, or CLUSTER DRAIN node CANCEL"u8);
-        else if (TryFind(router, arguments.Text(2), out var node)) Give(router, cancels ? ClusterVerb.EndDrain : ClusterVerb.Drain, node.Id, 0);
+        else if (TryFind(router, arguments.Text(2), out var node)) Give(router, cancels ? AdminOperation.EndDrain : AdminOperation.Drain, node.Id, 0);
     }
 
-    private static void OfNode(CommandRouter router, CommandArguments arguments, ClusterVerb verb)
+    private static void OfNode(CommandRouter router, CommandArguments arguments, AdminOperation verb)
     {
         if (arguments.Count != 3) router.Fail($"ERR expected CLUSTER {arguments.Text(1).ToUpperInvariant()} node");
         else if (TryFind(router, arguments.Text(2), out var node)) Give(router, verb, node.Id, 0);
     }
 
-    private static void OfShard(CommandRouter router, CommandArguments arguments, ClusterVerb verb)
+    private static void OfShard(CommandRouter router, CommandArguments arguments, AdminOperation verb)
     {
         if (ClusterAdministration.TryShardAndNode(router, arguments, out int shard, out var node)) Give(router, verb, node.Id, shard);
     }
 
     private static void Replicas(CommandRouter router, CommandArguments arguments)
     {
-        if (arguments.Count == 3 && int.TryParse(arguments.Text(2), NumberStyles.None, CultureInfo.InvariantCulture, out int count)) Give(router, ClusterVerb.Replicas, Guid.Empty, count);
+        if (arguments.Count == 3 && int.TryParse(arguments.Text(2), NumberStyles.None, CultureInfo.InvariantCulture, out int count)) Give(router, AdminOperation.Replicas, Guid.Empty, count);
         else router.Fail("ERR expected CLUSTER REPLICAS count"u8);
     }
 
@@ -69,7 +69,7 @@ internal static class ClusterOrders
         return node is not null;
     }
 
-    private static void Give(CommandRouter router, ClusterVerb verb, Guid node, int argument)
+    private static void Give(CommandRouter router, AdminOperation verb, Guid node, int argument)
     {
         if (router.Backend is null)
         {
@@ -78,7 +78,7 @@ internal static class ClusterOrders
         }
 
         int batch = router.Round.NewBatch(ShardId.Meta, readOnly: false, router.Session.Policy);
-        router.Round.AddSingle(batch, ClusterOrder.AddTo(router.Round.Batch(batch), verb, node, argument));
+        router.Round.AddSingle(batch, AdminRequest.AddTo(router.Round.Batch(batch), verb, node, argument));
     }
 
     /// <summary>PLACEMENT [node]: one line per node, then a summary line. The key=value fields are meant for scripts.</summary>
@@ -107,7 +107,7 @@ internal static class ClusterOrders
     {
         if (arguments.Count == 3 && arguments.Is(2, "RAISE"u8))
         {
-            Give(router, ClusterVerb.RaiseLevel, Guid.Empty, 0);
+            Give(router, AdminOperation.RaiseLevel, Guid.Empty, 0);
             return;
         }
 

@@ -2,7 +2,7 @@ using Xunit;
 
 namespace Cluster.Actors.Tests;
 
-public sealed class HandOverQueueTests
+public sealed class LeadershipTransferQueueTests
 {
     [Theory]
     [InlineData(3, 1)]
@@ -10,7 +10,7 @@ public sealed class HandOverQueueTests
     [InlineData(341, 11)]
     public void A_stopping_node_transfers_only_a_few_leaderships_at_a_time(int leads, int atOnce)
     {
-        var queue = new HandOverQueue(Enumerable.Range(0, leads));
+        var queue = new LeadershipTransferQueue(Enumerable.Range(0, leads));
         Assert.Equal(atOnce, queue.AtOnce);
         int started = 0, ended = 0;
         while (!queue.IsDone)
@@ -22,13 +22,13 @@ public sealed class HandOverQueueTests
         }
 
         Assert.Equal(leads, ended);
-        Assert.InRange((leads + atOnce - 1) / atOnce, 1, HandOverQueue.RoundsMax);
+        Assert.InRange((leads + atOnce - 1) / atOnce, 1, LeadershipTransferQueue.RoundsMax);
     }
 
     [Fact]
     public void An_overdue_transfer_does_not_block_the_next_one()
     {
-        var queue = new HandOverQueue([0, 1, 2]);
+        var queue = new LeadershipTransferQueue([0, 1, 2]);
         Assert.True(queue.TryStart(out _));
         Assert.False(queue.TryStart(out _));
         queue.Overdue();
@@ -43,5 +43,5 @@ public sealed class HandOverQueueTests
     }
 
     [Fact]
-    public void A_node_that_leads_nothing_has_nothing_to_transfer() => Assert.True(new HandOverQueue([]).IsDone);
+    public void A_node_that_leads_nothing_has_nothing_to_transfer() => Assert.True(new LeadershipTransferQueue([]).IsDone);
 }

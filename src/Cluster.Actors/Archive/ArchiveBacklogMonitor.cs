@@ -8,7 +8,7 @@ namespace Cluster.Actors.Archive;
 /// Monitors the unarchived log. It warns at 50% of the limit and at each further 10%. At the limit, the shard either rejects writes until
 /// the backlog falls to 75%, or accepts a gap in the archive. Not thread-safe.
 /// </summary>
-internal sealed class BehindWatch(ArchiveSettings settings, ShardDirectory directory, ILoggingAdapter log)
+internal sealed class ArchiveBacklogMonitor(ArchiveSettings settings, ShardDirectory directory, ILoggingAdapter log)
 {
     private const int AlarmTenths = 5;
 

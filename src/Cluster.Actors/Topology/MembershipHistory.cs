@@ -34,14 +34,14 @@ public sealed record NodeMark(Guid Node, NodeDuty Duty, long AwaySince);
 /// <param name="Marks">At most one per node; none for a reachable, serving node.</param>
 /// <param name="Left">Permanently removed nodes.</param>
 /// <param name="Pinned">Manually placed shards, which the planner does not move.</param>
-public sealed record ClusterLife(
+public sealed record MembershipHistory(
     ImmutableArray<Guid> MetaBirth,
     ImmutableArray<ImmutableArray<Guid>> Births,
     ImmutableArray<NodeMark> Marks,
     ImmutableArray<Guid> Left,
     ImmutableArray<int> Pinned)
 {
-    public static ClusterLife Begin(TopologyContent atBirth) => new(atBirth.MetaVoters, atBirth.Placements, [], [], []);
+    public static MembershipHistory Begin(TopologyContent atBirth) => new(atBirth.MetaVoters, atBirth.Placements, [], [], []);
 
     public ImmutableArray<Guid> BirthOf(int shard) => shard == ShardId.Meta ? MetaBirth : Births[shard];
 
@@ -52,7 +52,7 @@ public sealed record ClusterLife(
         return new NodeMark(node, NodeDuty.Serving, 0);
     }
 
-    public ClusterLife With(NodeMark mark)
+    public MembershipHistory With(NodeMark mark)
     {
         var others = Marks.RemoveAll(m => m.Node == mark.Node);
         return this with { Marks = mark is { Duty: NodeDuty.Serving, AwaySince: 0 } ? others : others.Add(mark) };
@@ -76,7 +76,7 @@ public sealed record ClusterLife(
         foreach (int shard in Pinned) to.I32(shard);
     }
 
-    internal static ClusterLife Read(ref WireReader from)
+    internal static MembershipHistory Read(ref WireReader from)
     {
         var meta = from.Guids();
         var births = ImmutableArray.CreateBuilder<ImmutableArray<Guid>>(from.Count(4));
@@ -93,6 +93,6 @@ public sealed record ClusterLife(
         var left = from.Guids();
         var pinned = ImmutableArray.CreateBuilder<int>(from.Count(4));
         for (int i = pinned.Capacity; i > 0; i--) pinned.Add(from.I32());
-        return new ClusterLife(meta, births.MoveToImmutable(), marks.MoveToImmutable(), left, pinned.MoveToImmutable());
+        return new MembershipHistory(meta, births.MoveToImmutable(), marks.MoveToImmutable(), left, pinned.MoveToImmutable());
     }
 }

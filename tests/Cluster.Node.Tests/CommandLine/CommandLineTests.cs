@@ -31,7 +31,7 @@ public class CommandLineTests
     [InlineData("local --nodes 3 -D cluster.nam=x", "did you mean cluster.name?")]
     [InlineData("archive restore --from /nowhere --to /nowhere/x --time 2026-01-31T09:15:00", "with its zone")]
     [InlineData("archive restore --from /nowhere --to /nowhere/x --lsn 3", "SHARD:LSN")]
-    [InlineData("archive restore --from /nowhere --to /nowhere/x --latest --lsn 3:1", "exclude")]
+    [InlineData("archive restore --from /nowhere --to /nowhere/x --latest --lsn 3:1", "mutually exclusive")]
     [InlineData("archive restore --from /nowhere", "--to is missing")]
     [InlineData("archive restore --from /nowhere --into 127.0.0.1:1", "--keys PATTERN")]
     [InlineData("archive find --from /nowhere", "--key K")]

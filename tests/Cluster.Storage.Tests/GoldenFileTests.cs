@@ -21,7 +21,7 @@ public sealed class GoldenFileTests
     [InlineData("", false)]
     [InlineData("hint-v1", false)]
     [InlineData("hint-v2", true)]
-    public void Files_of_an_older_version_are_no_longer_read_as_they_were_meant(string hints, bool believed)
+    public void Segments_and_hints_of_older_versions_open_with_the_same_content(string hints, bool believed)
     {
         using var bench = new HintBench(new LogBench(1) { SegmentBytes = 6000 });
         Place(bench.Bench, LogBench.Folder, "segment-v1", "shard-state-v1", hints);
@@ -43,7 +43,7 @@ public sealed class GoldenFileTests
     }
 
     [Fact]
-    public void Records_with_a_stamp_are_no_longer_read_as_they_were_meant()
+    public void Stamped_records_of_version_2_are_read()
     {
         var id = SessionId.Create(1_700_000_000_000_000, 1);
         Assert.Equal($"Keys 7 3 1700000000000001 opens {id} 1 kept 0202 13", Describe("opens.bin"));
@@ -61,7 +61,7 @@ public sealed class GoldenFileTests
     }
 
     [Fact]
-    public void Stamps_in_hints_of_version_3_are_no_longer_read_as_they_were_meant()
+    public void Hints_of_version_3_restore_the_same_sessions_as_the_log()
     {
         var (told, reads) = Sessions(hints: true);
         var (read, _) = Sessions(hints: false);
@@ -93,7 +93,7 @@ public sealed class GoldenFileTests
         "179-240 commit 240 term 1 digest 52274327d685a79a time 1 count 51/51 terms TermStart { Term = 1, First = 1 } configuration 240 240 topology 229 1:1947+30 2:581+141 3:1887+36x 4:441+199x 5:2183+141 6:462+147 7:1993+76 8:388+117x 9:2474+194 10:849+160 12:779+35 13:1517+168 14:884+98 15:625+95 16:2055+89 18:1481+71 20:830+21 21:2657+175 22:312+43x 23:860+90 24:379+38x 25:204+184 26:2138+29 27:3034+71 28:1271+65 29:2340+118 31:1352+105x 33:1651+145 34:1568+67 35:1954+45x 36:1089+166 37:2684+124 38:1812+59 39:736+19x 40:532+197x 41:1416+5 43:2880+98x 44:2298+145 45:1261+107 46:998+93x 47:1789+81 48:2824+145x 49:664+96 50:1733+8 51:2527+74x 52:529+36 53:224+68 56:966+99x 57:380+66 58:738+130 59:2085+29x";
 
     [Fact]
-    public void Manifest_and_data_files_of_version_1_are_no_longer_read_as_they_were_meant()
+    public void A_manifest_and_data_files_of_version_1_are_read()
     {
         using var bench = new HintBench(new LogBench(1) { SegmentBytes = 6000 });
         Place(bench.Bench, LogBench.Folder, "shard-manifest-v1", "data-file-v1");
@@ -105,7 +105,7 @@ public sealed class GoldenFileTests
     }
 
     [Fact]
-    public void A_cut_intent_of_version_1_is_not_finished()
+    public void A_truncation_intent_of_version_1_is_completed()
     {
         var bench = new LogBench(1);
         Place(bench, LogBench.Folder, "cut-intent-v1");
@@ -115,7 +115,7 @@ public sealed class GoldenFileTests
     }
 
     [Fact]
-    public void A_node_file_of_version_1_is_not_read()
+    public void A_node_state_file_of_version_1_is_read()
     {
         var bench = new LogBench(1);
         Place(bench, LogBench.Root, "node-state-v1");

@@ -12,7 +12,7 @@ namespace Cluster.Storage.Tests.Ancestors;
 public sealed class StorageWeakPointTests
 {
     [Fact]
-    public void Pruning_rewrites_what_stays()
+    public void A_release_neither_reads_nor_rewrites_the_remaining_segments()
     {
         var bench = Filled();
         var kept = bench.SegmentFiles.Skip(4).ToList();
@@ -27,7 +27,7 @@ public sealed class StorageWeakPointTests
     }
 
     [Fact]
-    public void A_few_records_cost_everything_behind_their_position()
+    public void A_short_read_touches_only_one_segment()
     {
         var bench = Filled();
         Assert.True(bench.SegmentFiles.Count > 10);
@@ -39,7 +39,7 @@ public sealed class StorageWeakPointTests
     }
 
     [Fact]
-    public void An_append_reads_or_rewrites_what_is_there()
+    public void An_append_neither_reads_nor_rewrites_existing_records()
     {
         var bench = new LogBench { SegmentBytes = 1 << 20 }.Open().AppendFlushed(500);
         var calls = Calls(bench);
@@ -51,7 +51,7 @@ public sealed class StorageWeakPointTests
     }
 
     [Fact]
-    public void The_memory_for_recent_records_is_bounded_in_name_only()
+    public void The_log_buffer_stays_within_its_size_limit()
     {
         var bench = new LogBench { SegmentBytes = 1 << 20, BufferBytes = 128 << 10 }.Open();
         for (var i = 0; i < 200; i++)
@@ -69,7 +69,7 @@ public sealed class StorageWeakPointTests
     }
 
     [Fact]
-    public void What_is_acknowledged_is_synced_only_if_somebody_asks_for_it()
+    public void The_default_fsync_mode_is_always()
     {
         var bench = new LogBench();
         var options = new ShardLogOptions { Folder = LogBench.Folder, Shard = 0, ClusterId = LogBench.ClusterId, Environment = bench.Environment, Listener = bench };
@@ -77,7 +77,7 @@ public sealed class StorageWeakPointTests
     }
 
     [Fact]
-    public void A_release_of_everything_takes_the_file_that_is_written()
+    public void Releasing_everything_keeps_the_active_segment()
     {
         var bench = Filled();
         bench.AppendFlushed(1);
@@ -90,7 +90,7 @@ public sealed class StorageWeakPointTests
     }
 
     [Fact]
-    public void A_file_name_does_not_tell_which_records_the_file_holds()
+    public void Segment_names_give_their_LSN_ranges()
     {
         var bench = Filled();
         var next = Lsn.First;

@@ -10,11 +10,11 @@ public sealed class ChecksumTests
     [InlineData("", 0x00000000u)]
     [InlineData("123456789", 0xE3069283u)]
     [InlineData("The quick brown fox jumps over the lazy dog", 0x22620404u)]
-    public void Crc32c_differs_from_the_published_values(string text, uint expected) =>
+    public void Crc32c_matches_the_published_values(string text, uint expected) =>
         Assert.Equal(expected, Crc32C.Compute(Encoding.ASCII.GetBytes(text)));
 
     [Fact]
-    public void Crc32c_of_parts_differs_from_that_of_the_whole()
+    public void Crc32c_of_parts_equals_that_of_the_whole()
     {
         var data = new byte[1000];
         new Random(1).NextBytes(data);
@@ -23,7 +23,7 @@ public sealed class ChecksumTests
     }
 
     [Fact]
-    public void Crc32c_of_long_input_differs_from_that_of_its_bytes_one_by_one()
+    public void Crc32c_of_long_input_matches_the_bitwise_reference()
     {
         var data = new byte[10_000];
         new Random(2).NextBytes(data);
@@ -46,11 +46,11 @@ public sealed class ChecksumTests
     [InlineData("a", 0xD24EC4F1A98C6E5Bul)]
     [InlineData("abc", 0x44BC2CF5AD770999ul)]
     [InlineData("Nobody inspects the spammish repetition", 0xFBCEA83C8A378BF1ul)]
-    public void Xxh64_differs_from_the_published_values(string text, ulong expected) =>
+    public void Xxh64_matches_the_published_values(string text, ulong expected) =>
         Assert.Equal(expected, XxHash64.Compute(Encoding.ASCII.GetBytes(text), 0));
 
     [Fact]
-    public void Bytes_that_gather_have_another_digest_than_bytes_that_came_at_once()
+    public void Incremental_hashing_equals_hashing_at_once()
     {
         var random = new Random(8);
         for (var length = 32; length < 400; length++)
@@ -65,6 +65,6 @@ public sealed class ChecksumTests
     }
 
     [Fact]
-    public void The_seed_does_not_enter_the_digest() =>
+    public void The_seed_changes_the_digest() =>
         Assert.NotEqual(XxHash64.Compute("abc"u8, 1), XxHash64.Compute("abc"u8, 2));
 }

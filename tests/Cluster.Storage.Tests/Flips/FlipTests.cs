@@ -15,7 +15,7 @@ public sealed class FlipTests(ITestOutputHelper output)
     private const long LogBytes = 1 << 20;
 
     [Fact]
-    public void A_flipped_bit_goes_unnoticed()
+    public void No_flipped_bit_causes_silent_corruption()
     {
         var flips = int.TryParse(Environment.GetEnvironmentVariable("CLUSTER_FLIPS"), out var wanted) ? wanted : 10_000;
         var clock = Stopwatch.StartNew();
@@ -42,7 +42,7 @@ public sealed class FlipTests(ITestOutputHelper output)
 
     /// <summary>A batch whose LSN was lowered looks like one before those that are wanted.</summary>
     [Fact]
-    public void A_batch_with_a_damaged_LSN_is_passed_over()
+    public void A_batch_with_a_corrupt_LSN_is_not_skipped_silently()
     {
         var image = new FlipImage(128 << 10, hints: true, clean: true);
         var trial = new FlipTrial(image);
@@ -56,7 +56,7 @@ public sealed class FlipTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void A_flipped_bit_in_a_small_state_file_goes_unnoticed()
+    public void A_flipped_bit_in_a_state_file_is_detected_or_covered_by_the_other_copy()
     {
         var image = new FlipImage(8000, hints: true, clean: true);
         var trial = new FlipTrial(image);

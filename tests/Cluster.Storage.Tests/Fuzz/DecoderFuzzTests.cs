@@ -18,7 +18,7 @@ public sealed class DecoderFuzzTests(ITestOutputHelper output)
     private static readonly long[] Extremes = [0, 1, -1, int.MaxValue, int.MinValue, long.MaxValue, long.MinValue, 1 << 20, 128 << 20, 1L << 40];
 
     [Fact]
-    public void Damaged_bytes_break_a_decoder_of_storage()
+    public void Decoders_handle_damaged_input_with_typed_errors_and_bounded_memory()
     {
         foreach (var decoder in new Decoders().All)
         {

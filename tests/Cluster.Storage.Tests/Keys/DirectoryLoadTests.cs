@@ -10,7 +10,7 @@ public sealed class DirectoryLoadTests
     [InlineData(0)]
     [InlineData(100)]
     [InlineData(100_000)]
-    public void A_group_of_changes_ends_in_another_state_than_the_changes_one_by_one(int expected) =>
+    public void Grouped_changes_give_the_same_state_as_individual_changes(int expected) =>
         Programs.Check(40, 3000, program =>
         {
             var hasher = new SipKeyHasher(3, 4);
@@ -53,7 +53,7 @@ public sealed class DirectoryLoadTests
     [Theory]
     [InlineData(1.0)]
     [InlineData(2.5)]
-    public void A_directory_that_was_given_its_size_costs_more_than_forty_bytes_per_key(double overestimated)
+    public void A_presized_directory_stays_within_its_memory_budget_per_key(double overestimated)
     {
         const int keys = 200_000;
         using var directory = new KeyDirectory(new EpochDomain());
@@ -68,7 +68,7 @@ public sealed class DirectoryLoadTests
     }
 
     [Fact]
-    public void A_page_of_one_key_is_as_large_as_those_of_a_directory_that_was_given_its_size()
+    public void New_pages_are_small_again_after_a_bulk_load()
     {
         const int keys = 50_000;
         using var directory = new KeyDirectory(new EpochDomain());

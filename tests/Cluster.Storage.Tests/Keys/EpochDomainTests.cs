@@ -6,7 +6,7 @@ namespace Cluster.Storage.Tests.Keys;
 public class EpochDomainTests
 {
     [Fact]
-    public void A_reader_that_came_before_the_unlinking_is_overlooked()
+    public void A_reader_that_entered_before_the_unlink_delays_reclamation()
     {
         var epochs = new EpochDomain();
         var guard = epochs.Enter();
@@ -17,7 +17,7 @@ public class EpochDomainTests
     }
 
     [Fact]
-    public void A_reader_that_came_after_the_unlinking_holds_back_the_free()
+    public void A_reader_that_entered_after_the_unlink_does_not_delay_reclamation()
     {
         var epochs = new EpochDomain();
         var epoch = epochs.Advance();
@@ -26,7 +26,7 @@ public class EpochDomainTests
     }
 
     [Fact]
-    public void Nested_readers_of_one_thread_share_a_mark()
+    public void Leaving_a_nested_guard_keeps_the_outer_guard_active()
     {
         var epochs = new EpochDomain();
         var outer = epochs.Enter();

@@ -16,7 +16,7 @@ public class KeyDirectoryConcurrencyTests
     }
 
     [Fact]
-    public async Task A_reader_misses_a_present_key_or_sees_a_torn_one_while_the_directory_grows()
+    public async Task Readers_find_every_key_intact_while_the_directory_grows()
     {
         // Small directories: with few buckets a reader is often in the one that is being split.
         var rounds = new Growing[Rounds];
@@ -56,7 +56,7 @@ public class KeyDirectoryConcurrencyTests
     }
 
     [Fact]
-    public async Task A_reader_meets_freed_memory_while_keys_are_removed_and_cleared()
+    public async Task Readers_see_only_valid_locations_while_keys_are_removed_and_cleared()
     {
         using var directory = new KeyDirectory(new EpochDomain());
         var stop = false;

@@ -9,19 +9,19 @@ public class KeyDirectoryTests
     private static readonly KeyHasher Full = new SipKeyHasher(3, 4);
 
     [Fact]
-    public void Puts_deletes_and_clears_leave_another_state_than_a_dictionary() =>
+    public void Puts_deletes_and_clears_match_a_dictionary() =>
         Programs.Check(150, 2000, program => RunAgainstModel(program, Full, keys: 700));
 
     [Fact]
-    public void Keys_of_one_bucket_are_mixed_up() =>
+    public void Keys_in_the_same_bucket_stay_distinct() =>
         Programs.Check(50, 600, program => RunAgainstModel(program, new WeakHasher(0, ulong.MaxValue), keys: 300));
 
     [Fact]
-    public void Keys_of_one_tag_are_mixed_up() =>
+    public void Keys_with_the_same_tag_stay_distinct() =>
         Programs.Check(50, 600, program => RunAgainstModel(program, new WeakHasher(ulong.MaxValue, 0xff), keys: 300));
 
     [Fact]
-    public void Growth_loses_or_duplicates_keys()
+    public void Growth_neither_loses_nor_duplicates_keys()
     {
         using var directory = new KeyDirectory(new EpochDomain());
         const int keys = 100_000;
@@ -41,7 +41,7 @@ public class KeyDirectoryTests
     }
 
     [Fact]
-    public void A_key_costs_more_than_forty_bytes()
+    public void A_key_costs_at_most_forty_bytes()
     {
         using var directory = new KeyDirectory(new EpochDomain());
         const int step = 25_000;
@@ -58,7 +58,7 @@ public class KeyDirectoryTests
     }
 
     [Fact]
-    public void Deleted_keys_keep_their_memory()
+    public void Deleting_keys_frees_their_memory()
     {
         using var directory = new KeyDirectory(new EpochDomain());
         for (var i = 0; i < 50_000; i++)
@@ -70,7 +70,7 @@ public class KeyDirectoryTests
     }
 
     [Fact]
-    public void Clear_costs_more_the_more_keys_there_are_or_keeps_their_memory()
+    public void Clear_frees_its_memory_incrementally()
     {
         using var directory = new KeyDirectory(new EpochDomain());
         for (var i = 0; i < 100_000; i++)
@@ -88,7 +88,7 @@ public class KeyDirectoryTests
     }
 
     [Fact]
-    public void Memory_is_freed_while_a_reader_may_hold_it()
+    public void Memory_is_not_freed_while_a_reader_may_hold_it()
     {
         var epochs = new EpochDomain();
         using var directory = new KeyDirectory(epochs);
@@ -108,7 +108,7 @@ public class KeyDirectoryTests
     }
 
     [Fact]
-    public void A_lookup_or_an_overwrite_allocates()
+    public void Lookups_and_overwrites_do_not_allocate()
     {
         using var directory = new KeyDirectory(new EpochDomain());
         for (var i = 0; i < 10_000; i++)
@@ -128,7 +128,7 @@ public class KeyDirectoryTests
     }
 
     [Fact]
-    public void A_lookup_after_disposal_reads_freed_memory()
+    public void A_lookup_after_disposal_throws()
     {
         var directory = new KeyDirectory(new EpochDomain());
         directory.Put(HashOf(1), LocationOf(1));

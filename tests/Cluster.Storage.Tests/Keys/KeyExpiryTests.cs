@@ -10,15 +10,15 @@ public sealed class KeyExpiryTests
     private const int Keys = 400;
 
     [Fact]
-    public void A_key_has_another_time_than_its_newest_put_or_is_due_out_of_order() =>
+    public void Keys_expire_in_order_at_the_time_of_their_newest_put() =>
         Programs.Check(100, 2000, static program => RunAgainstModel(program, new SipKeyHasher(3, 4)));
 
     [Fact]
-    public void Times_of_keys_in_one_bucket_are_mixed_up() =>
+    public void Keys_in_the_same_bucket_keep_their_own_expiry_times() =>
         Programs.Check(50, 800, static program => RunAgainstModel(program, new WeakHasher(0, ulong.MaxValue)));
 
     [Fact]
-    public void Keys_whose_hashes_end_in_the_same_bits_are_taken_for_one() =>
+    public void Keys_with_the_same_low_hash_bits_keep_their_own_expiry_times() =>
         Programs.Check(50, 800, static program => RunAgainstModel(program, new WeakHasher(0xffff_ffff_0000_0003, ulong.MaxValue)));
 
     [Theory]
@@ -26,7 +26,7 @@ public sealed class KeyExpiryTests
     [InlineData(Order.Descending)]
     [InlineData(Order.Random)]
     [InlineData(Order.AllAtOnce)]
-    public void A_time_costs_more_than_twenty_four_bytes(Order order)
+    public void An_expiry_time_stays_within_its_memory_budget(Order order)
     {
         const int keys = 200_000;
         using var plain = new KeyDirectory(new EpochDomain());
@@ -62,7 +62,7 @@ public sealed class KeyExpiryTests
     }
 
     [Fact]
-    public void Clearing_costs_more_the_more_keys_expire_or_keeps_their_memory()
+    public void Clear_frees_the_expiry_index_incrementally()
     {
         using var directory = new KeyDirectory(new EpochDomain());
         for (var i = 0; i < 100_000; i++)
@@ -78,7 +78,7 @@ public sealed class KeyExpiryTests
     }
 
     [Fact]
-    public void Looking_for_due_keys_or_prolonging_one_allocates()
+    public void Finding_expired_keys_and_changing_expiry_times_do_not_allocate()
     {
         using var directory = new KeyDirectory(new EpochDomain());
         for (var i = 0; i < 10_000; i++)
@@ -99,7 +99,7 @@ public sealed class KeyExpiryTests
     }
 
     [Fact]
-    public void A_reader_sees_the_place_of_one_put_and_the_time_of_another()
+    public void A_reader_sees_the_location_and_expiry_time_of_the_same_put()
     {
         using var directory = new KeyDirectory(new EpochDomain());
         var stop = false;

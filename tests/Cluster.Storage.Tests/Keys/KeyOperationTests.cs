@@ -11,7 +11,7 @@ public class KeyOperationTests
     [InlineData("key", "value", 0)]
     [InlineData("key", "value", 1_800_000_000_000_000)]
     [InlineData("key", "value", -1)]
-    public void A_written_operation_reads_back_differently(string key, string value, long expiresAt)
+    public void An_operation_round_trips(string key, string value, long expiresAt)
     {
         var length = (int)KeyOperationWriter.Length(key.Length, value.Length, expiresAt);
         var bytes = new byte[length + 3];
@@ -25,7 +25,7 @@ public class KeyOperationTests
     }
 
     [Fact]
-    public void Damaged_bytes_are_read_beyond_their_end()
+    public void A_damaged_operation_is_never_read_beyond_its_end()
     {
         var random = new Random(7);
         var accepted = 0;
@@ -55,7 +55,7 @@ public class KeyOperationTests
     [InlineData(KeyOperationFormat.ReservedOffset, 1)]
     [InlineData(KeyOperationFormat.KeyLengthOffset + 3, 1)]
     [InlineData(KeyOperationFormat.ValueLengthOffset + 3, 128)]
-    public void An_operation_of_another_format_is_taken_for_one_of_this(int offset, byte value)
+    public void An_operation_with_an_invalid_header_is_rejected(int offset, byte value)
     {
         var bytes = new byte[64];
         KeyOperationWriter.Write(bytes, KeyOperationKind.Put, "key"u8, "value"u8, 0);

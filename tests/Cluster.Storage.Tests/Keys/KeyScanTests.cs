@@ -10,7 +10,7 @@ public sealed class KeyScanTests
 
     [Theory]
     [MemberData(nameof(Seeds))]
-    public void A_key_that_stays_is_missed_or_found_twice_while_the_directory_grows_and_shrinks_and_values_move(int seed)
+    public void A_scan_returns_each_stable_key_once_while_the_directory_changes(int seed)
     {
         var random = new Random(seed);
         KeyHasher hasher = seed switch
@@ -60,7 +60,7 @@ public sealed class KeyScanTests
     }
 
     [Fact]
-    public void A_scan_over_a_directory_that_was_emptied_does_not_end()
+    public void A_scan_ends_after_the_directory_is_cleared()
     {
         using var directory = new KeyDirectory(new EpochDomain());
         var hasher = new SipKeyHasher(1, 2);
@@ -82,7 +82,7 @@ public sealed class KeyScanTests
     }
 
     [Fact]
-    public async Task A_scan_on_another_thread_misses_keys_of_a_bucket_that_is_being_split()
+    public async Task A_concurrent_scan_misses_no_key_while_buckets_split()
     {
         var hasher = new SipKeyHasher(5, 6);
         for (var round = 0; round < 20; round++)

@@ -8,15 +8,15 @@ public class PendingOverlayTests
     private static readonly EpochDomain Epochs = new();
 
     [Fact]
-    public void Commits_and_cuts_in_any_order_leave_another_state_than_the_records_say() =>
+    public void Commits_and_truncations_in_any_order_match_the_model() =>
         Programs.Check(300, 400, program => RunAgainstModel(program, new SipKeyHasher(5, 6)));
 
     [Fact]
-    public void Keys_of_one_bucket_hide_each_other() =>
+    public void Pending_keys_in_the_same_bucket_stay_distinct() =>
         Programs.Check(100, 400, program => RunAgainstModel(program, new WeakHasher(0, ulong.MaxValue)));
 
     [Fact]
-    public void A_cut_leaves_an_older_pending_value_hidden()
+    public void Truncation_restores_the_older_pending_value()
     {
         var overlay = new PendingOverlay(100, 1 << 20);
         using var directory = new KeyDirectory(Epochs);
@@ -43,7 +43,7 @@ public class PendingOverlayTests
     }
 
     [Fact]
-    public void A_cut_brings_back_an_entry_that_was_committed_meanwhile()
+    public void Truncation_does_not_make_a_committed_entry_pending_again()
     {
         var overlay = new PendingOverlay(100, 1 << 20);
         using var directory = new KeyDirectory(Epochs);
@@ -57,7 +57,7 @@ public class PendingOverlayTests
     }
 
     [Fact]
-    public void A_whole_shard_mark_does_not_hide_keys_that_were_never_pending()
+    public void A_whole_shard_mark_hides_keys_that_were_never_pending()
     {
         var overlay = new PendingOverlay(100, 1 << 20);
         overlay.AddFlushKeys(new Lsn(7), 32);
@@ -65,7 +65,7 @@ public class PendingOverlayTests
     }
 
     [Fact]
-    public void The_overlay_grows_beyond_its_bounds_or_refuses_for_ever()
+    public void The_overlay_enforces_its_limits_and_has_room_again_after_a_commit()
     {
         var overlay = new PendingOverlay(operationsMax: 3, bytesMax: 1000);
         using var directory = new KeyDirectory(Epochs);
@@ -81,7 +81,7 @@ public class PendingOverlayTests
     }
 
     [Fact]
-    public void Appending_and_committing_allocates_per_record()
+    public void Appending_and_committing_do_not_allocate()
     {
         var overlay = new PendingOverlay(1 << 20, 1 << 30);
         using var directory = new KeyDirectory(Epochs);

@@ -16,7 +16,7 @@ public sealed class ShardStoreConcurrencyTests : IDisposable, ILogListener
     private Exception? _failure;
 
     [Fact]
-    public async Task A_committed_read_returns_another_keys_value_or_older_than_the_commit_that_it_saw()
+    public async Task Concurrent_committed_reads_return_a_current_value_of_the_right_key()
     {
         using var store = Open();
         var stop = false;

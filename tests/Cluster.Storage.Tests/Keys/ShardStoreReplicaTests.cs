@@ -7,7 +7,7 @@ namespace Cluster.Storage.Tests.Keys;
 public class ShardStoreReplicaTests
 {
     [Fact]
-    public void A_follower_ends_up_with_another_state_than_its_leader()
+    public void A_follower_reaches_the_same_state_as_its_leader()
     {
         using var leader = new StoreHarness(1);
         using var follower = new StoreHarness(2);
@@ -41,7 +41,7 @@ public class ShardStoreReplicaTests
     }
 
     [Fact]
-    public void Malformed_or_misplaced_records_are_appended()
+    public void Malformed_or_misplaced_records_are_rejected()
     {
         using var leader = new StoreHarness(1);
         using var follower = new StoreHarness(2);
@@ -66,7 +66,7 @@ public class ShardStoreReplicaTests
     }
 
     [Fact]
-    public void A_follower_cannot_hold_what_its_leader_lets_wait()
+    public void A_follower_has_room_for_the_inherited_tail_of_its_leader()
     {
         const int max = 4;
         using var leader = new StoreHarness(1, pendingOperationsMax: max * ShardStore.FollowerShare);
@@ -87,7 +87,7 @@ public class ShardStoreReplicaTests
     }
 
     [Fact]
-    public void A_record_that_came_in_pieces_is_another_than_its_leader_has()
+    public void A_record_received_in_chunks_equals_that_of_the_leader()
     {
         using var leader = new StoreHarness(1);
         using var follower = new StoreHarness(2);
@@ -115,7 +115,7 @@ public class ShardStoreReplicaTests
     }
 
     [Fact]
-    public void A_record_that_was_begun_before_the_log_moved_is_appended_with_the_digest_of_then()
+    public void A_prepared_record_gets_the_right_digest_after_the_log_has_advanced()
     {
         using var leader = new StoreHarness(1);
         using var follower = new StoreHarness(2);

@@ -9,7 +9,7 @@ public class ShardStoreTests
     private static readonly byte[] Beta = StoreHarness.Bytes("beta");
 
     [Fact]
-    public void A_key_whose_hash_collides_is_answered_with_the_other_keys_value()
+    public void A_hash_collision_never_returns_the_value_of_another_key()
     {
         using var harness = new StoreHarness(1, new WeakHasher(0, 0));
         Put(harness, Alpha, "one");
@@ -25,7 +25,7 @@ public class ShardStoreTests
     }
 
     [Fact]
-    public void A_full_overlay_is_noticed_after_the_append()
+    public void A_full_overlay_rejects_client_writes_before_appending_them()
     {
         using var harness = new StoreHarness(1, pendingOperationsMax: 3);
         var store = harness.Store;
@@ -44,7 +44,7 @@ public class ShardStoreTests
     }
 
     [Fact]
-    public void A_key_or_value_beyond_its_limit_is_appended()
+    public void An_oversized_key_value_or_record_is_rejected()
     {
         using var harness = new StoreHarness(1);
         var large = AppendResult.Refused(AppendRefusal.TooLarge);
@@ -59,7 +59,7 @@ public class ShardStoreTests
     }
 
     [Fact]
-    public void A_committed_read_sees_pending_records()
+    public void A_committed_read_does_not_see_pending_records()
     {
         using var harness = new StoreHarness(1);
         Put(harness, Alpha, "one");
@@ -77,7 +77,7 @@ public class ShardStoreTests
     }
 
     [Fact]
-    public void A_read_with_a_time_shows_a_key_past_its_time()
+    public void A_read_with_a_time_reports_an_expired_key()
     {
         using var harness = new StoreHarness(1);
         Assert.True(harness.Store.AppendPut(harness.Term, 0, SessionStamp.None, Alpha, "one"u8, expiresAt: 500).Appended);
@@ -91,7 +91,7 @@ public class ShardStoreTests
     }
 
     [Fact]
-    public void A_cut_keeps_the_configuration_that_it_removed()
+    public void Truncation_restores_the_previous_configuration()
     {
         using var harness = new StoreHarness(1);
         harness.Store.AppendConfiguration(harness.Term, 0, "first"u8);
@@ -105,7 +105,7 @@ public class ShardStoreTests
     }
 
     [Fact]
-    public void A_cut_below_the_commit_LSN_is_made()
+    public void A_store_rejects_truncation_below_the_commit_LSN()
     {
         using var harness = new StoreHarness(1);
         Put(harness, Alpha, "one");
@@ -116,7 +116,7 @@ public class ShardStoreTests
     }
 
     [Fact]
-    public void A_reader_of_committed_records_shows_one_that_was_cut()
+    public void A_committed_reader_never_returns_a_truncated_record()
     {
         using var harness = new StoreHarness(1);
         Put(harness, Alpha, "one");
@@ -137,7 +137,7 @@ public class ShardStoreTests
     }
 
     [Fact]
-    public void A_value_larger_than_a_segment_is_lost()
+    public void A_value_larger_than_a_segment_survives_a_crash()
     {
         using var harness = new StoreHarness(1);
         var value = new byte[100_000];
@@ -151,7 +151,7 @@ public class ShardStoreTests
     }
 
     [Fact]
-    public void A_put_or_a_lookup_allocates()
+    public void Puts_and_lookups_allocate_less_than_two_bytes_each()
     {
         using var harness = new StoreHarness(1, segmentBytes: 64 << 20);
         var store = harness.Store;

@@ -7,7 +7,7 @@ namespace Cluster.Storage.Tests.Keys;
 public class SipHashTests
 {
     [Fact]
-    public void Hashes_differ_from_the_published_vectors()
+    public void Hashes_match_the_published_vectors()
     {
         const ulong secret0 = 0x0706050403020100;
         const ulong secret1 = 0x0f0e0d0c0b0a0908;
@@ -26,7 +26,7 @@ public class SipHashTests
     }
 
     [Fact]
-    public void Two_shards_share_their_secret()
+    public void Each_random_hasher_has_its_own_secret()
     {
         Assert.NotEqual(KeyHasher.Random().Hash("key"u8), KeyHasher.Random().Hash("key"u8));
     }

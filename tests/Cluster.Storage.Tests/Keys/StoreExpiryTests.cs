@@ -9,7 +9,7 @@ namespace Cluster.Storage.Tests.Keys;
 public sealed class StoreExpiryTests
 {
     [Fact]
-    public void A_pending_put_hides_when_it_expires()
+    public void A_pending_put_shows_its_expiry_time()
     {
         using var bench = Opened();
         Put(bench, "a", 50);
@@ -28,7 +28,7 @@ public sealed class StoreExpiryTests
     }
 
     [Fact]
-    public void A_key_that_is_written_again_is_deleted_for_its_old_time()
+    public void A_key_with_a_pending_change_is_not_reported_as_expired()
     {
         using var bench = Opened();
         Put(bench, "gone", 10);
@@ -52,7 +52,7 @@ public sealed class StoreExpiryTests
     }
 
     [Fact]
-    public void Keys_whose_delete_is_pending_keep_the_others_from_being_found()
+    public void Pending_deletes_do_not_hide_later_expired_keys()
     {
         using var bench = Opened();
         for (var i = 0; i < 100; i++)
@@ -83,7 +83,7 @@ public sealed class StoreExpiryTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void An_opening_forgets_when_keys_expire_or_deletes_those_past_their_time(bool hints)
+    public void Reopening_keeps_expiry_times_and_expired_keys(bool hints)
     {
         using var bench = Opened();
         for (var i = 0; i < 300; i++)

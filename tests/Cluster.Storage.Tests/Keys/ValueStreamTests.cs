@@ -11,7 +11,7 @@ public sealed class ValueStreamTests
     private const int Large = 3 << 20;
 
     [Fact]
-    public void A_part_of_a_value_is_another_part_or_reads_the_whole()
+    public void A_range_read_returns_the_requested_part_with_at_most_two_file_reads()
     {
         using var bench = Filled(out var value);
         var lookup = bench.Store.Find("large"u8);
@@ -43,7 +43,7 @@ public sealed class ValueStreamTests
     }
 
     [Fact]
-    public void A_value_that_is_superseded_and_released_while_it_is_copied_is_lost_halfway()
+    public void An_open_value_stays_readable_after_it_is_overwritten_and_released()
     {
         using var bench = Filled(out var value);
         Assert.Equal(ValueReadOutcome.Copied, bench.Store.OpenValue(bench.Store.Find("large"u8).Location, "large"u8, out var stream));
@@ -72,7 +72,7 @@ public sealed class ValueStreamTests
     }
 
     [Fact]
-    public void A_copy_allocates_what_the_value_is_long()
+    public void Streaming_a_value_does_not_allocate_its_size()
     {
         using var bench = Filled(out _);
         var location = bench.Store.Find("large"u8).Location;
@@ -88,7 +88,7 @@ public sealed class ValueStreamTests
     }
 
     [Fact]
-    public void An_uncommitted_value_that_is_cut_while_it_is_copied_goes_on_as_other_bytes()
+    public void A_stream_over_a_truncated_value_never_returns_newer_bytes()
     {
         using var bench = Filled(out _);
         bench.Store.AppendPut(bench.Bench.Term, 1, SessionStamp.None, "pending"u8, new byte[Large]);

@@ -27,7 +27,7 @@ public sealed class CachedReadTests : IDisposable
     }
 
     [Fact]
-    public void What_was_just_written_is_fetched_by_a_thread_that_may_wait()
+    public void Recent_writes_are_read_from_the_page_cache_where_supported()
     {
         var bytes = new byte[5000];
         Assert.Equal(_isTold, _file.TryReadCached(4000, bytes));
@@ -35,7 +35,7 @@ public sealed class CachedReadTests : IDisposable
     }
 
     [Fact]
-    public void A_read_waits_for_the_disk_where_it_must_not()
+    public void A_cached_read_fails_instead_of_waiting_for_the_disk()
     {
         var bytes = new byte[5000];
         using (var other = File.OpenHandle(_path))
@@ -47,14 +47,14 @@ public sealed class CachedReadTests : IDisposable
     }
 
     [Fact]
-    public void A_part_of_a_range_passes_for_all_of_it()
+    public void A_cached_read_past_the_end_of_the_file_fails()
     {
         Assert.False(_file.TryReadCached(Length - 100, new byte[101]));
         Assert.Equal(_isTold, _file.TryReadCached(Length - 100, new byte[100]));
     }
 
     [Fact]
-    public void A_long_copy_holds_up_an_actor() => Assert.False(_file.TryReadCached(0, new byte[Length]));
+    public void A_long_range_is_not_read_through_the_cached_path() => Assert.False(_file.TryReadCached(0, new byte[Length]));
 
     private unsafe bool IsToldBySystem()
     {

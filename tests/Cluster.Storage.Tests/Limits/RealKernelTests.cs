@@ -13,7 +13,7 @@ public sealed class RealKernelTests
     private const int ValueBytes = 8000;
 
     [MountFact]
-    public void A_disk_that_fills_up_harms_what_was_accepted_before_clients_are_refused()
+    public void A_filling_disk_rejects_new_writes_before_accepted_ones_stall()
     {
         using var disk = new SmallFileSystem(24 << 20);
         var live = new LiveStore(disk.Folder, new SpaceLimits { LowBytes = 6 << 20, HighBytes = 9 << 20, ReserveBytes = 2 << 20 });
@@ -51,7 +51,7 @@ public sealed class RealKernelTests
     }
 
     [MountFact]
-    public void A_node_that_was_stopped_cannot_start_on_a_full_disk()
+    public void The_data_folder_can_be_locked_on_a_full_disk()
     {
         using var disk = new SmallFileSystem(1 << 20);
         DataFolderLock.Acquire(disk.Folder).Dispose();
@@ -61,7 +61,7 @@ public sealed class RealKernelTests
     }
 
     [MountFact]
-    public void What_was_accepted_on_a_full_disk_is_lost_or_needs_a_restart()
+    public void Writes_stalled_by_a_full_disk_complete_without_a_restart()
     {
         using var disk = new SmallFileSystem(4 << 20);
         var live = new LiveStore(disk.Folder);
@@ -91,7 +91,7 @@ public sealed class RealKernelTests
     }
 
     [MountFact]
-    public void A_cut_on_a_really_full_disk_poisons()
+    public void Truncation_on_a_real_full_disk_leaves_the_shard_usable()
     {
         using var disk = new SmallFileSystem(4 << 20);
         var live = new LiveStore(disk.Folder);
@@ -124,7 +124,7 @@ public sealed class RealKernelTests
     }
 
     [MountFact]
-    public void A_read_only_file_system_is_opened_changed_or_taken_for_an_empty_one()
+    public void A_read_only_file_system_fails_the_open_but_can_be_verified()
     {
         using var disk = new SmallFileSystem(8 << 20);
         using var live = new LiveStore(disk.Folder);
@@ -151,7 +151,7 @@ public sealed class RealKernelTests
     }
 
     [Fact]
-    public void Records_are_acknowledged_into_a_deleted_folder()
+    public void Deleting_a_real_folder_fails_its_log()
     {
         var folder = Directory.CreateTempSubdirectory("cluster-gone-").FullName;
         using var live = new LiveStore(folder);
@@ -175,7 +175,7 @@ public sealed class RealKernelTests
     }
 
     [Fact]
-    public void A_name_that_is_too_long_passes_for_a_missing_file()
+    public void An_overlong_path_is_not_mistaken_for_a_missing_file()
     {
         var files = new PosixFileLayer();
         var path = "/tmp/" + new string('x', 300) + "/node.state";
@@ -189,7 +189,7 @@ public sealed class RealKernelTests
     }
 
     [Fact]
-    public void An_unreadable_medium_gives_an_untyped_error()
+    public void An_unreadable_device_gives_a_typed_error()
     {
         // Nothing is mapped at the start of a process's memory: the kernel answers EIO.
         using var file = new PosixFileLayer().Open("/proc/self/mem", FileOpening.Read);
@@ -211,7 +211,7 @@ public sealed class RealKernelTests
     [InlineData(36, StorageFailure.BadPath, false)]
     [InlineData(5, StorageFailure.Io, false)]
     [InlineData(116, StorageFailure.Io, false)]
-    public void An_error_number_is_taken_for_another(int errno, StorageFailure failure, bool mayPass)
+    public void Error_numbers_map_to_their_failure_kinds(int errno, StorageFailure failure, bool mayPass)
     {
         var error = Libc.Error("write", "/some/file", errno);
         Assert.Equal((failure, errno, mayPass), (error.Failure, error.Errno, error.MayPass));
@@ -221,7 +221,7 @@ public sealed class RealKernelTests
     }
 
     [Fact]
-    public void A_live_file_is_mapped_into_memory_where_an_error_of_the_disk_kills_the_process()
+    public void Storage_does_not_use_memory_mapped_files()
     {
         var storage = typeof(ShardStore).Assembly;
         Assert.DoesNotContain(storage.GetReferencedAssemblies(), static name => name.Name == "System.IO.MemoryMappedFiles");

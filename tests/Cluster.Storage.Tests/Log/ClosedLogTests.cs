@@ -11,7 +11,7 @@ public sealed class ClosedLogTests
     [InlineData(0)]
     [InlineData(59)]
     [InlineData(65)]
-    public void A_closed_log_seems_to_have_released_or_lost_its_records(int after)
+    public void A_closed_log_reports_closed_instead_of_released_records(int after)
     {
         var bench = new LogBench { SegmentBytes = 1500 }.Open().AppendFlushed(60).Restart(1, powerLoss: false).Open().AppendFlushed(10);
         Assert.Null(bench.Close());
@@ -22,7 +22,7 @@ public sealed class ClosedLogTests
     }
 
     [Fact]
-    public void A_reader_of_committed_records_fails_with_anything_but_a_closed_store()
+    public void A_committed_reader_reports_a_closed_store()
     {
         using var harness = new StoreHarness(1);
         harness.Append(new ModelOperation("a", [1]));

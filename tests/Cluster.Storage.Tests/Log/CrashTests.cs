@@ -69,10 +69,11 @@ public sealed class CrashTests
 
     [Theory]
     [InlineData(647)]
-    public void A_cut_is_made_on_the_word_of_an_intent_that_never_became_durable(int seed) => RunSeed(seed, 80, null, failSyncs: true);
+    public void Nothing_acknowledged_is_lost_when_the_sync_of_a_truncation_intent_fails(int seed) =>
+        RunSeed(seed, 80, null, failSyncs: true);
 
     [Fact]
-    public void The_same_seed_lives_the_same_life()
+    public void The_same_seed_gives_the_same_number_of_crashes()
     {
         for (var seed = 0; seed < 5; seed++)
             Assert.Equal(RunSeed(seed, 100, null).Crashes, RunSeed(seed, 100, null).Crashes);

@@ -9,7 +9,7 @@ namespace Cluster.Storage.Tests.Log;
 public sealed class CutOnFullDiskTests
 {
     [Fact]
-    public void A_cut_on_a_full_disk_poisons_the_shard()
+    public void Truncation_on_a_full_disk_waits_and_leaves_the_shard_usable()
     {
         var bench = Filled();
         bench.Files.FreeSpace = 0;
@@ -46,7 +46,7 @@ public sealed class CutOnFullDiskTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void The_reserve_is_no_help_to_a_cut(bool largeTail)
+    public void Truncation_on_a_full_disk_uses_the_reserve(bool largeTail)
     {
         var limits = new SpaceLimits { LowBytes = 10_000, HighBytes = 20_000, ReserveBytes = 256_000 };
         var bench = new LogBench { SegmentBytes = 64 << 10 };
@@ -67,7 +67,7 @@ public sealed class CutOnFullDiskTests
     }
 
     [Fact]
-    public void A_tail_that_cannot_be_read_keeps_a_replica_from_following_its_leader()
+    public void An_unreadable_tail_does_not_prevent_truncation()
     {
         var bench = new LogBench { BufferBytes = 1 }.Open();
         for (var i = 0; i < 30; i++)
@@ -91,7 +91,7 @@ public sealed class CutOnFullDiskTests
     [InlineData(StorageFailure.NoSpace)]
     [InlineData(StorageFailure.NotWritable)]
     [InlineData(StorageFailure.TooManyFiles)]
-    public void A_step_of_a_cut_that_was_refused_is_not_done_again(StorageFailure failure)
+    public void Every_truncation_step_survives_a_transient_error(StorageFailure failure)
     {
         for (var refused = 0; ; refused++)
         {
@@ -115,7 +115,7 @@ public sealed class CutOnFullDiskTests
     }
 
     [Fact]
-    public void A_crash_while_a_cut_waits_for_space_leaves_half_a_cut()
+    public void A_crash_while_truncation_waits_for_space_leaves_the_old_or_the_new_log()
     {
         for (var refused = 0; ; refused++)
         {
@@ -142,7 +142,7 @@ public sealed class CutOnFullDiskTests
     }
 
     [Fact]
-    public void A_log_cannot_be_closed_while_a_cut_waits_for_space()
+    public void A_log_can_be_closed_while_truncation_waits_for_space()
     {
         var bench = Filled();
         bench.Files.FreeSpace = 0;
@@ -159,7 +159,7 @@ public sealed class CutOnFullDiskTests
     }
 
     [Fact]
-    public void A_release_waits_for_the_space_that_it_would_make()
+    public void An_immediate_release_runs_while_the_disk_is_full()
     {
         var bench = new LogBench { SegmentBytes = 4096 }.Open().AppendFlushed(300);
         Assert.True(bench.SegmentFiles.Count > 4);
@@ -189,7 +189,7 @@ public sealed class CutOnFullDiskTests
     [InlineData("cut")]
     [InlineData("close")]
     [InlineData("release")]
-    public void A_command_in_the_middle_of_a_round_runs_before_the_records_that_it_comes_after_are_in_files(string command)
+    public void A_command_that_arrives_during_a_round_waits_for_earlier_records(string command)
     {
         var bench = new LogBench { SegmentBytes = 1000 }.Open().AppendFlushed(60);
         bench.AppendNumbered();
@@ -219,7 +219,7 @@ public sealed class CutOnFullDiskTests
     }
 
     [Fact]
-    public void A_release_that_is_refused_poisons_the_shard()
+    public void A_failed_release_can_be_retried()
     {
         var bench = new LogBench { SegmentBytes = 4096 }.Open().AppendFlushed(300);
         var first = bench.Log.FirstLsn;
@@ -233,7 +233,7 @@ public sealed class CutOnFullDiskTests
     }
 
     [Fact]
-    public void A_state_that_cannot_be_noted_for_now_poisons_the_shard()
+    public void A_transient_failure_to_save_the_state_is_retried()
     {
         var bench = new LogBench { SegmentBytes = 1 << 20 }.Open().AppendFlushed(5);
         bench.Files.Fault = operation => operation.Name == "write" && operation.Path.EndsWith(ShardStateFile.FileName, StringComparison.Ordinal)

@@ -13,7 +13,7 @@ public sealed class CutTests
     [InlineData(27)]
     [InlineData(49)]
     [InlineData(59)]
-    public void A_cut_leaves_a_trace_in_log_readers_digest_or_timeline(int keep)
+    public void Truncation_leaves_no_trace_in_reads_digest_or_timeline(int keep)
     {
         var twin = new LogBench(9).Open();
         for (var i = 0; i < keep; i++)
@@ -37,7 +37,7 @@ public sealed class CutTests
 
     /// <summary>A deposed leader that was stopped for a while appends one record more before it learns of its successor, whose first record is older than that.</summary>
     [Fact]
-    public void A_log_that_was_cut_takes_records_that_are_older_than_what_was_cut()
+    public void A_truncated_log_accepts_records_older_than_the_removed_ones()
     {
         var successor = Filled();
         var deposed = Filled();
@@ -54,7 +54,7 @@ public sealed class CutTests
     }
 
     [Fact]
-    public void A_cut_tail_is_gone_for_good()
+    public void The_truncated_tail_is_saved_as_a_readable_segment()
     {
         var bench = Filled();
         Assert.Null(bench.Cut(new Lsn(25)));
@@ -75,7 +75,7 @@ public sealed class CutTests
     }
 
     [Fact]
-    public void Locations_of_records_before_the_cut_move()
+    public void Truncation_keeps_the_locations_of_the_remaining_records()
     {
         var bench = Filled();
         bench = bench.Restart(1, powerLoss: false).Open();
@@ -94,7 +94,7 @@ public sealed class CutTests
 
     /// <summary>The shard's owner looks at it while it waits for the cut; records that it never committed would seem to be released.</summary>
     [Fact]
-    public void A_log_that_is_cut_whole_seems_to_begin_behind_what_is_cut()
+    public void A_fully_truncated_log_still_starts_at_the_first_LSN()
     {
         var bench = Filled();
         var first = Lsn.None;
@@ -105,7 +105,7 @@ public sealed class CutTests
     }
 
     [Fact]
-    public void A_cut_goes_below_the_commit()
+    public void A_log_rejects_truncation_below_the_commit_LSN()
     {
         var bench = Filled();
         bench.Log.SetCommitLsn(new Lsn(30));
@@ -114,7 +114,7 @@ public sealed class CutTests
     }
 
     [Fact]
-    public void Records_that_were_never_flushed_survive_a_cut()
+    public void Truncation_also_applies_to_unflushed_records()
     {
         var bench = new LogBench().Open().AppendFlushed(3);
         bench.AppendNumbered();
@@ -125,7 +125,7 @@ public sealed class CutTests
     }
 
     [Fact]
-    public void A_slice_that_is_still_held_loses_its_bytes_to_a_cut()
+    public void A_held_slice_keeps_its_bytes_after_truncation()
     {
         var bench = Filled();
         Assert.Equal(LogReadOutcome.Records, bench.Log.TryRead(new Lsn(58), 1000, out var slice));
@@ -137,7 +137,7 @@ public sealed class CutTests
     }
 
     [Fact]
-    public void A_crash_at_any_call_of_a_cut_leaves_something_else_than_the_old_or_the_new_log()
+    public void A_crash_at_any_call_of_a_truncation_leaves_a_usable_prefix_with_all_kept_records()
     {
         for (var keep = 20; keep < 34; keep++)
         {
@@ -165,7 +165,7 @@ public sealed class CutTests
     }
 
     [Fact]
-    public void A_released_segment_takes_the_timeline_or_the_digest_with_it()
+    public void Releasing_segments_preserves_the_timeline_and_digest()
     {
         var bench = Filled();
         bench.Term = new Term(3);

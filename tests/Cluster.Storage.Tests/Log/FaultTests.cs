@@ -8,7 +8,7 @@ namespace Cluster.Storage.Tests.Log;
 public sealed class FaultTests
 {
     [Fact]
-    public void A_failed_sync_is_repeated_and_believed()
+    public void A_failed_sync_poisons_the_log_and_is_never_retried()
     {
         var bench = new LogBench().Open().AppendFlushed(3);
         FailOnce(bench, "sync", new StorageFailedException(StorageFailure.Io, "sync", "x", 5));
@@ -29,7 +29,7 @@ public sealed class FaultTests
     [InlineData(StorageFailure.Io)]
     [InlineData(StorageFailure.ShortWrite)]
     [InlineData(StorageFailure.Missing)]
-    public void A_failed_write_is_ignored_and_readers_get_what_never_becomes_durable(StorageFailure failure)
+    public void A_failed_write_poisons_the_log_and_is_not_acknowledged(StorageFailure failure)
     {
         var bench = new LogBench().Open().AppendFlushed(3);
         FailOnce(bench, "write", new StorageFailedException(failure, "write", "x"));
@@ -40,7 +40,7 @@ public sealed class FaultTests
     }
 
     [Fact]
-    public void Records_behind_a_failed_sync_are_counted_after_a_restart_though_the_disk_never_got_them()
+    public void Recovery_rewrites_the_records_of_a_failed_sync()
     {
         foreach (var marked in new[] { true, false })
         {
@@ -76,7 +76,7 @@ public sealed class FaultTests
     [InlineData("sync", true)]
     [InlineData("sync", false)]
     [InlineData("write", true)]
-    public void A_poisoned_shard_needs_a_new_process(string operation, bool marked)
+    public void A_poisoned_shard_can_be_reopened_in_the_same_process(string operation, bool marked)
     {
         var bench = new LogBench { SegmentBytes = 1 << 20 };
         if (marked)
@@ -102,7 +102,7 @@ public sealed class FaultTests
     }
 
     [Fact]
-    public void An_opening_after_an_unclean_end_reads_and_copies_the_whole_log_again()
+    public void Recovery_reads_the_log_once_and_copies_only_the_unsynced_tail()
     {
         var bench = new LogBench().Open().AppendFlushed(300);
         bench.Time.Advance(TimeSpan.FromSeconds(2));
@@ -126,7 +126,7 @@ public sealed class FaultTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void Records_are_copied_again_though_a_clean_close_or_another_boot_answers_for_them(bool powerLoss)
+    public void No_records_are_copied_after_a_clean_close_or_a_reboot(bool powerLoss)
     {
         var bench = new LogBench().Open().AppendFlushed(30);
         if (!powerLoss)
@@ -137,7 +137,7 @@ public sealed class FaultTests
     }
 
     [Fact]
-    public void A_crash_while_doubtful_records_are_copied_loses_them()
+    public void A_crash_while_copying_unsynced_records_loses_none()
     {
         for (var call = 0; ; call++)
         {
@@ -166,7 +166,7 @@ public sealed class FaultTests
     }
 
     [Fact]
-    public void A_full_disk_poisons_the_shard_for_ever()
+    public void A_full_disk_stalls_the_log_until_space_is_freed()
     {
         var bench = new LogBench { SegmentBytes = 1000 }.Open().AppendFlushed(3);
         bench.Files.FreeSpace = 2000;
@@ -193,7 +193,7 @@ public sealed class FaultTests
     }
 
     [Fact]
-    public void A_log_on_a_full_disk_cannot_be_closed()
+    public void A_log_on_a_full_disk_closes_with_an_error_and_reopens()
     {
         var bench = new LogBench { SegmentBytes = 1000 }.Open().AppendFlushed(3);
         bench.Files.FreeSpace = 0;
@@ -207,7 +207,7 @@ public sealed class FaultTests
     }
 
     [Fact]
-    public void Records_that_wait_for_the_disk_take_memory_without_bound()
+    public void Unflushed_bytes_are_bounded()
     {
         var bench = new LogBench { UnflushedBytesMax = 10_000, SegmentBytes = 1 << 20 }.Open();
         while (bench.Log.HasRoom)
@@ -224,7 +224,7 @@ public sealed class FaultTests
     }
 
     [Fact]
-    public void A_read_error_on_open_is_taken_for_an_empty_log()
+    public void A_read_error_fails_the_open()
     {
         var bench = new LogBench().Open().AppendFlushed(30);
         var next = bench.Restart(1, powerLoss: false);
@@ -235,7 +235,7 @@ public sealed class FaultTests
     }
 
     [Fact]
-    public void An_attempt_to_open_that_fails_while_it_copies_leaves_the_copy_behind()
+    public void A_failed_open_deletes_its_partial_copy()
     {
         var bench = new LogBench().Open().AppendFlushed(300);
         var next = bench.Restart(1, powerLoss: false);

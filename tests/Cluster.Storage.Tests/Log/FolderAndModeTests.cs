@@ -7,7 +7,7 @@ namespace Cluster.Storage.Tests.Log;
 public sealed class FolderAndModeTests
 {
     [Fact]
-    public void A_folder_of_another_cluster_or_shard_is_opened()
+    public void A_folder_of_another_cluster_or_shard_is_rejected()
     {
         var bench = new LogBench().Open().AppendFlushed(3);
         bench.Close();
@@ -19,7 +19,7 @@ public sealed class FolderAndModeTests
     }
 
     [Fact]
-    public void A_half_created_folder_is_opened_as_an_empty_shard()
+    public void A_half_created_folder_is_rejected()
     {
         var bench = new LogBench();
         bench.Files.CreateFolder(LogBench.Folder);
@@ -27,14 +27,14 @@ public sealed class FolderAndModeTests
     }
 
     [Fact]
-    public void A_lost_folder_comes_back_empty_without_a_word()
+    public void A_missing_folder_is_reported_instead_of_recreated()
     {
         var bench = new LogBench { CreateIfMissing = false };
         Assert.Equal(ShardFolderProblem.Missing, Assert.Throws<ShardFolderException>(() => bench.Open()).Problem);
     }
 
     [Fact]
-    public void An_unreadable_state_file_counts_as_a_new_shard()
+    public void The_open_fails_only_if_both_copies_of_the_shard_state_are_corrupt()
     {
         var bench = new LogBench().Open().AppendFlushed(3);
         var next = bench.Restart(1, powerLoss: false);
@@ -51,7 +51,7 @@ public sealed class FolderAndModeTests
     [InlineData(FsyncMode.Always, false)]
     [InlineData(FsyncMode.Interval, true)]
     [InlineData(FsyncMode.Os, true)]
-    public void A_replica_that_may_have_lost_acknowledged_records_votes_after_a_reboot(FsyncMode mode, bool doubtful)
+    public void A_reboot_under_a_weak_fsync_mode_marks_possible_loss_until_it_is_cleared(FsyncMode mode, bool doubtful)
     {
         var bench = new LogBench { Fsync = mode }.Open().AppendFlushed(10);
         Assert.Equal(new Lsn(10), bench.Flushed);
@@ -75,7 +75,7 @@ public sealed class FolderAndModeTests
     }
 
     [Fact]
-    public void A_clean_close_is_doubted_after_a_reboot()
+    public void A_clean_close_is_trusted_after_a_reboot()
     {
         var bench = new LogBench { Fsync = FsyncMode.Os }.Open().AppendFlushed(10);
         Assert.Null(bench.Close());
@@ -85,7 +85,7 @@ public sealed class FolderAndModeTests
     }
 
     [Fact]
-    public void Interval_mode_never_syncs_an_idle_log()
+    public void Interval_mode_syncs_an_idle_log()
     {
         var bench = new LogBench { Fsync = FsyncMode.Interval, SegmentBytes = 1 << 20 }.Open().AppendFlushed(10);
         Assert.Equal(new Lsn(10), bench.Log.FlushedLsn);
@@ -96,7 +96,7 @@ public sealed class FolderAndModeTests
     }
 
     [Fact]
-    public void A_seal_before_its_time_takes_the_sync_that_was_asked_for_away()
+    public void Sealing_a_segment_does_not_cancel_the_interval_sync()
     {
         var bench = new LogBench { Fsync = FsyncMode.Interval, SegmentBytes = 4000 }.Open().AppendFlushed(1);
         bench.Time.Advance(TimeSpan.FromMilliseconds(500));
@@ -118,7 +118,7 @@ public sealed class FolderAndModeTests
     [Theory]
     [InlineData(FsyncMode.Interval, true)]
     [InlineData(FsyncMode.Os, false)]
-    public void A_weak_mode_waits_for_the_disk_or_counts_what_was_not_written(FsyncMode mode, bool syncs)
+    public void A_weak_fsync_mode_acknowledges_after_the_write_without_a_sync(FsyncMode mode, bool syncs)
     {
         var bench = new LogBench { Fsync = mode, SegmentBytes = 1 << 20 }.Open();
         var before = bench.Files.SyncCount;
@@ -146,7 +146,7 @@ public sealed class FolderAndModeTests
     }
 
     [Fact]
-    public void A_replica_that_may_lack_acknowledged_records_opens_without_a_word()
+    public void Possible_loss_of_acknowledged_records_is_reported_on_open()
     {
         var bench = new LogBench { Fsync = FsyncMode.Os }.Open().AppendFlushed(10);
         Assert.Empty(bench.Events.Doubted);
@@ -158,7 +158,7 @@ public sealed class FolderAndModeTests
     }
 
     [Fact]
-    public void The_commit_is_forgotten_or_read_beyond_the_log()
+    public void The_commit_LSN_survives_a_restart()
     {
         var bench = new LogBench().Open().AppendFlushed(10);
         bench.Log.SetCommitLsn(new Lsn(8));
@@ -172,7 +172,7 @@ public sealed class FolderAndModeTests
     }
 
     [Fact]
-    public void Timestamps_go_back_within_a_shard()
+    public void An_older_timestamp_does_not_set_the_log_back()
     {
         var bench = new LogBench().Open();
         foreach (var time in new long[] { 100, 50, 200, 0 })
@@ -189,7 +189,7 @@ public sealed class FolderAndModeTests
     }
 
     [Fact]
-    public void Many_records_of_many_bursts_cost_many_syncs()
+    public void Many_bursts_share_one_sync()
     {
         var bench = new LogBench { SegmentBytes = 1 << 20 }.Open().AppendFlushed(1);
         var syncs = bench.Files.SyncCount;
@@ -205,7 +205,7 @@ public sealed class FolderAndModeTests
     }
 
     [Fact]
-    public void Encoded_records_that_do_not_continue_the_log_are_appended()
+    public void Encoded_records_that_do_not_continue_the_log_are_rejected()
     {
         var leader = new LogBench(1).Open().AppendFlushed(10);
         leader.Log.TryRead(Lsn.None, 1 << 20, out var slice);

@@ -12,7 +12,7 @@ public sealed class FullDiskTests
     private static readonly SpaceLimits Limits = new() { LowBytes = 20_000, HighBytes = 40_000, ReserveBytes = 16_000 };
 
     [Fact]
-    public void Client_writes_are_accepted_until_the_disk_is_full_and_flap_at_the_border()
+    public void Client_writes_stop_at_the_low_watermark_and_resume_at_the_high_watermark()
     {
         var bench = Guarded(100_000);
         using var store = OpenStore(bench);
@@ -43,7 +43,7 @@ public sealed class FullDiskTests
     }
 
     [Fact]
-    public void A_new_leader_cannot_commit_on_a_full_disk_though_a_reserve_was_kept()
+    public void The_reserve_allows_small_writes_and_votes_on_a_full_disk()
     {
         var bench = Guarded(100_000);
         bench.NodeState = NodeStateFile.Open(LogBench.Root, bench.Environment, Guid.NewGuid());
@@ -90,7 +90,7 @@ public sealed class FullDiskTests
     }
 
     [Fact]
-    public void A_backlog_of_clients_records_eats_the_reserve()
+    public void A_backlog_of_client_writes_does_not_use_the_reserve()
     {
         var bench = Guarded(100_000);
         bench.Open().AppendFlushed(3);
@@ -137,7 +137,7 @@ public sealed class FullDiskTests
     [InlineData(null)]
     [InlineData("doubtful.copied")]
     [InlineData("cut.synced-lowered")]
-    public void A_shard_whose_process_has_died_on_a_full_disk_cannot_be_opened(string? crashAt)
+    public void A_shard_reopens_after_a_crash_on_a_full_disk(string? crashAt)
     {
         var bench = Guarded(100_000);
         // Within a second, so that the stored synced LSN stays behind: these are to be copied.
@@ -162,7 +162,7 @@ public sealed class FullDiskTests
     }
 
     [Fact]
-    public void A_node_whose_folder_is_full_or_read_only_cannot_start()
+    public void The_space_guard_starts_without_a_reserve_in_a_full_or_read_only_folder()
     {
         foreach (var failure in new[] { StorageFailure.NoSpace, StorageFailure.NotWritable })
         {
@@ -179,7 +179,7 @@ public sealed class FullDiskTests
     }
 
     [Fact]
-    public void A_read_error_takes_more_than_the_one_read_down()
+    public void A_read_error_fails_only_that_read()
     {
         var bench = new LogBench { BufferBytes = 1 }.Open().AppendFlushed(200, 200);
         var error = new StorageFailedException(StorageFailure.Io, "read", "x", 5);
@@ -199,7 +199,7 @@ public sealed class FullDiskTests
     [InlineData(StorageFailure.NotWritable, 13)]
     [InlineData(StorageFailure.NoSpace, 122)]
     [InlineData(StorageFailure.TooManyFiles, 24)]
-    public void What_may_pass_poisons_the_shard_or_stops_the_reads(StorageFailure failure, int errno)
+    public void A_transient_error_stalls_writes_while_reads_continue(StorageFailure failure, int errno)
     {
         var bench = new LogBench { BufferBytes = 1 }.Open().AppendFlushed(200, 200);
         bench.Files.Fault = operation => operation.Name is "write" or "create" or "rename" or "truncate" or "delete"
@@ -235,7 +235,7 @@ public sealed class FullDiskTests
     }
 
     [Fact]
-    public void Records_are_acknowledged_into_a_folder_that_was_deleted_under_the_process()
+    public void Deleting_the_files_of_an_open_log_fails_it()
     {
         var bench = new LogBench { SegmentBytes = 1 << 20 }.Open().AppendFlushed(3);
         foreach (var name in bench.Files.ListFiles(LogBench.Folder))
@@ -248,7 +248,7 @@ public sealed class FullDiskTests
     }
 
     [Fact]
-    public void A_real_device_without_space_gives_an_untyped_error()
+    public void A_real_device_without_space_gives_a_typed_error()
     {
         if (!File.Exists("/dev/full"))
             return;

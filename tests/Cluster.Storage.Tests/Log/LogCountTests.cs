@@ -17,7 +17,7 @@ public sealed class LogCountTests
     [Theory]
     [InlineData(256)]
     [InlineData(16)]
-    public void A_sync_covers_few_records_although_many_are_in_flight(int burst)
+    public void One_sync_covers_many_records_in_flight(int burst)
     {
         const int InFlight = 256, Rounds = 50;
         var bench = new LogBench { SegmentBytes = 64 << 20 }.Open();
@@ -50,7 +50,7 @@ public sealed class LogCountTests
     }
 
     [Fact]
-    public void Appending_allocates_per_record_or_per_batch()
+    public void Appending_allocates_nothing_per_record_or_batch()
     {
         using var folder = new ScratchFolder();
         var lane = new StepLane();
@@ -82,7 +82,7 @@ public sealed class LogCountTests
     }
 
     [Fact]
-    public void Getting_a_value_allocates()
+    public void A_get_from_memory_does_not_allocate()
     {
         using var filled = HintBench.Filled(seed: 11, records: 400);
         var store = filled.Store;
@@ -101,7 +101,7 @@ public sealed class LogCountTests
     }
 
     [Fact]
-    public void A_get_from_a_file_allocates_or_reads_twice()
+    public void A_get_from_a_file_reads_once_and_does_not_allocate()
     {
         using var folder = new ScratchFolder();
         var lane = new StepLane();
@@ -145,7 +145,7 @@ public sealed class LogCountTests
     }
 
     [Fact]
-    public void Each_reader_of_recent_records_has_a_copy_of_its_own()
+    public void Readers_of_recent_records_share_the_same_memory()
     {
         var bench = new LogBench { SegmentBytes = 1 << 20 }.Open();
         bench.AppendFlushed(300, 100);

@@ -6,7 +6,7 @@ namespace Cluster.Storage.Tests.Log;
 public sealed class OpeningProgressTests
 {
     [Fact]
-    public void A_long_opening_says_nothing_until_it_is_over()
+    public void A_long_open_reports_its_progress()
     {
         var bench = new LogBench { SegmentBytes = 2 << 20 }.Open();
         for (var i = 0; i < 25; i++)
@@ -27,7 +27,7 @@ public sealed class OpeningProgressTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void A_cancelled_opening_leaves_half_of_its_work(bool clean)
+    public void A_cancelled_open_changes_nothing(bool clean)
     {
         var bench = new LogBench { SegmentBytes = 2 << 20 }.Open();
         for (var i = 0; i < 25; i++)

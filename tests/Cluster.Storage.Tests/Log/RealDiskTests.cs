@@ -13,7 +13,7 @@ public sealed class RealDiskTests : IDisposable
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
     [Fact]
-    public void Readers_on_other_threads_see_torn_missing_or_reordered_records()
+    public void Concurrent_readers_see_all_records_intact_and_in_order()
     {
         using var pool = new WriterPool();
         var listener = new WaitingListener();

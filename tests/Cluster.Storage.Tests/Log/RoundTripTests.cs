@@ -20,7 +20,7 @@ public sealed class RoundTripTests
     }
 
     [Fact]
-    public void A_quiet_log_never_gives_its_segment_away()
+    public void Ending_a_segment_seals_it_at_the_next_append()
     {
         var bench = new LogBench { SegmentBytes = 1 << 20 }.Open();
         Assert.Null(bench.Log.SegmentBegunAt);
@@ -44,7 +44,7 @@ public sealed class RoundTripTests
     }
 
     [Fact]
-    public void A_restart_goes_on_with_digest_term_and_timeline()
+    public void A_restart_preserves_digest_term_and_timeline()
     {
         var bench = new LogBench().Open().AppendFlushed(7);
         bench.Term = new Term(5);
@@ -90,7 +90,7 @@ public sealed class RoundTripTests
     }
 
     [Fact]
-    public void A_record_larger_than_the_buffer_stays_in_memory_until_its_shard_is_written_to_again()
+    public void A_record_larger_than_the_buffer_is_evicted_once_it_is_flushed()
     {
         var bench = new LogBench { SegmentBytes = 64 << 20 }.Open();
         bench.AppendFlushed(3, 3 << 20);

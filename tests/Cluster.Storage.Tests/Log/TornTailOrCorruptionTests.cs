@@ -10,7 +10,7 @@ public sealed class TornTailOrCorruptionTests
     private const string Active = "wal-0000000000000001.open";
 
     [Fact]
-    public void A_flipped_bit_in_the_middle_silently_drops_the_acknowledged_records_behind_it()
+    public void Damage_before_a_later_synced_batch_is_reported_as_corruption()
     {
         var bench = Large().AppendFlushed(5);
         var offset = bench.Files.ReadAll(bench.PathOf(Active)).AsSpan().LastIndexOf("CLB1"u8);
@@ -25,7 +25,7 @@ public sealed class TornTailOrCorruptionTests
     }
 
     [Fact]
-    public void Damage_in_the_last_batch_is_taken_for_a_torn_tail_although_its_sync_was_stored()
+    public void Damage_below_the_stored_synced_LSN_is_reported_as_corruption()
     {
         var bench = Large().AppendFlushed(5);
         bench.Time.Advance(TimeSpan.FromSeconds(2));
@@ -36,7 +36,7 @@ public sealed class TornTailOrCorruptionTests
     }
 
     [Fact]
-    public void Damage_in_the_last_batch_that_nothing_proves_synced_stops_the_shard()
+    public void Damage_without_evidence_of_a_sync_is_truncated_as_a_torn_tail()
     {
         var bench = Large().AppendFlushed(5);
         var end = WrittenEnd(bench);
@@ -51,7 +51,7 @@ public sealed class TornTailOrCorruptionTests
     }
 
     [Fact]
-    public void A_valid_looking_frame_behind_a_lost_one_survives_the_torn_tail()
+    public void A_valid_batch_after_a_torn_one_is_discarded_permanently()
     {
         var bench = Large().AppendFlushed(5);
         var firstLost = WrittenEnd(bench);
@@ -75,7 +75,7 @@ public sealed class TornTailOrCorruptionTests
     }
 
     [Fact]
-    public void Damage_in_a_sealed_segment_cuts_the_segments_behind_it()
+    public void Damage_in_a_sealed_segment_is_reported_as_corruption()
     {
         var bench = Small();
         Assert.True(bench.SegmentFiles.Count > 3);
@@ -86,7 +86,7 @@ public sealed class TornTailOrCorruptionTests
     }
 
     [Fact]
-    public void A_missing_segment_in_the_middle_goes_unnoticed()
+    public void A_missing_middle_segment_is_detected()
     {
         var bench = Small();
         bench.Files.Delete(bench.PathOf(bench.SegmentFiles[1]));
@@ -94,7 +94,7 @@ public sealed class TornTailOrCorruptionTests
     }
 
     [Fact]
-    public void A_missing_newest_segment_goes_unnoticed()
+    public void A_missing_newest_segment_is_detected()
     {
         var bench = Small();
         Assert.Null(bench.Close());
@@ -103,7 +103,7 @@ public sealed class TornTailOrCorruptionTests
     }
 
     [Fact]
-    public void A_log_without_any_of_its_segments_opens_as_a_new_one()
+    public void The_loss_of_all_segments_is_detected()
     {
         var bench = Small();
         foreach (var name in bench.SegmentFiles)
@@ -112,7 +112,7 @@ public sealed class TornTailOrCorruptionTests
     }
 
     [Fact]
-    public void A_segment_shortened_to_a_batch_border_passes_for_a_shorter_log()
+    public void A_sealed_segment_shortened_to_a_batch_boundary_is_detected()
     {
         var bench = Small();
         var victim = bench.PathOf(bench.SegmentFiles[0]);
@@ -122,7 +122,7 @@ public sealed class TornTailOrCorruptionTests
     }
 
     [Fact]
-    public void A_segment_that_holds_another_ones_bytes_passes()
+    public void A_segment_with_the_content_of_another_is_detected()
     {
         var bench = Small();
         var (first, second) = (bench.PathOf(bench.SegmentFiles[0]), bench.PathOf(bench.SegmentFiles[1]));
@@ -133,7 +133,7 @@ public sealed class TornTailOrCorruptionTests
     }
 
     [Fact]
-    public void Frames_of_another_segment_in_reused_space_are_read_as_records()
+    public void Batches_of_another_segment_in_reused_space_are_ignored()
     {
         // The batch that would come next, taken from a twin whose segment has another id.
         var twin = new LogBench(77) { SegmentBytes = 1 << 20 }.Open().AppendFlushed(5);
@@ -149,7 +149,7 @@ public sealed class TornTailOrCorruptionTests
     }
 
     [Fact]
-    public void A_corrupt_log_is_changed_by_the_attempt_to_open_it()
+    public void Opening_a_corrupt_log_does_not_change_it()
     {
         var bench = Small();
         bench.Files.FlipBit(bench.PathOf(bench.SegmentFiles[1]), 300 * 8);
@@ -160,7 +160,7 @@ public sealed class TornTailOrCorruptionTests
     }
 
     [Fact]
-    public void An_unknown_kind_of_record_is_skipped()
+    public void An_unknown_record_kind_fails_the_open()
     {
         var bench = Large();
         bench.Log.Append((RecordKind)99, bench.Term, 0, SessionStamp.None, 10).Clear();
@@ -171,7 +171,7 @@ public sealed class TornTailOrCorruptionTests
     }
 
     [Fact]
-    public void Records_that_this_process_has_not_synced_count_as_flushed()
+    public void Recovery_syncs_records_before_it_counts_them_as_flushed()
     {
         var bench = Large().AppendFlushed(5);
         bench.AppendNumbered();

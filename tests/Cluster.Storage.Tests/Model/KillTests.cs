@@ -23,7 +23,7 @@ public sealed class KillTests(ITestOutputHelper output) : IDisposable
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
     [Fact]
-    public void A_killed_process_loses_what_it_had_reported_flushed_or_leaves_half_a_record()
+    public void A_killed_process_keeps_all_flushed_records_and_leaves_no_partial_record()
     {
         var kills = int.TryParse(Environment.GetEnvironmentVariable("CLUSTER_KILLS"), out var wanted) ? wanted : 10;
         var random = new Random(kills);

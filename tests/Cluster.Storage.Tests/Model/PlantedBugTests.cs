@@ -12,7 +12,7 @@ public sealed class PlantedBugTests(ITestOutputHelper output)
 
     [Theory]
     [MemberData(nameof(Lies))]
-    public void A_bug_in_what_the_store_stands_on_goes_unnoticed(string lie)
+    public void The_model_finds_each_bug_planted_in_the_file_layer(string lie)
     {
         var found = StoreLifeTests.Check(LivesMax, 1, new LifeReport(), Enum.Parse<DiskLie>(lie), out var needed);
         Assert.True(found is not null, $"{lie}: not found in {LivesMax} lives");

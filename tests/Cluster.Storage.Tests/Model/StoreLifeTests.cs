@@ -39,7 +39,7 @@ public sealed class StoreLifeTests(ITestOutputHelper output)
     ];
 
     [Fact]
-    public void A_store_loses_what_it_reported_flushed_or_shows_what_was_never_committed()
+    public void A_store_keeps_flushed_records_and_shows_only_committed_ones_under_random_faults()
     {
         if (Environment.GetEnvironmentVariable("CLUSTER_MODEL_PROGRAM") is { Length: > 0 } program)
         {
@@ -111,7 +111,7 @@ public sealed class StoreLifeTests(ITestOutputHelper output)
             return null;
         return $"""
             seed {seed}, life {lives}, shrunk to {failing.Length} steps. Live it again:
-            CLUSTER_MODEL_PROGRAM={string.Join(',', failing)} dotnet test tests/Cluster.Storage.Tests -c Release --filter {nameof(A_store_loses_what_it_reported_flushed_or_shows_what_was_never_committed)}
+            CLUSTER_MODEL_PROGRAM={string.Join(',', failing)} dotnet test tests/Cluster.Storage.Tests -c Release --filter {nameof(A_store_keeps_flushed_records_and_shows_only_committed_ones_under_random_faults)}
             {cause}
             """;
     }

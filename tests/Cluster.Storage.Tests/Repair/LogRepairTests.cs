@@ -12,7 +12,7 @@ public sealed class LogRepairTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void A_repaired_replica_votes_with_what_it_lost_or_nothing_is_kept_of_what_was_removed(bool acceptLoss)
+    public void A_repair_backs_up_removed_data_and_marks_the_replica_unless_loss_is_accepted(bool acceptLoss)
     {
         var bench = RepairBench.Keys(seed: 1);
         bench.Files.FlipBit(bench.PathOf(bench.SegmentFiles[2]), 8 * 1000);
@@ -43,7 +43,7 @@ public sealed class LogRepairTests
     }
 
     [Fact]
-    public void A_whole_log_is_changed_by_a_repair()
+    public void A_repair_does_not_change_an_intact_log()
     {
         var bench = RepairBench.Keys(seed: 2);
         var before = RepairBench.Content(bench);
@@ -54,7 +54,7 @@ public sealed class LogRepairTests
     }
 
     [Fact]
-    public void An_interrupted_repair_has_changed_something()
+    public void A_cancelled_repair_changes_nothing()
     {
         var bench = RepairBench.Keys(seed: 4);
         bench.Files.FlipBit(bench.PathOf(bench.SegmentFiles[2]), 8 * 1000);
@@ -78,7 +78,7 @@ public sealed class LogRepairTests
     }
 
     [Fact]
-    public void A_folder_whose_data_files_nobody_can_name_is_repaired()
+    public void A_repair_rejects_a_folder_with_a_corrupt_manifest()
     {
         var bench = RepairBench.Keys(seed: 5);
         using (var file = bench.Files.Open(bench.PathOf(ShardManifestFile.FileName), Files.FileOpening.Create))
@@ -92,7 +92,7 @@ public sealed class LogRepairTests
     }
 
     [Fact]
-    public void A_missing_segment_cannot_be_repaired()
+    public void A_repair_truncates_the_log_before_a_missing_segment()
     {
         var bench = RepairBench.Keys(seed: 3);
         Assert.True(SegmentName.TryParse(bench.SegmentFiles[2], out var missing));
@@ -104,7 +104,7 @@ public sealed class LogRepairTests
     }
 
     [Fact]
-    public void A_state_file_that_cannot_be_read_takes_the_log_with_it()
+    public void A_repair_rebuilds_a_lost_state_file_and_keeps_the_log()
     {
         foreach (var missing in new[] { true, false })
         {
@@ -122,7 +122,7 @@ public sealed class LogRepairTests
     }
 
     [Fact]
-    public void A_repair_that_could_keep_nothing_removes_everything()
+    public void A_repair_that_could_keep_nothing_is_rejected()
     {
         var bench = RepairBench.Keys(seed: 5);
         bench.Files.FlipBit(bench.PathOf(bench.SegmentFiles[0]), 50 * 8);
@@ -132,7 +132,7 @@ public sealed class LogRepairTests
     }
 
     [Fact]
-    public void A_crash_during_a_repair_leaves_a_replica_that_counts_without_its_records()
+    public void A_crashed_repair_can_be_repeated_and_leaves_the_replica_marked()
     {
         var points = new HashSet<string>();
         for (var call = 0; ; call++)

@@ -8,7 +8,7 @@ namespace Cluster.Storage.Tests.Repair;
 public sealed class LogVerifierTests
 {
     [Fact]
-    public void What_verify_says_is_not_what_an_opening_does()
+    public void Verify_predicts_the_outcome_of_opening()
     {
         var random = new Random(4711);
         int damaged = 0, torn = 0;
@@ -50,7 +50,7 @@ public sealed class LogVerifierTests
     }
 
     [Fact]
-    public void A_missing_file_goes_unnoticed()
+    public void Verify_detects_a_missing_segment()
     {
         foreach (var index in new[] { 1, 2 })
         {
@@ -66,7 +66,7 @@ public sealed class LogVerifierTests
     }
 
     [Fact]
-    public void Verifying_shows_no_progress_and_cannot_be_cancelled()
+    public void Verify_reports_progress_and_can_be_cancelled()
     {
         var bench = RepairBench.Keys(seed: 6);
         long done = 0, all = 0;
@@ -81,7 +81,7 @@ public sealed class LogVerifierTests
     }
 
     [Fact]
-    public void A_dump_does_not_name_the_fields_of_the_format_page()
+    public void A_dump_uses_the_documented_field_names_and_reports_damage()
     {
         var bench = RepairBench.Keys(seed: 7);
         var text = new StringWriter { NewLine = "\n" };

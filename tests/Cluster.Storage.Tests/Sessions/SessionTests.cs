@@ -14,18 +14,18 @@ public sealed class SessionTests
     private long _lsn;
 
     [Fact]
-    public void A_session_id_carries_its_birth() => Assert.Equal(Start + 5, SessionId.BirthOf(B));
+    public void A_session_id_contains_its_creation_time() => Assert.Equal(Start + 5, SessionId.BirthOf(B));
 
     /// <summary>docs/guarantees.md promises these numbers to clients.</summary>
     [Fact]
-    public void What_a_shard_keeps_of_sessions_is_another_amount_than_documented()
+    public void The_session_limits_have_their_documented_values()
     {
         Assert.Equal((64, 256, 2_048), (SessionLimits.Window, SessionLimits.ReplyBytesMax, SessionLimits.SequenceBytesMax));
         Assert.Equal((600_000_000L, 32L << 20), (SessionLimits.IdleMicros, SessionLimits.BytesMax));
     }
 
     [Fact]
-    public void A_retried_write_is_answered_as_the_first_time_and_not_applied()
+    public void A_retried_write_gets_its_original_reply_and_is_not_applied_again()
     {
         Append(A, 1, "+OK");
         Assert.Equal((SessionVerdict.Repeat, 1L, "+OK"), Judge(A, 1)); // Not committed yet: the answer waits for LSN 1.
@@ -35,7 +35,7 @@ public sealed class SessionTests
     }
 
     [Fact]
-    public void A_sequence_that_leaves_one_out_is_refused()
+    public void A_gap_in_sequence_numbers_is_rejected()
     {
         Assert.Equal(SessionVerdict.Gap, Judge(A, 2).Verdict);
         Append(A, 1, "1");
@@ -44,7 +44,7 @@ public sealed class SessionTests
     }
 
     [Fact]
-    public void A_write_that_was_cut_is_the_next_one_again()
+    public void A_truncated_write_can_be_appended_again()
     {
         Append(A, 1, "1");
         Append(A, 2, "2");
@@ -56,7 +56,7 @@ public sealed class SessionTests
     }
 
     [Fact]
-    public void A_reply_behind_the_window_is_unknown_and_never_applied_again()
+    public void A_write_older_than_the_window_is_unknown_and_never_applied_again()
     {
         for (int i = 1; i <= SessionLimits.Window + 1; i++)
             Append(A, i, i.ToString());
@@ -79,7 +79,7 @@ public sealed class SessionTests
     }
 
     [Fact]
-    public void An_evicted_session_is_unknown_and_a_younger_one_begins()
+    public void An_evicted_session_is_unknown_and_a_newer_one_is_accepted()
     {
         Append(A, 1, "1");
         Append(B, 1, "1", Start + SessionLimits.IdleMicros + 1);
@@ -101,7 +101,7 @@ public sealed class SessionTests
     }
 
     [Fact]
-    public void Full_memory_drops_the_session_that_wrote_longest_ago()
+    public void A_full_table_evicts_the_least_recently_used_session()
     {
         var table = new SessionTable(bytesMax: 2_000);
         for (int i = 1; i <= 100; i++)
@@ -144,7 +144,7 @@ public sealed class SessionTests
     }
 
     [Fact]
-    public void Two_replicas_have_the_same_bytes_whatever_was_cut_and_restored_in_between()
+    public void Replicas_encode_the_same_table_despite_truncations_and_restarts()
     {
         var random = new Random(5);
         var records = Records(random, 2_000);
@@ -191,7 +191,7 @@ public sealed class SessionTests
     }
 
     [Fact]
-    public void A_table_of_version_1_is_no_longer_read()
+    public void A_session_table_of_version_1_is_read()
     {
         SessionTable table = SessionTableCodec.Read(Golden("session-table-v1"));
         Assert.Equal((2, 12L, Start + 2, 0L), (table.Count, table.Through.Value, table.LogTime, table.EvictedThrough));

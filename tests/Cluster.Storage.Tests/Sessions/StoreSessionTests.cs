@@ -17,7 +17,7 @@ public sealed class StoreSessionTests
     private const long Start = 1_700_000_000_000_000;
 
     [Fact]
-    public void A_crash_a_cut_a_hint_or_a_merge_leaves_another_table_than_the_records_say()
+    public void The_session_table_matches_the_log_after_crashes_truncations_hints_and_merges()
     {
         int evicted = 0, merged = 0, hinted = 0, cut = 0;
         for (var seed = 0; seed < 40; seed++)
@@ -36,7 +36,7 @@ public sealed class StoreSessionTests
     }
 
     [Fact]
-    public void A_snapshot_brings_no_sessions()
+    public void A_snapshot_includes_the_sessions()
     {
         for (var seed = 0; seed < 5; seed++)
         {
@@ -62,7 +62,7 @@ public sealed class StoreSessionTests
     }
 
     [Fact]
-    public void A_follower_that_becomes_leader_takes_a_retry_for_new()
+    public void A_follower_recognizes_retries_of_replicated_writes()
     {
         using var leader = ReplicaBench.Empty(1).Open();
         using var follower = ReplicaBench.Empty(2).Open();
@@ -90,7 +90,7 @@ public sealed class StoreSessionTests
     }
 
     [Fact]
-    public void A_stamp_costs_more_than_a_few_bytes_after_the_first_record_of_its_session()
+    public void Later_stamps_of_a_session_take_only_a_few_bytes()
     {
         using var bench = ReplicaBench.Empty(1).Open();
         var id = SessionId.Create(Start, 1);
@@ -108,7 +108,7 @@ public sealed class StoreSessionTests
     }
 
     [Fact]
-    public void An_answer_without_a_change_is_forgotten_or_changes_something()
+    public void The_reply_to_a_write_without_effect_survives_a_restart()
     {
         using var bench = ReplicaBench.Empty(1).Open();
         var id = SessionId.Create(Start, 1);

@@ -8,7 +8,7 @@ public sealed class ReplicationSlotTableTests
     private ReplicationSlotTable _table = ReplicationSlotTable.Empty;
 
     [Fact]
-    public void A_slot_that_is_not_placed_holds_everything_from_its_own_record_on()
+    public void A_slot_without_a_restart_LSN_starts_at_its_own_record()
     {
         Apply(40, SlotOperation.Create("archive", ReplicationSlotKind.Archiver));
         Assert.Equal(new Lsn(40), _table.Floor);
@@ -16,7 +16,7 @@ public sealed class ReplicationSlotTableTests
     }
 
     [Fact]
-    public void A_slot_asks_for_records_that_other_replicas_may_have_given_up()
+    public void A_new_slot_cannot_start_below_the_retained_floor()
     {
         Apply(40, SlotOperation.Create("archive", ReplicationSlotKind.Archiver, new Lsn(7)));
         Assert.Equal(new Lsn(40), Slot().Restart);
@@ -25,7 +25,7 @@ public sealed class ReplicationSlotTableTests
     }
 
     [Fact]
-    public void What_is_synced_but_not_applied_is_given_up()
+    public void A_slot_retains_records_that_are_synced_but_not_applied()
     {
         Apply(10, SlotOperation.Create("archive", ReplicationSlotKind.Archiver));
         Advance(20, restart: 19, written: 19, flushed: 18, applied: 14);
@@ -34,7 +34,7 @@ public sealed class ReplicationSlotTableTests
     }
 
     [Fact]
-    public void Confirmed_beyond_the_end_of_the_log_counts_as_more_than_there_is()
+    public void Progress_beyond_the_end_of_the_log_is_clamped()
     {
         Apply(10, SlotOperation.Create("archive", ReplicationSlotKind.Archiver));
         Advance(20, restart: 5000, written: 5000, flushed: 5000, applied: 5000);
@@ -43,7 +43,7 @@ public sealed class ReplicationSlotTableTests
     }
 
     [Fact]
-    public void A_late_advance_moves_a_slot_back_or_a_new_one_of_its_name()
+    public void A_late_operation_neither_rewinds_a_slot_nor_affects_its_successor()
     {
         Apply(10, SlotOperation.Create("archive", ReplicationSlotKind.Archiver));
         var first = Slot();
@@ -59,7 +59,7 @@ public sealed class ReplicationSlotTableTests
     }
 
     [Fact]
-    public void An_invalid_slot_holds_the_log_or_becomes_valid_by_moving()
+    public void An_invalid_slot_retains_nothing_and_cannot_advance()
     {
         Apply(10, SlotOperation.Create("archive", ReplicationSlotKind.Archiver));
         Apply(30, SlotOperation.Invalidate(Slot(), SlotInvalidation.HorizonBytes));
@@ -73,7 +73,7 @@ public sealed class ReplicationSlotTableTests
 
     /// <summary>The ancestor never cleared the reason: after one invalidation every pull said "full" for ever.</summary>
     [Fact]
-    public void An_invalidated_replica_can_never_have_a_valid_slot_again()
+    public void An_invalidated_replica_slot_can_be_recreated()
     {
         var node = Guid.NewGuid();
         Apply(10, SlotOperation.CreateReplica(Guid.NewGuid(), 1), SlotOperation.CreateReplica(node, 1));
@@ -85,7 +85,7 @@ public sealed class ReplicationSlotTableTests
     }
 
     [Fact]
-    public void An_operators_slot_takes_the_name_of_a_replicas()
+    public void External_slot_names_exclude_replica_names_and_invalid_ones()
     {
         Assert.False(ReplicationSlotName.IsExternal(ReplicationSlotName.OfReplica(Guid.NewGuid())));
         Assert.True(ReplicationSlotName.IsExternal("archive-2.eu_1"));
@@ -94,7 +94,7 @@ public sealed class ReplicationSlotTableTests
     }
 
     [Fact]
-    public void More_slots_than_a_table_may_hold_are_taken()
+    public void The_number_of_slots_is_limited()
     {
         for (var i = 0; i <= ReplicationSlotTable.CountMax; i++)
             Apply(10 + i, SlotOperation.Create($"s{i}", ReplicationSlotKind.Consumer));
@@ -105,7 +105,7 @@ public sealed class ReplicationSlotTableTests
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
-    public void Replay_from_any_point_or_a_cut_gives_another_table_or_a_floor_that_was_passed(int seed)
+    public void Replay_and_truncation_preserve_the_slot_table_and_its_floor(int seed)
     {
         for (var round = 0; round < 40; round++)
         {
@@ -118,7 +118,7 @@ public sealed class ReplicationSlotTableTests
     }
 
     [Fact]
-    public void An_advance_is_the_reason_for_the_next_one()
+    public void Recent_quiet_runs_are_tracked_across_truncations()
     {
         var quiet = new QuietRecords();
         quiet.Add(new Lsn(5));

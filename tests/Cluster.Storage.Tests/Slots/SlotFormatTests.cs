@@ -8,7 +8,7 @@ public sealed class SlotFormatTests
     private static readonly Guid Node = new("00112233-4455-6677-8899-aabbccddeeff");
 
     [Fact]
-    public void A_slot_record_is_no_longer_read_as_it_was_meant()
+    public void A_slot_record_matches_its_golden_file()
     {
         Assert.Equal(SlotRecordCodec.Encode(Operations()), Golden("slot-record-v1", "all-operations.bin"));
         var reader = new SlotOperationReader(Golden("slot-record-v1", "all-operations.bin"));
@@ -22,7 +22,7 @@ public sealed class SlotFormatTests
     }
 
     [Fact]
-    public void A_slot_table_is_no_longer_read_as_it_was_meant()
+    public void A_slot_table_matches_its_golden_file()
     {
         var golden = Golden("slot-table-v1", "three-slots.bin");
         Assert.Equal(ReplicationSlotTableCodec.Encode(Table()), golden);
@@ -35,7 +35,7 @@ public sealed class SlotFormatTests
 
     /// <summary>An empty table instead would let go of everything that slots hold.</summary>
     [Fact]
-    public void A_damaged_table_reads_as_an_empty_one()
+    public void A_damaged_slot_table_is_rejected()
     {
         var bytes = ReplicationSlotTableCodec.Encode(Table());
         for (var bit = 0; bit < bytes.Length * 8; bit++)
@@ -50,7 +50,7 @@ public sealed class SlotFormatTests
     }
 
     [Fact]
-    public void Damaged_slot_records_are_taken_or_break_the_reader()
+    public void Damaged_slot_records_throw_only_the_format_error()
     {
         var bytes = SlotRecordCodec.Encode(Operations());
         var random = new Random(7);
@@ -72,7 +72,7 @@ public sealed class SlotFormatTests
     }
 
     [Fact]
-    public void A_record_of_a_newer_version_or_without_operations_is_taken()
+    public void A_slot_record_of_a_newer_version_or_without_operations_is_rejected()
     {
         Assert.Throws<ReplicationSlotFormatException>(() => SlotRecordCodec.Check([]));
         Assert.Throws<ReplicationSlotFormatException>(() => SlotRecordCodec.Check([1]));

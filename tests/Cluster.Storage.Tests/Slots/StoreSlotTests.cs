@@ -9,7 +9,7 @@ namespace Cluster.Storage.Tests.Slots;
 public sealed class StoreSlotTests
 {
     [Fact]
-    public void A_crash_at_some_step_of_a_release_or_merge_loses_a_slot_or_what_it_holds()
+    public void Slots_and_their_retained_log_survive_crashes_during_releases_and_merges()
     {
         int crashes = 0, released = 0, merged = 0, cuts = 0;
         var points = new HashSet<string>();
@@ -32,7 +32,7 @@ public sealed class StoreSlotTests
     }
 
     [Fact]
-    public void A_snapshot_brings_no_slots()
+    public void A_snapshot_includes_the_slots()
     {
         using var source = ReplicaBench.Merged(3, 150, out _);
         var term = source.Bench.Term;
@@ -53,7 +53,7 @@ public sealed class StoreSlotTests
     }
 
     [Fact]
-    public void An_unreadable_slot_table_is_taken_for_an_empty_one()
+    public void A_corrupt_slot_table_fails_the_open()
     {
         using var bench = ReplicaBench.Merged(5, 150, out _);
         bench.Store.AppendSlots(bench.Bench.Term, 5000, [SlotOperation.Create("archive", ReplicationSlotKind.Archiver)]);
@@ -84,7 +84,7 @@ public sealed class StoreSlotTests
     }
 
     [Fact]
-    public void An_advance_is_the_reason_for_the_next_one()
+    public void Only_slot_advances_and_time_records_count_as_quiet()
     {
         using var bench = ReplicaBench.Empty(6).Open();
         var term = bench.Bench.Term;
@@ -99,7 +99,7 @@ public sealed class StoreSlotTests
     }
 
     [Fact]
-    public void A_follower_takes_a_malformed_slot_record()
+    public void A_follower_rejects_a_malformed_slot_record()
     {
         using var leader = ReplicaBench.Empty(1).Open();
         using var follower = ReplicaBench.Empty(2).Open();

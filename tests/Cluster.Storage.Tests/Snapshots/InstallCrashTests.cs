@@ -25,7 +25,7 @@ public sealed class InstallCrashTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void A_crash_at_a_named_point_leaves_a_mix_of_old_and_new(bool hasOld)
+    public void A_crash_at_a_named_point_leaves_the_old_or_the_new_replica(bool hasOld)
     {
         var life = new Life(hasOld);
         var seen = new HashSet<string>();
@@ -42,7 +42,7 @@ public sealed class InstallCrashTests
     [InlineData(true, false)]
     [InlineData(false, false)]
     [InlineData(true, true)]
-    public void A_crash_at_any_call_leaves_a_mix_of_old_and_new(bool hasOld, bool evidence)
+    public void A_crash_at_any_call_leaves_the_old_or_the_new_replica(bool hasOld, bool evidence)
     {
         var life = new Life(hasOld, evidence ? OldReplica.KeepAsEvidence : OldReplica.Replace);
         var swaps = 0;
@@ -53,7 +53,7 @@ public sealed class InstallCrashTests
 
     /// <summary>An installation needs the most space of all: the old replica and the new one are both there.</summary>
     [Fact]
-    public void A_shard_cannot_be_opened_once_its_process_has_died_in_an_installation_that_filled_the_disk()
+    public void An_interrupted_installation_completes_on_a_full_disk()
     {
         using var source = ReplicaBench.Merged(11, 75, out var state, segmentBytes: 2000);
         using var lease = source.Lease();

@@ -8,7 +8,7 @@ namespace Cluster.Storage.Tests.Snapshots;
 public sealed class LogPinTests
 {
     [Fact]
-    public void A_release_takes_records_behind_a_pin()
+    public void A_release_keeps_pinned_records()
     {
         var bench = new LogBench { SegmentBytes = 1000 }.Open().AppendFlushed(200);
         using var pin = bench.Log.Pin(new Lsn(90), long.MaxValue)!;
@@ -31,7 +31,7 @@ public sealed class LogPinTests
     }
 
     [Fact]
-    public void A_pin_is_given_on_records_that_are_gone()
+    public void Released_records_cannot_be_pinned()
     {
         var bench = new LogBench { SegmentBytes = 1000 }.Open().AppendFlushed(200);
         Release(bench);
@@ -47,7 +47,7 @@ public sealed class LogPinTests
     }
 
     [Fact]
-    public void A_pin_holds_more_than_its_limit()
+    public void A_pin_that_exceeds_its_limit_is_revoked()
     {
         var bench = new LogBench { SegmentBytes = 1000 }.Open().AppendFlushed(50);
         using var small = bench.Log.Pin(new Lsn(1), 3000)!;
@@ -68,7 +68,7 @@ public sealed class LogPinTests
     }
 
     [Fact]
-    public void A_snapshot_does_not_keep_the_log_behind_its_end()
+    public void A_snapshot_retains_the_log_after_its_end()
     {
         using var source = ReplicaBench.Filled(1, 100);
         var lease = source.Lease();
@@ -88,7 +88,7 @@ public sealed class LogPinTests
     }
 
     [Fact]
-    public void A_snapshot_whose_pin_was_revoked_cannot_be_sent()
+    public void A_snapshot_can_be_sent_after_its_pin_is_revoked()
     {
         using var source = ReplicaBench.Filled(1, 100);
         using var twin = source.TwinAt(source.Store.CommitLsn);

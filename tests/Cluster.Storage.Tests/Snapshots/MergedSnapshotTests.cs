@@ -8,7 +8,7 @@ namespace Cluster.Storage.Tests.Snapshots;
 public sealed class MergedSnapshotTests
 {
     [Fact]
-    public void A_snapshot_of_a_merged_shard_is_not_the_shard_at_its_end()
+    public void A_snapshot_of_a_merged_shard_restores_the_same_state()
     {
         for (var seed = 0; seed < 25; seed++)
         {
@@ -24,7 +24,7 @@ public sealed class MergedSnapshotTests
     }
 
     [Fact]
-    public void Merges_and_releases_after_it_change_a_snapshot()
+    public void Later_merges_and_releases_do_not_change_a_snapshot()
     {
         for (var seed = 0; seed < 15; seed++)
         {
@@ -54,7 +54,7 @@ public sealed class MergedSnapshotTests
     }
 
     [Fact]
-    public void A_merge_releases_the_log_that_the_new_replica_continues_with()
+    public void A_merge_keeps_the_log_that_a_new_replica_needs_to_catch_up()
     {
         using var source = ReplicaBench.Merged(3, 150, out _);
         using var twin = ReplicaBench.Empty(4).Restore(source.Lease());
@@ -86,7 +86,7 @@ public sealed class MergedSnapshotTests
     }
 
     [Fact]
-    public void A_snapshot_ends_before_what_its_data_files_have_regarded()
+    public void A_snapshot_includes_all_records_that_its_data_files_depend_on()
     {
         var refused = 0;
         for (var seed = 0; seed < 30; seed++)
@@ -120,7 +120,7 @@ public sealed class MergedSnapshotTests
     }
 
     [Fact]
-    public void A_transfer_of_data_files_cannot_be_resumed_after_the_process_died_at_some_chunk()
+    public void A_transfer_of_data_files_resumes_after_a_crash_at_any_chunk()
     {
         using var source = ReplicaBench.Merged(1, 100, out var state);
         using var lease = source.Lease();

@@ -8,7 +8,7 @@ namespace Cluster.Storage.Tests.Snapshots;
 public sealed class ReceiverTests
 {
     [Fact]
-    public void A_transfer_cannot_be_resumed_after_the_process_died_at_some_chunk()
+    public void A_transfer_resumes_after_a_crash_at_any_chunk()
     {
         using var source = ReplicaBench.Filled(1, 60);
         using var lease = source.Lease();
@@ -38,7 +38,7 @@ public sealed class ReceiverTests
     }
 
     [Fact]
-    public void A_resumed_transfer_starts_again_although_bytes_were_synced()
+    public void A_resumed_transfer_keeps_its_synced_bytes()
     {
         using var source = ReplicaBench.Filled(1, 300);
         using var lease = source.Lease();
@@ -53,7 +53,7 @@ public sealed class ReceiverTests
     }
 
     [Fact]
-    public void Chunks_twice_or_out_of_order_or_overlapping_change_what_arrives()
+    public void Duplicate_reordered_and_overlapping_chunks_give_the_same_snapshot()
     {
         using var source = ReplicaBench.Filled(2, 80);
         using var lease = source.Lease();
@@ -87,7 +87,7 @@ public sealed class ReceiverTests
     }
 
     [Fact]
-    public void The_beginning_of_another_snapshot_is_mixed_with_the_one_under_way()
+    public void The_first_chunk_of_another_snapshot_replaces_the_current_transfer()
     {
         using var source = ReplicaBench.Filled(3, 80);
         using var older = source.Lease();
@@ -114,7 +114,7 @@ public sealed class ReceiverTests
     }
 
     [Fact]
-    public void A_transfer_begins_although_it_cannot_fit()
+    public void A_snapshot_that_cannot_fit_is_rejected_before_anything_is_written()
     {
         using var source = ReplicaBench.Filled(4, 80);
         using var lease = source.Lease();
@@ -128,7 +128,7 @@ public sealed class ReceiverTests
     }
 
     [Fact]
-    public void A_disk_that_fills_up_in_the_middle_ends_the_transfer_for_good()
+    public void A_transfer_resumes_after_the_disk_was_full()
     {
         using var source = ReplicaBench.Filled(5, 200);
         using var lease = source.Lease();
@@ -152,7 +152,7 @@ public sealed class ReceiverTests
     }
 
     [Fact]
-    public void A_sync_that_failed_counts_for_the_position_to_resume_at()
+    public void A_failed_sync_does_not_advance_the_resume_position()
     {
         using var source = ReplicaBench.Filled(6, 200);
         using var lease = source.Lease();
@@ -180,7 +180,7 @@ public sealed class ReceiverTests
     }
 
     [Fact]
-    public void A_cancelled_transfer_leaves_something()
+    public void A_cancelled_transfer_leaves_no_files()
     {
         using var source = ReplicaBench.Filled(7, 80);
         using var lease = source.Lease();
@@ -195,7 +195,7 @@ public sealed class ReceiverTests
     }
 
     [Fact]
-    public void A_chunk_costs_memory_at_either_end()
+    public void Reading_and_parsing_chunks_allocates_no_object_per_chunk()
     {
         using var source = ReplicaBench.Filled(8, 600, segmentBytes: 64 << 10);
         using var lease = source.Lease();

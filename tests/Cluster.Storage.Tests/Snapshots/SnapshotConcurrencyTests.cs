@@ -24,7 +24,7 @@ public sealed class SnapshotConcurrencyTests : ILogListener, IDisposable
     void ILogListener.FlushFailed(Exception cause) => _progress.Set();
 
     [Fact]
-    public async Task A_snapshot_taken_while_everything_moves_is_not_what_was_committed_at_its_end()
+    public async Task A_snapshot_taken_under_load_matches_the_committed_state_at_its_end()
     {
         var options = Options("source");
         var store = ShardStore.Open(options);

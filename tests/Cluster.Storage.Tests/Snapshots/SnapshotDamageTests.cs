@@ -13,16 +13,16 @@ public sealed class SnapshotDamageTests
     private static readonly int Flips = int.TryParse(Environment.GetEnvironmentVariable("CLUSTER_SNAPSHOT_FLIPS"), out var flips) ? flips : 3000;
 
     [Fact]
-    public void A_flipped_bit_passes_on_the_way() => SnapshotFlips.InStream(Flips, seed: 1);
+    public void A_bit_flipped_in_transit_is_detected() => SnapshotFlips.InStream(Flips, seed: 1);
 
     [Fact]
-    public void A_flipped_bit_on_the_disk_is_installed() => SnapshotFlips.OnDisk(Flips / 2, seed: 2);
+    public void A_bit_flipped_on_disk_prevents_installation() => SnapshotFlips.OnDisk(Flips / 2, seed: 2);
 
     [Fact]
-    public void Foreign_bytes_break_a_decoder() => SnapshotFlips.Fuzz(5 * Flips, seed: 3);
+    public void Snapshot_decoders_tolerate_malformed_input() => SnapshotFlips.Fuzz(5 * Flips, seed: 3);
 
     [Fact]
-    public void A_file_that_is_missing_or_too_short_or_too_long_or_one_too_many_is_installed()
+    public void A_missing_resized_or_extra_file_prevents_installation()
     {
         using var bench = new Received(1);
         var segment = bench.Files.Order(StringComparer.Ordinal).First(static name => name.StartsWith("wal-", StringComparison.Ordinal));
@@ -37,7 +37,7 @@ public sealed class SnapshotDamageTests
     }
 
     [Fact]
-    public void A_manifest_that_its_files_contradict_is_installed()
+    public void A_manifest_that_contradicts_its_files_prevents_installation()
     {
         using var bench = new Received(2);
         var manifest = bench.Manifest;
@@ -51,7 +51,7 @@ public sealed class SnapshotDamageTests
     }
 
     [Fact]
-    public void A_snapshot_of_another_shard_or_cluster_or_generation_is_received_or_installed()
+    public void A_snapshot_of_another_shard_cluster_or_generation_is_rejected()
     {
         using var bench = new Received(3);
         var options = bench.Replica.ReceiveOptions();
@@ -68,7 +68,7 @@ public sealed class SnapshotDamageTests
     }
 
     [Fact]
-    public void A_record_kind_of_a_newer_version_is_installed()
+    public void A_record_kind_of_a_newer_version_prevents_installation()
     {
         using var bench = new Received(4);
         var segment = bench.Manifest.Files[^1].Name;
@@ -96,7 +96,7 @@ public sealed class SnapshotDamageTests
     }
 
     [Fact]
-    public void A_verification_cannot_be_watched_or_cancelled()
+    public void Snapshot_verification_reports_progress_and_can_be_cancelled()
     {
         using var bench = new Received(5);
         long seen = 0;
@@ -114,7 +114,7 @@ public sealed class SnapshotDamageTests
     }
 
     [Fact]
-    public void A_disk_that_fails_during_the_swap_loses_the_shard()
+    public void A_disk_failure_during_the_swap_leaves_the_old_or_the_new_replica()
     {
         for (var failAt = 0; failAt < 24; failAt++)
         {

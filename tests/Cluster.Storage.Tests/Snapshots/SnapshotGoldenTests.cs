@@ -15,7 +15,7 @@ public sealed class SnapshotGoldenTests
     private static readonly string[] Beside = ["first.chunk", "shard.install"];
 
     [Fact]
-    public void A_snapshot_of_version_1_is_not_installed_as_it_was_meant()
+    public void A_snapshot_of_version_1_is_installed()
     {
         using var replica = Placed(intent: false);
         SnapshotInstall.Run(replica.ReceiveOptions(), OldReplica.Replace);
@@ -23,7 +23,7 @@ public sealed class SnapshotGoldenTests
     }
 
     [Fact]
-    public void An_installation_that_version_1_began_is_not_finished()
+    public void An_installation_begun_by_version_1_is_completed()
     {
         using var replica = Placed(intent: true);
         var manifest = ReceiveState.LoadManifest(replica.Bench.Files, SnapshotFolder.Incoming(LogBench.Folder), out _)!;
@@ -36,7 +36,7 @@ public sealed class SnapshotGoldenTests
     }
 
     [Fact]
-    public void A_manifest_or_a_chunk_of_version_1_is_written_otherwise()
+    public void A_manifest_and_chunk_of_version_1_encode_to_the_same_bytes()
     {
         Assert.True(SnapshotChunk.TryRead(Bytes("first.chunk"), out var chunk));
         var manifest = SnapshotManifest.Decode(chunk.Content);

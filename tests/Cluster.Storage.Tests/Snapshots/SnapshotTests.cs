@@ -8,7 +8,7 @@ namespace Cluster.Storage.Tests.Snapshots;
 public sealed class SnapshotTests
 {
     [Fact]
-    public void A_snapshot_is_not_the_shard_at_its_end()
+    public void A_snapshot_restores_the_state_at_its_last_record()
     {
         for (var seed = 0; seed < 30; seed++)
         {
@@ -23,7 +23,7 @@ public sealed class SnapshotTests
     }
 
     [Fact]
-    public void The_replica_cannot_go_on_from_the_end_of_its_snapshot()
+    public void A_replica_continues_from_the_end_of_its_snapshot()
     {
         using var source = ReplicaBench.Filled(1, 150);
         using var lease = source.Lease();
@@ -43,7 +43,7 @@ public sealed class SnapshotTests
     }
 
     [Fact]
-    public void A_snapshot_holds_records_that_are_not_committed_or_not_durable_or_a_part_of_a_batch()
+    public void A_snapshot_contains_only_committed_records()
     {
         for (var seed = 0; seed < 60; seed++)
         {
@@ -60,7 +60,7 @@ public sealed class SnapshotTests
     }
 
     [Fact]
-    public void What_happens_at_the_source_meanwhile_changes_a_snapshot()
+    public void Later_changes_at_the_source_do_not_affect_a_snapshot()
     {
         for (var seed = 0; seed < 20; seed++)
         {
@@ -88,7 +88,7 @@ public sealed class SnapshotTests
     }
 
     [Fact]
-    public void The_stream_from_a_position_is_another_than_the_one_from_the_start()
+    public void Reading_from_any_position_gives_the_rest_of_the_same_stream()
     {
         using var source = ReplicaBench.Filled(3, 100);
         using var lease = source.Lease();
@@ -109,7 +109,7 @@ public sealed class SnapshotTests
     }
 
     [Fact]
-    public void A_snapshot_of_a_shard_without_a_whole_committed_batch_is_made()
+    public void A_snapshot_needs_at_least_one_fully_committed_batch()
     {
         using var source = ReplicaBench.Empty(1).Open();
         Assert.Null(source.Store.BeginSnapshot().Complete());
@@ -126,7 +126,7 @@ public sealed class SnapshotTests
     }
 
     [Fact]
-    public void The_configuration_of_a_snapshot_is_one_behind_its_end()
+    public void A_snapshot_has_the_configuration_as_of_its_last_record()
     {
         using var source = ReplicaBench.Filled(4, 10, segmentBytes: 1 << 20);
         for (var i = 0; i < 30; i++)
@@ -147,7 +147,7 @@ public sealed class SnapshotTests
     }
 
     [Fact]
-    public void A_snapshot_replaces_a_log_that_holds_it_or_has_committed_more()
+    public void A_snapshot_is_not_installed_over_a_log_that_already_contains_it()
     {
         using var source = ReplicaBench.Filled(1, 100);
         using var lease = source.Lease();
@@ -176,7 +176,7 @@ public sealed class SnapshotTests
     }
 
     [Fact]
-    public void A_folder_kept_as_evidence_is_deleted_or_a_replaced_one_is_kept()
+    public void An_evidence_folder_is_kept_and_a_replaced_folder_is_deleted()
     {
         using var source = ReplicaBench.Filled(1, 100);
         using var lease = source.Lease();
@@ -198,7 +198,7 @@ public sealed class SnapshotTests
     }
 
     [Fact]
-    public void A_replica_that_may_lack_what_it_acknowledged_is_trusted_after_a_snapshot()
+    public void The_possible_loss_mark_survives_a_snapshot_unless_the_old_replica_is_abandoned()
     {
         using var source = ReplicaBench.Filled(1, 100);
         using var lease = source.Lease();

@@ -10,11 +10,11 @@ public sealed class DivergenceMarkTests
         new(new Lsn(120), 0x1111_1111_1111_1111, 0x2222_2222_2222_2222, new Guid("bbbbbbbb-0000-0000-0000-000000000002"));
 
     [Fact]
-    public void A_mark_of_version_1_is_not_read() =>
+    public void A_mark_of_version_1_is_read() =>
         Assert.Equal(Mark, DivergenceMark.Read(new PosixFileLayer(), Path.Combine(AppContext.BaseDirectory, "fixtures", "divergence-mark-v1")));
 
     [Fact]
-    public void A_replica_that_diverged_goes_on_after_a_restart()
+    public void A_written_mark_is_read_back()
     {
         string folder = Directory.CreateTempSubdirectory("divergence-").FullName;
         try
@@ -31,7 +31,7 @@ public sealed class DivergenceMarkTests
     }
 
     [Fact]
-    public void A_damaged_mark_is_taken_for_none()
+    public void A_damaged_mark_is_an_error()
     {
         string folder = Directory.CreateTempSubdirectory("divergence-").FullName;
         try

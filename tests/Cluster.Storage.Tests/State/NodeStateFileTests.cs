@@ -12,7 +12,7 @@ public sealed class NodeStateFileTests
     private static readonly Guid Candidate = new("bbbbbbbb-0000-0000-0000-000000000001");
 
     [Fact]
-    public void A_promise_is_forgotten_by_a_power_failure_after_it_was_reported()
+    public void A_vote_reported_as_saved_survives_a_power_loss()
     {
         for (var call = 0; call < 40; call++)
         {
@@ -50,7 +50,7 @@ public sealed class NodeStateFileTests
     }
 
     [Fact]
-    public void A_state_that_is_not_durable_is_already_told()
+    public void State_is_visible_only_once_it_is_durable()
     {
         var bench = new LogBench();
         var file = Open(bench);
@@ -68,7 +68,7 @@ public sealed class NodeStateFileTests
     }
 
     [Fact]
-    public void Saves_of_one_round_cost_one_replacement_each()
+    public void Saves_of_one_round_share_one_sync()
     {
         var bench = new LogBench();
         var file = Open(bench);
@@ -82,7 +82,7 @@ public sealed class NodeStateFileTests
     }
 
     [Fact]
-    public void An_unreadable_file_counts_as_a_new_node()
+    public void A_corrupt_node_state_file_is_an_error()
     {
         var bench = new LogBench();
         var file = Open(bench);
@@ -102,7 +102,7 @@ public sealed class NodeStateFileTests
     }
 
     [Fact]
-    public void A_node_changes_its_cluster()
+    public void A_node_cannot_change_its_cluster_id()
     {
         var bench = new LogBench();
         var file = Open(bench);
@@ -113,7 +113,7 @@ public sealed class NodeStateFileTests
     }
 
     [Fact]
-    public void Two_processes_take_one_data_folder()
+    public void A_data_folder_cannot_be_locked_twice()
     {
         var folder = Directory.CreateTempSubdirectory("cluster-lock-").FullName;
         try

@@ -26,7 +26,7 @@ public sealed class ShardManifestTests
     };
 
     [Fact]
-    public void What_was_written_is_not_what_is_read()
+    public void A_manifest_round_trips()
     {
         var bench = new LogBench(1);
         bench.Files.CreateFolder(LogBench.Folder);
@@ -42,7 +42,7 @@ public sealed class ShardManifestTests
     }
 
     [Fact]
-    public void A_flipped_bit_reads_as_another_manifest_or_as_none()
+    public void Any_flipped_bit_in_a_manifest_is_detected()
     {
         var bench = new LogBench(1);
         bench.Files.CreateFolder(LogBench.Folder);
@@ -63,7 +63,7 @@ public sealed class ShardManifestTests
     }
 
     [Fact]
-    public void A_part_of_a_newer_version_is_read_over()
+    public void A_section_of_a_newer_version_is_rejected()
     {
         var newer = Sample with { Sections = [new ManifestSection((ManifestSectionKind)9999, new byte[] { 1 })] };
         var error = Assert.Throws<StateFileException>(() => ShardManifestCodec.Decode(ShardManifestCodec.Encode(newer), "m"));
@@ -71,7 +71,7 @@ public sealed class ShardManifestTests
     }
 
     [Fact]
-    public void A_manifest_that_breaks_its_rules_is_believed()
+    public void A_manifest_that_violates_its_invariants_is_rejected()
     {
         var first = Sample.Files[0];
         var broken = new[]
@@ -95,7 +95,7 @@ public sealed class ShardManifestTests
     }
 
     [Fact]
-    public void Random_bytes_end_in_anything_but_the_typed_error()
+    public void A_damaged_manifest_throws_only_the_state_file_error()
     {
         var random = new Random(5);
         var sample = ShardManifestCodec.Encode(Sample);

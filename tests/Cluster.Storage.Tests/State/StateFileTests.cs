@@ -9,7 +9,7 @@ namespace Cluster.Storage.Tests.State;
 public sealed class StateFileTests
 {
     [Fact]
-    public void A_foreign_file_is_read_as_a_state_file()
+    public void Foreign_files_and_newer_versions_are_rejected()
     {
         var files = new SimulatedFileLayer();
         var random = new Random(5);

@@ -25,7 +25,7 @@ public sealed class UnreadableStateTests
 
     [Theory]
     [MemberData(nameof(Damages))]
-    public void An_unreadable_state_file_is_read_as_an_empty_one(string name, string damage)
+    public void An_unreadable_state_file_fails_the_open_and_changes_no_data(string name, string damage)
     {
         var bench = new LogBench();
         bench.NodeState = NodeStateFile.Open(LogBench.Root, bench.Environment, Guid.NewGuid());
@@ -62,7 +62,7 @@ public sealed class UnreadableStateTests
     }
 
     [Fact]
-    public void A_state_file_that_cannot_be_looked_up_makes_a_new_node()
+    public void An_inaccessible_state_file_does_not_create_a_new_node()
     {
         var folder = Directory.CreateTempSubdirectory("cluster-circle-").FullName;
         using var pool = new WriterPool(1);

@@ -7,7 +7,7 @@ namespace Cluster.Storage.Tests.Time;
 public sealed class LastTimestampTests
 {
     [Fact]
-    public void A_cut_back_to_a_released_record_keeps_its_timestamp()
+    public void Truncating_back_to_a_released_record_keeps_its_timestamp()
     {
         using var harness = MergeModelTests.New(3);
         harness.Idle(10_000);

@@ -14,7 +14,7 @@ public sealed class AgeTests
     private static readonly AgeIdentity Identity = AgeIdentity.Parse(KnownIdentity);
 
     [Fact]
-    public void A_known_key_has_another_text()
+    public void Keys_round_trip_through_their_text_form()
     {
         Assert.Equal(KnownRecipient, Identity.Recipient.ToString());
         Assert.Equal(KnownIdentity, Identity.ToSecretText());
@@ -25,7 +25,7 @@ public sealed class AgeTests
     }
 
     [Fact]
-    public void A_mistyped_key_is_taken_or_a_secret_is_told()
+    public void A_mistyped_key_is_rejected_without_revealing_the_secret()
     {
         foreach (var text in new[] { KnownIdentity, KnownRecipient })
         {
@@ -49,7 +49,7 @@ public sealed class AgeTests
     }
 
     [Fact]
-    public void A_file_of_keys_is_misread()
+    public void A_key_file_skips_comments_and_reports_the_invalid_line()
     {
         var keys = AgeKeyFile.ParseIdentities(File.ReadAllText(ArchiveSamples.Fixture("age-cli", "identity.txt")) + "\r\n\n# another\n" + KnownIdentity);
         Assert.Equal(["age1d89upa598pzydwsn43l2z7q9mf4a6ezgdts0lxn0ltv68gdc7s5sm3zhvm", KnownRecipient], keys.Select(static key => key.ToString()));
@@ -59,7 +59,7 @@ public sealed class AgeTests
     }
 
     [Fact]
-    public void Content_does_not_come_back_as_it_went_or_takes_another_number_of_bytes()
+    public void Content_round_trips_with_the_expected_encrypted_size()
     {
         var random = new Random(1);
         var other = AgeIdentity.Generate();
@@ -77,7 +77,7 @@ public sealed class AgeTests
     }
 
     [Fact]
-    public void Damaged_content_is_given_out()
+    public void A_damaged_file_yields_only_an_authentic_prefix_and_then_fails()
     {
         var plain = ArchiveSamples.Bytes(new Random(2), 200_000);
         var file = Encrypt(plain, Identity.Recipient);
@@ -114,7 +114,7 @@ public sealed class AgeTests
     }
 
     [Fact]
-    public void A_file_that_was_never_finished_looks_whole()
+    public void An_unfinished_file_is_rejected()
     {
         var target = new MemoryStream();
         using (var writer = new AgeWriter(target, [Identity.Recipient]))
@@ -125,14 +125,14 @@ public sealed class AgeTests
     [Theory]
     [InlineData("empty.age", 0)]
     [InlineData("zero64k.age", 65536)]
-    public void A_file_of_the_other_program_is_not_read(string name, int zeros)
+    public void Files_of_the_age_tool_are_read(string name, int zeros)
     {
         var identities = AgeKeyFile.ParseIdentities(File.ReadAllText(ArchiveSamples.Fixture("age-cli", "identity.txt")));
         Assert.Equal(new byte[zeros], Decrypt(File.ReadAllBytes(ArchiveSamples.Fixture("age-cli", name)), [.. identities]));
     }
 
     [ToolFact("age", "age-keygen")]
-    public void The_other_program_cannot_read_our_files_or_we_its()
+    public void Files_round_trip_with_the_age_tool_in_both_directions()
     {
         var folder = Directory.CreateTempSubdirectory("cluster-age-").FullName;
         try
@@ -153,7 +153,7 @@ public sealed class AgeTests
 
     /// <summary>The project's own vectors (C2SP/CCTV). Armored ones are left out: the archive has none.</summary>
     [Fact]
-    public void A_vector_of_the_format_is_judged_otherwise()
+    public void The_official_test_vectors_give_their_expected_results()
     {
         var judged = 0;
         foreach (var path in Directory.EnumerateFiles(ArchiveSamples.Fixture("age-testkit")))

@@ -14,7 +14,7 @@ public sealed class ArchiveDamageTests
     [InlineData(ArchiveEncoding.Plain)]
     [InlineData(ArchiveEncoding.Lz4)]
     [InlineData(Both)]
-    public async Task A_sound_archive_is_called_damaged_or_is_not_what_was_committed(ArchiveEncoding encoding)
+    public async Task An_intact_archive_verifies_and_restores_all_committed_records(ArchiveEncoding encoding)
     {
         var bench = ArchiveBench.Small(encoding);
         var verified = await bench.VerifyAsync();
@@ -29,7 +29,7 @@ public sealed class ArchiveDamageTests
     }
 
     [Fact]
-    public async Task Without_an_identity_it_is_not_said_that_only_hashes_were_compared()
+    public async Task Verifying_without_an_identity_reports_that_only_hashes_were_checked()
     {
         var bench = ArchiveBench.Small(Both);
         var verified = await bench.VerifyAsync(identity: false);
@@ -49,7 +49,7 @@ public sealed class ArchiveDamageTests
     [InlineData("lengthen")]
     [InlineData("swap")]
     [InlineData("duplicate")]
-    public async Task Damage_to_one_object_is_not_named_or_a_restore_uses_it(string damage)
+    public async Task A_damaged_object_is_reported_and_never_restored(string damage)
     {
         var sound = ArchiveBench.Small(damage == "flip" ? Both : ArchiveEncoding.Lz4);
         var names = sound.Store.Objects.Keys.ToList();
@@ -77,7 +77,7 @@ public sealed class ArchiveDamageTests
 
     /// <summary>An object and what tells of it both gone: what is missing can only be seen from the others.</summary>
     [Fact]
-    public async Task An_object_that_is_gone_with_its_side_object_leaves_a_silent_gap()
+    public async Task Records_lost_together_with_their_side_object_are_reported_as_a_hole()
     {
         var sound = ArchiveBench.Small(ArchiveEncoding.Lz4);
         foreach (var side in sound.Store.Objects.Keys.Where(static name => name.EndsWith(ArchiveNames.SideSuffix, StringComparison.Ordinal)).ToList())
@@ -98,7 +98,7 @@ public sealed class ArchiveDamageTests
     }
 
     [Fact]
-    public async Task A_side_object_that_was_forged_with_its_checksum_is_believed()
+    public async Task A_side_object_with_a_valid_checksum_but_wrong_metadata_is_detected()
     {
         var bench = ArchiveBench.Small(ArchiveEncoding.Lz4);
         var name = bench.Store.Objects.Keys.First(static name => name.Contains("/shard-0/", StringComparison.Ordinal) && name.EndsWith(".seg.lz4.side", StringComparison.Ordinal));
@@ -110,7 +110,7 @@ public sealed class ArchiveDamageTests
     }
 
     [Fact]
-    public async Task Another_content_under_an_objects_name_is_overwritten()
+    public async Task An_upload_never_overwrites_different_content()
     {
         var bench = ArchiveBench.Small(ArchiveEncoding.Plain);
         var before = bench.Store.Objects;

@@ -8,7 +8,7 @@ public sealed class ArchiveDocumentTests
 {
     /// <summary>CLUSTER_FUZZ_INPUTS sets how many.</summary>
     [Fact]
-    public void A_changed_side_object_is_read_or_breaks_the_reader()
+    public void Modified_metadata_fails_its_checksum_and_never_crashes_the_reader()
     {
         var inputs = int.TryParse(Environment.GetEnvironmentVariable("CLUSTER_FUZZ_INPUTS"), out var asked) ? asked : 300;
         var bench = ArchiveBench.Small(ArchiveEncoding.Plain);
@@ -39,7 +39,7 @@ public sealed class ArchiveDocumentTests
     }
 
     [Fact]
-    public void People_cannot_check_a_side_object_with_what_every_system_has()
+    public void A_side_object_is_one_line_of_JSON_followed_by_its_SHA256()
     {
         var bench = ArchiveBench.Small(ArchiveEncoding.Plain);
         var text = Encoding.UTF8.GetString(bench.Store.Objects.First(static item => item.Key.EndsWith(".seg.side", StringComparison.Ordinal)).Value);
@@ -56,7 +56,7 @@ public sealed class ArchiveDocumentTests
     [InlineData("tails/x/1.tail.age", ArchiveNameKind.Data)]
     [InlineData("notes.txt", ArchiveNameKind.Unknown)]
     [InlineData("notes.age", ArchiveNameKind.Unknown)]
-    public void A_name_is_taken_for_another_kind(string name, ArchiveNameKind kind) => Assert.Equal(kind, ArchiveNames.KindOf(name));
+    public void Object_names_are_classified_by_kind(string name, ArchiveNameKind kind) => Assert.Equal(kind, ArchiveNames.KindOf(name));
 
     private static void Read(byte[] bytes, string name)
     {

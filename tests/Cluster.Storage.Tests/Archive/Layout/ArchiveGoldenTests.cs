@@ -10,7 +10,7 @@ namespace Cluster.Storage.Tests.Archive.Layout;
 public sealed class ArchiveGoldenTests
 {
     [Fact]
-    public async Task An_archive_of_version_1_is_no_longer_read_as_it_was_meant()
+    public async Task An_archive_of_version_1_verifies_and_restores()
     {
         var small = ArchiveBench.Small(ArchiveEncoding.Lz4 | ArchiveEncoding.Age);
         if (Environment.GetEnvironmentVariable("CLUSTER_WRITE_GOLDEN") is { Length: > 0 } folder)

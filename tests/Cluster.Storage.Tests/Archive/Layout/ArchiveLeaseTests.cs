@@ -12,7 +12,7 @@ public sealed class ArchiveLeaseTests
     private readonly ManualTimeProvider _time = new();
 
     [Fact]
-    public async Task Two_processes_of_one_node_both_archive()
+    public async Task Only_one_process_of_a_node_holds_the_lease_at_a_time()
     {
         var one = Lease(1);
         var two = Lease(2);
@@ -38,7 +38,7 @@ public sealed class ArchiveLeaseTests
     }
 
     [Fact]
-    public async Task A_lease_that_was_given_up_is_waited_for()
+    public async Task A_released_lease_can_be_acquired_immediately()
     {
         var one = Lease(1);
         await one.RenewAsync([]);
@@ -50,7 +50,7 @@ public sealed class ArchiveLeaseTests
     }
 
     [Fact]
-    public async Task Of_two_that_take_a_dead_ones_lease_both_have_it()
+    public async Task Only_one_of_two_contenders_acquires_an_expired_lease()
     {
         await Lease(1).RenewAsync([]);
         var two = Lease(2);
@@ -63,7 +63,7 @@ public sealed class ArchiveLeaseTests
     }
 
     [Fact]
-    public async Task A_store_without_conditions_has_a_lease()
+    public async Task A_store_without_conditional_replacement_has_no_lease()
     {
         var store = new MemoryObjectStore { Protections = StoreProtections.All with { Replaces = false } };
         Assert.Equal(LeaseOutcome.NotPossible, await new ArchiveLease(store, "root/", Node, Guid.NewGuid(), _time).RenewAsync([]));
@@ -71,7 +71,7 @@ public sealed class ArchiveLeaseTests
     }
 
     [Fact]
-    public async Task A_store_that_does_not_answer_ends_a_lease_at_once_or_never()
+    public async Task A_lease_that_cannot_be_renewed_lasts_until_it_expires()
     {
         var one = Lease(1);
         await one.RenewAsync([]);

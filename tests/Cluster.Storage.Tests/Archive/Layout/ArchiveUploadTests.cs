@@ -14,7 +14,7 @@ public sealed class ArchiveUploadTests
     [InlineData(true, false)]
     [InlineData(false, true)]
     [InlineData(false, false)]
-    public void A_store_without_a_protection_takes_what_did_not_arrive_or_overwrites(bool creates, bool checksUploads)
+    public void Uploads_compensate_for_missing_store_guarantees_and_never_overwrite(bool creates, bool checksUploads)
     {
         var store = new MemoryObjectStore { Protections = StoreProtections.All with { Creates = creates, ChecksUploads = checksUploads } };
         var bench = new ArchiveBench(store, Shards);
@@ -31,7 +31,7 @@ public sealed class ArchiveUploadTests
     }
 
     [Fact]
-    public async Task An_upload_that_was_interrupted_is_part_of_the_archive_or_cannot_be_finished()
+    public async Task An_interrupted_upload_is_ignored_and_can_be_completed()
     {
         var store = new MemoryObjectStore { Fault = static (operation, name) => operation == "put" && name.EndsWith(".side", StringComparison.Ordinal) ? StoreFault.Error : StoreFault.None };
         var bench = new ArchiveBench(store, Shards);

@@ -7,7 +7,7 @@ namespace Cluster.Storage.Tests.Archive.Layout;
 public sealed class ChainTests
 {
     [Fact]
-    public void Two_ranges_that_overlap_or_touch_have_no_mark_in_common()
+    public void Ranges_that_overlap_or_touch_share_a_mark()
     {
         var random = new Random(1);
         for (var i = 0; i < 2_000; i++)
@@ -30,7 +30,7 @@ public sealed class ChainTests
 
     /// <summary>Whoever uploaded what, however it overlaps, in any order: the chain leads as far as the records do, and not a record further.</summary>
     [Fact]
-    public void A_chain_is_shorter_than_the_records_or_jumps_over_one()
+    public void A_chain_covers_exactly_the_contiguous_records_from_its_start()
     {
         for (var seed = 0; seed < 200; seed++)
         {
@@ -70,7 +70,7 @@ public sealed class ChainTests
     }
 
     [Fact]
-    public void Objects_of_another_history_are_joined_or_not_named()
+    public void An_object_from_another_history_is_reported_as_a_fork()
     {
         var one = Fake(1, 1, 100, []);
         var two = Fake(2, 60, 150, [], salt: 9);
@@ -82,7 +82,7 @@ public sealed class ChainTests
     }
 
     [Fact]
-    public void A_missing_end_is_not_seen()
+    public void A_missing_end_is_reported_as_a_hole()
     {
         var shard = ChainBuilder.Build(0, [Fake(1, 1, 100, [])], [new ArchiveHead(0, new Lsn(130), 1), new ArchiveHead(1, new Lsn(500), 1)]);
         var hole = Assert.Single(shard.Holes);
@@ -90,7 +90,7 @@ public sealed class ChainTests
     }
 
     [Fact]
-    public void A_shard_without_its_beginning_has_a_start()
+    public void A_shard_without_its_first_records_has_no_chain()
     {
         var shard = ChainBuilder.Build(0, [Fake(1, 11, 20, [])]);
         Assert.Empty(shard.Chains);
@@ -98,7 +98,7 @@ public sealed class ChainTests
     }
 
     [Fact]
-    public void What_a_chain_needs_is_deleted_or_what_it_does_not_need_is_kept()
+    public void Deleting_spare_objects_shortens_no_chain()
     {
         for (var seed = 0; seed < 6; seed++)
         {

@@ -8,7 +8,7 @@ namespace Cluster.Storage.Tests.Archive.Layout;
 public sealed class RestorePlannerTests
 {
     [Fact]
-    public async Task A_moment_restores_other_records_than_those_up_to_it()
+    public async Task A_restore_to_a_time_includes_exactly_the_records_up_to_it()
     {
         var bench = ArchiveBench.Small(ArchiveEncoding.Plain);
         var shards = (await bench.VerifyAsync()).Shards;
@@ -42,7 +42,7 @@ public sealed class RestorePlannerTests
     }
 
     [Fact]
-    public async Task A_moment_is_another_record_or_a_record_another_moment()
+    public async Task The_resolver_maps_between_times_and_records()
     {
         var bench = ArchiveBench.Small(ArchiveEncoding.Lz4 | ArchiveEncoding.Age);
         var shards = (await bench.VerifyAsync()).Shards;
@@ -63,7 +63,7 @@ public sealed class RestorePlannerTests
     }
 
     [Fact]
-    public async Task A_record_restores_another_one_or_a_hole_is_not_named()
+    public async Task A_restore_to_a_record_ends_there_or_names_the_obstacle()
     {
         var bench = ArchiveBench.Small(ArchiveEncoding.Plain);
         var shards = (await bench.VerifyAsync()).Shards;
@@ -90,7 +90,7 @@ public sealed class RestorePlannerTests
     }
 
     [Fact]
-    public async Task One_shards_record_leaves_the_others_at_another_moment()
+    public async Task A_restore_to_a_record_brings_the_other_shards_to_its_time()
     {
         var bench = ArchiveBench.Small(ArchiveEncoding.Plain);
         var shards = (await bench.VerifyAsync()).Shards;
@@ -105,7 +105,7 @@ public sealed class RestorePlannerTests
     }
 
     [Fact]
-    public async Task The_newest_snapshot_before_the_target_is_passed_over()
+    public async Task A_plan_starts_at_the_newest_snapshot_before_the_target()
     {
         var bench = ArchiveBench.Small(ArchiveEncoding.Plain);
         bench.Snapshot(0, 160, ArchiveEncoding.Plain);

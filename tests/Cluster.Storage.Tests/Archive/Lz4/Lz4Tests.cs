@@ -47,7 +47,7 @@ public sealed class Lz4Tests
     }
 
     [Fact]
-    public void Contents_of_all_lengths_come_back()
+    public void Content_of_any_length_round_trips()
     {
         var random = new Random(5);
         foreach (var length in new[] { 0, 1, 12, 13, 65535, 65536, 65537, (1 << 20) - 1, 1 << 20, (1 << 20) + 1, 2_200_000 })

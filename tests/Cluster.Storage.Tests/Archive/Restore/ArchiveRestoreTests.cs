@@ -14,7 +14,7 @@ public sealed class ArchiveRestoreTests
     [Theory]
     [InlineData(ArchiveEncoding.Plain, 1)]
     [InlineData(Both, 2)]
-    public async Task A_restored_shard_is_not_what_it_was_at_that_microsecond(ArchiveEncoding encoding, int seed)
+    public async Task A_restore_reproduces_the_state_at_each_recorded_microsecond(ArchiveEncoding encoding, int seed)
     {
         using var archive = new RealArchive(new MemoryObjectStore(), encoding, -1, 0, 1);
         var moments = Fill(archive, seed);
@@ -31,7 +31,7 @@ public sealed class ArchiveRestoreTests
     }
 
     [Fact]
-    public async Task One_shards_record_brings_the_others_to_another_moment()
+    public async Task A_restore_to_a_record_brings_the_other_shards_to_its_time_unless_they_are_excluded()
     {
         using var archive = new RealArchive(new MemoryObjectStore(), ArchiveEncoding.Lz4, -1, 0, 1);
         archive.Put(0, "a", "1");
@@ -50,7 +50,7 @@ public sealed class ArchiveRestoreTests
     }
 
     [Fact]
-    public async Task A_moment_out_of_range_restores_something_or_does_not_say_what_is_possible()
+    public async Task A_time_out_of_range_is_rejected_with_the_restorable_range()
     {
         using var archive = new RealArchive(new MemoryObjectStore(), ArchiveEncoding.Lz4, -1, 0);
         archive.Put(0, "a", "1");
@@ -63,7 +63,7 @@ public sealed class ArchiveRestoreTests
     }
 
     [Fact]
-    public async Task A_moment_that_has_just_passed_is_refused_although_it_is_archived_a_little_later()
+    public async Task A_restore_waits_for_a_recent_time_to_be_archived()
     {
         using var archive = new RealArchive(new MemoryObjectStore(), ArchiveEncoding.Lz4, -1, 0);
         archive.Put(0, "a", "1");
@@ -104,7 +104,7 @@ public sealed class ArchiveRestoreTests
     }
 
     [Fact]
-    public async Task Keys_that_have_expired_since_are_lost_although_they_were_asked_for()
+    public async Task Keep_expired_preserves_the_keys_that_were_live_at_the_restore_time()
     {
         using var archive = new RealArchive(new MemoryObjectStore(), ArchiveEncoding.Lz4, -1, 0);
         archive.Put(0, "dead", "1", archive.Now + 2);
@@ -121,7 +121,7 @@ public sealed class ArchiveRestoreTests
     }
 
     [Fact]
-    public async Task A_folder_with_something_in_it_is_written_over()
+    public async Task A_restore_rejects_a_folder_that_is_not_empty()
     {
         using var archive = new RealArchive(new MemoryObjectStore(), ArchiveEncoding.Plain, -1, 0);
         archive.Tick();
@@ -134,7 +134,7 @@ public sealed class ArchiveRestoreTests
 
     /// <summary>At every point that a restore passes: the folder says that it is not whole, and the same restore goes on with it.</summary>
     [Fact]
-    public async Task A_crash_leaves_a_folder_that_a_node_starts_on_or_that_cannot_be_gone_on_with()
+    public async Task A_crashed_restore_blocks_node_startup_and_can_be_resumed()
     {
         using var archive = new RealArchive(new MemoryObjectStore(), ArchiveEncoding.Lz4, -1, 0, 1);
         Fill(archive, 3);
@@ -167,7 +167,7 @@ public sealed class ArchiveRestoreTests
     }
 
     [Fact]
-    public async Task Another_restore_goes_on_with_an_unfinished_one()
+    public async Task Only_the_same_request_resumes_an_unfinished_restore()
     {
         using var archive = new RealArchive(new MemoryObjectStore(), ArchiveEncoding.Lz4, -1, 0, 1);
         var moments = Fill(archive, 4);
@@ -188,7 +188,7 @@ public sealed class ArchiveRestoreTests
     [InlineData("truncate")]
     [InlineData("swap")]
     [InlineData("duplicate")]
-    public async Task One_damaged_object_leaves_a_silent_gap(string damage)
+    public async Task With_one_damaged_object_a_restore_is_complete_or_rejected(string damage)
     {
         var whole = new MemoryObjectStore();
         using var archive = new RealArchive(whole, ArchiveEncoding.Lz4, -1, 0, 1);
@@ -240,7 +240,7 @@ public sealed class ArchiveRestoreTests
     [InlineData("missing")]
     [InlineData("truncated")]
     [InlineData("unreadable")]
-    public async Task The_archives_end_is_lost_and_a_restore_of_everything_says_that_it_went_well(string damage)
+    public async Task Restoring_an_archive_with_a_lost_end_requires_accept_gap(string damage)
     {
         var store = new MemoryObjectStore();
         using var archive = new RealArchive(store, ArchiveEncoding.Lz4, -1, 0);

@@ -10,7 +10,7 @@ public sealed class ArchiveStandbyTests
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
-    public async Task A_standby_lacks_what_arrived_or_cannot_be_opened(int seed)
+    public async Task A_standby_applies_all_archived_records_and_can_be_promoted(int seed)
     {
         using var archive = new RealArchive(new MemoryObjectStore(), ArchiveEncoding.Lz4, -1, 0, 1);
         var random = new Random(seed);
@@ -51,7 +51,7 @@ public sealed class ArchiveStandbyTests
     }
 
     [Fact]
-    public async Task A_standby_stays_behind_a_gap_although_a_snapshot_leads_on()
+    public async Task A_standby_crosses_a_gap_with_a_snapshot()
     {
         using var archive = new RealArchive(new MemoryObjectStore(), ArchiveEncoding.Lz4, -1, 0);
         archive.Put(0, "a", "1");

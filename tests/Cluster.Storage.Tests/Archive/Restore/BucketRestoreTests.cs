@@ -11,7 +11,7 @@ namespace Cluster.Storage.Tests.Archive.Restore;
 public sealed class BucketRestoreTests(S3Servers servers) : IClassFixture<S3Servers>
 {
     [S3Fact]
-    public async Task What_was_archived_to_a_bucket_cannot_be_restored_from_its_address()
+    public async Task An_archive_in_a_bucket_is_restored_from_its_address()
     {
         var server = servers.Get();
         var address = StoreAddress.Parse($"s3://{S3Server.Bucket}/deep/down?endpoint={server.Endpoint.ToString().TrimEnd('/')}");

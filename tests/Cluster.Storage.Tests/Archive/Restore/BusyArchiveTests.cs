@@ -34,7 +34,7 @@ public sealed class BusyArchiveTests
     [Theory]
     [InlineData("list")]
     [InlineData("open")]
-    public async Task Objects_that_are_merged_while_an_archive_is_read_are_taken_for_lost(string when)
+    public async Task Objects_merged_during_a_read_are_not_reported_as_lost(string when)
     {
         foreach (var after in (int[])[1, 3, 6, 9, 14])
         {

@@ -40,7 +40,7 @@ public sealed class ClockIncidentTests
     }
 
     [Fact]
-    public async Task Every_moment_of_a_random_life_is_restored_exactly_or_refused_with_true_bounds()
+    public async Task Every_time_in_a_random_history_is_restored_exactly_or_rejected_with_correct_bounds()
     {
         var lives = int.TryParse(Environment.GetEnvironmentVariable("CLUSTER_ARCHIVE_LIVES"), out var count) ? count : 24;
         for (var seed = 0; seed < lives; seed++)
@@ -104,7 +104,7 @@ public sealed class ClockIncidentTests
     }
 
     [Fact]
-    public async Task Going_by_stamps_refuses_a_moment_before_the_first_stamp()
+    public async Task Trusting_timestamps_rejects_a_time_before_the_first_one()
     {
         using var life = new Life(raisesStamps: false, new Random(6));
         var request = RestoreRequest.AtTime(life.Archive.Now - 1_000_000) with { IfUncertain = IfUncertain.Stamped };
@@ -141,7 +141,7 @@ public sealed class ClockIncidentTests
     }
 
     [Fact]
-    public async Task Stamps_can_be_believed_while_the_clock_is_still_behind()
+    public async Task Timestamps_can_be_trusted_on_request_while_the_clock_is_still_behind()
     {
         using var life = new Life(raisesStamps: false, new Random(4));
         life.Run(2);

@@ -34,7 +34,7 @@ public sealed class RetainedHistoryTests
     }
 
     [Fact]
-    public async Task Nothing_goes_that_is_young_by_the_clock_of_the_store()
+    public async Task Retention_keeps_objects_that_are_recent_by_the_clock_of_the_store()
     {
         var store = new MemoryObjectStore { Clock = new ManualTimeProvider() };
         using var archive = new RealArchive(store, ArchiveEncoding.Plain, -1, 0);

@@ -7,15 +7,15 @@ namespace Cluster.Storage.Tests.Archive.Stores;
 public sealed class MemoryStoreTests : ObjectStoreConformance
 {
     [Fact]
-    public Task The_store_in_memory_is_none() => AllAsync(new MemoryObjectStore());
+    public Task The_memory_store_conforms() => AllAsync(new MemoryObjectStore());
 
     [Fact]
-    public Task The_store_without_conditions_pretends_to_have_them() =>
+    public Task A_store_without_conditional_replacement_or_creation_conforms() =>
         AllAsync(new MemoryObjectStore { Protections = StoreProtections.All with { Creates = false, Replaces = false } });
 
     /// <summary>Every third call goes wrong, each time in another way.</summary>
     [Fact]
-    public Task A_fault_that_passes_reaches_the_caller()
+    public Task The_retrying_store_hides_transient_faults()
     {
         var store = new MemoryObjectStore();
         var calls = 0;
@@ -46,14 +46,14 @@ public sealed class FolderStoreTests : ObjectStoreConformance, IDisposable
     }
 
     [Fact]
-    public async Task The_folder_is_no_store()
+    public async Task The_folder_store_conforms_and_leaves_no_temporary_files()
     {
         await AllAsync(FolderObjectStore.Open(_root));
         Assert.Empty(Directory.EnumerateFiles(Path.Combine(_root, ".tmp")));
     }
 
     [Fact]
-    public async Task What_a_crash_left_is_an_object_or_stays_for_ever()
+    public async Task Temporary_files_are_not_listed_and_old_ones_are_deleted()
     {
         FolderObjectStore.Open(_root);
         var left = Path.Combine(_root, ".tmp", "left");
@@ -70,7 +70,7 @@ public sealed class FolderStoreTests : ObjectStoreConformance, IDisposable
 
     /// <summary>Whoever lists the archive of a cluster that runs meets the deletion of its tails.</summary>
     [Fact]
-    public async Task An_object_that_is_deleted_while_they_are_listed_fails_the_list()
+    public async Task A_listing_tolerates_concurrent_deletions()
     {
         const int Objects = 5_000;
         var store = FolderObjectStore.Open(_root);
@@ -91,7 +91,7 @@ public sealed class FolderStoreTests : ObjectStoreConformance, IDisposable
     }
 
     [Fact]
-    public void A_folder_that_cannot_be_is_another_error() =>
+    public void A_missing_parent_folder_is_reported_as_not_found() =>
         Assert.Equal(ObjectStoreProblem.NotFound, Assert.Throws<ObjectStoreException>(() => FolderObjectStore.Open("/nowhere/at/all")).Problem);
 }
 
@@ -100,7 +100,7 @@ public sealed class RetryTests
     private static readonly RetryPolicy Policy = new() { Attempts = 4, Delay = TimeSpan.FromMilliseconds(1), AttemptTimeout = TimeSpan.FromMilliseconds(60) };
 
     [Fact]
-    public async Task A_put_whose_answer_was_lost_is_taken_for_anothers_object()
+    public async Task A_put_recognizes_its_own_object_after_a_lost_response()
     {
         var store = new MemoryObjectStore();
         var retrying = new RetryingObjectStore(store, Policy);
@@ -119,7 +119,7 @@ public sealed class RetryTests
     }
 
     [Fact]
-    public async Task A_store_that_stays_away_is_waited_for_without_end()
+    public async Task An_unresponsive_store_fails_as_unavailable()
     {
         var store = new MemoryObjectStore { Fault = static (_, _) => StoreFault.Hangs };
         var error = await Assert.ThrowsAsync<ObjectStoreException>(() => new RetryingObjectStore(store, Policy).FindAsync("a"));
@@ -129,7 +129,7 @@ public sealed class RetryTests
     [Theory]
     [InlineData(StoreFault.Full, ObjectStoreProblem.Full)]
     [InlineData(StoreFault.Denied, ObjectStoreProblem.Denied)]
-    public async Task What_does_not_pass_is_tried_again(StoreFault fault, ObjectStoreProblem problem)
+    public async Task A_permanent_error_is_not_retried(StoreFault fault, ObjectStoreProblem problem)
     {
         var store = new MemoryObjectStore { Fault = (_, _) => fault };
         var error = await Assert.ThrowsAsync<ObjectStoreException>(() => new RetryingObjectStore(store, Policy).PutAsync("a", ObjectContent.FromBytes([1]), PutCondition.None));
@@ -137,7 +137,7 @@ public sealed class RetryTests
     }
 
     [Fact]
-    public async Task A_download_that_breaks_off_is_whole_or_begins_anew()
+    public async Task An_interrupted_download_resumes_where_it_stopped()
     {
         var store = new MemoryObjectStore();
         var bytes = ArchiveSamples.Bytes(new Random(3), 100_000);
@@ -156,7 +156,7 @@ public sealed class RetryTests
     }
 
     [Fact]
-    public async Task An_object_that_is_replaced_while_it_is_read_becomes_a_mixture()
+    public async Task A_download_fails_if_the_object_is_replaced_meanwhile()
     {
         var store = new MemoryObjectStore();
         store.Place("a", new byte[1000]);

@@ -10,7 +10,7 @@ public sealed class S3StoreTests(S3Servers servers) : ObjectStoreConformance, IC
     protected override int LargeBytes => (2 << 20) + 1;
 
     [S3Fact]
-    public async Task The_server_is_no_store_or_its_missing_protections_are_not_told()
+    public async Task The_S3_store_conforms_and_reports_its_missing_guarantees()
     {
         var server = servers.Get();
         await using var store = await S3ObjectStore.OpenAsync(Options(server.Endpoint));
@@ -23,7 +23,7 @@ public sealed class S3StoreTests(S3Servers servers) : ObjectStoreConformance, IC
     }
 
     [S3Fact]
-    public async Task A_server_with_conditions_that_fails_now_and_then_is_no_store()
+    public async Task A_server_with_conditional_puts_conforms_and_its_faults_are_retried()
     {
         var server = servers.Get();
         using var proxy = new S3Proxy(server.Endpoint, conditions: true);
@@ -58,7 +58,7 @@ public sealed class S3StoreTests(S3Servers servers) : ObjectStoreConformance, IC
     }
 
     [S3Fact]
-    public async Task Wrong_credentials_a_missing_bucket_and_nobody_there_are_one_error()
+    public async Task Wrong_credentials_a_missing_bucket_and_an_unreachable_server_give_distinct_errors()
     {
         var server = servers.Get();
         Assert.Equal(ObjectStoreProblem.Denied, (await ErrorAsync(Options(server.Endpoint) with { AccessKey = "nobody" })).Problem);

@@ -11,7 +11,7 @@ public sealed class SlowLineTests : IDisposable
     public void Dispose() => _server.Dispose();
 
     [Fact]
-    public async Task Transfers_that_share_a_slow_line_outlast_the_time_limit_and_arrive()
+    public async Task Transfers_on_a_shared_slow_link_complete_despite_exceeding_the_timeout()
     {
         using var line = new SlowLine(_server.Endpoint);
         var retries = new RetryPolicy { AttemptTimeout = TimeSpan.FromSeconds(2) };
@@ -38,7 +38,7 @@ public sealed class SlowLineTests : IDisposable
     [InlineData("list", 220)]
     [InlineData("read", 0)]
     [InlineData("read", 1000)]
-    public async Task A_line_that_falls_silent_fails_the_call(string operation, int answerBytes)
+    public async Task A_stalled_link_fails_the_call(string operation, int answerBytes)
     {
         await using var direct = await S3VendorTests.OpenAsync(_server.Options);
         await direct.PutAsync("a", ObjectContent.FromBytes(new byte[5000]), PutCondition.None);
@@ -63,7 +63,7 @@ public sealed class SlowLineTests : IDisposable
     }
 
     [Fact]
-    public void Patience_grows_until_a_part_gets_through_a_proxy_that_buffers_all_of_it()
+    public void The_stall_timeout_grows_until_a_part_passes_a_buffering_proxy()
     {
         const int Part = 16 << 20;
         var patience = new UploadPatience(new RetryPolicy { AttemptTimeout = TimeSpan.FromSeconds(20) });

@@ -6,7 +6,7 @@ namespace Cluster.Storage.Tests.Archive.Stores;
 public sealed class StoreAddressTests
 {
     [Fact]
-    public void An_address_of_a_bucket_leads_elsewhere()
+    public void Bucket_and_folder_addresses_are_parsed()
     {
         var address = StoreAddress.Parse("s3://backups/a/b/?endpoint=https%3A%2F%2Fminio%3A9000&region=eu-west-1&path-style=off");
         Assert.Equal(("backups", "a/b", "eu-west-1", false), (address.Bucket!.Bucket, address.Prefix, address.Bucket.Region, address.Bucket.PathStyle));
@@ -21,7 +21,7 @@ public sealed class StoreAddressTests
     [InlineData("s3://bucket?regoin=x", "regoin=x")]
     [InlineData("s3://bucket?endpoint=minio", "endpoint=minio")]
     [InlineData("s3://me:secret@bucket/a", "credentials")]
-    public void A_wrong_address_is_taken_or_its_secret_is_repeated(string text, string named)
+    public void An_invalid_address_is_rejected_without_revealing_its_secret(string text, string named)
     {
         var error = Assert.Throws<ObjectStoreException>(() => StoreAddress.Parse(text));
         Assert.Equal(ObjectStoreProblem.Invalid, error.Problem);
@@ -30,7 +30,7 @@ public sealed class StoreAddressTests
     }
 
     [Fact]
-    public async Task A_folder_that_is_only_read_is_written_to()
+    public async Task A_folder_opened_for_reading_rejects_writes()
     {
         var folder = Directory.CreateTempSubdirectory("read-only-").FullName;
         try

@@ -11,7 +11,7 @@ public sealed class ArchiverStoreTests(S3Servers servers) : IClassFixture<S3Serv
     private static readonly RetryPolicy Fast = new() { Attempts = 3, Delay = TimeSpan.FromMilliseconds(1), DelayMax = TimeSpan.FromMilliseconds(20) };
 
     [Fact]
-    public async Task A_folder_is_archived_to_and_cannot_be_restored_from()
+    public async Task An_archive_written_to_a_folder_can_be_restored()
     {
         var folder = Directory.CreateTempSubdirectory("archiver-folder-").FullName;
         try
@@ -26,7 +26,7 @@ public sealed class ArchiverStoreTests(S3Servers servers) : IClassFixture<S3Serv
     }
 
     [S3Fact]
-    public async Task A_server_without_conditions_is_archived_to_and_cannot_be_restored_from()
+    public async Task An_archive_on_a_server_without_conditional_puts_can_be_restored()
     {
         await using var store = await S3ObjectStore.OpenAsync(Options(servers.Get().Endpoint, "plain"));
         await using var bench = new UploadBench { Remote = store, Place = new("plain", ReplicatedShard.Cluster, 1) };
@@ -34,7 +34,7 @@ public sealed class ArchiverStoreTests(S3Servers servers) : IClassFixture<S3Serv
     }
 
     [S3Fact]
-    public async Task A_server_that_is_gone_truncates_and_loses_answers_costs_records()
+    public async Task Server_errors_truncated_bodies_and_lost_responses_lose_no_records()
     {
         using var proxy = new S3Proxy(servers.Get().Endpoint, conditions: true);
         await using var store = await S3ObjectStore.OpenAsync(Options(proxy.Endpoint, "faulty"));

@@ -11,7 +11,7 @@ public sealed class ArchiverTests
 {
     /// <summary>CLUSTER_ARCHIVE_LIVES=1000: so many lives. Each prints its seed when it fails.</summary>
     [Fact]
-    public async Task Failovers_failing_stores_merges_and_snapshots_leave_a_hole_or_another_history()
+    public async Task The_archive_stays_complete_through_failovers_store_faults_merges_and_snapshots()
     {
         var lives = int.Parse(Environment.GetEnvironmentVariable("CLUSTER_ARCHIVE_LIVES") ?? "12", System.Globalization.CultureInfo.InvariantCulture);
         for (var seed = 1; seed <= lives; seed++)
@@ -63,7 +63,7 @@ public sealed class ArchiverTests
     }
 
     [Fact]
-    public async Task A_record_that_was_never_committed_is_archived()
+    public async Task Uncommitted_records_are_not_archived()
     {
         using var shard = new ReplicatedShard(1);
         await using var bench = new UploadBench();
@@ -83,7 +83,7 @@ public sealed class ArchiverTests
     }
 
     [Fact]
-    public async Task While_the_store_is_down_records_are_skipped_or_the_gap_is_not_told()
+    public async Task A_store_outage_is_reported_as_lag_and_skips_no_records()
     {
         using var shard = new ReplicatedShard(2);
         await using var bench = new UploadBench();
@@ -106,7 +106,7 @@ public sealed class ArchiverTests
     }
 
     [Fact]
-    public async Task The_newest_records_seem_as_old_as_the_silence_before_them()
+    public async Task Idle_time_does_not_count_as_archive_lag()
     {
         using var shard = new ReplicatedShard(8);
         await using var bench = new UploadBench();
@@ -130,7 +130,7 @@ public sealed class ArchiverTests
     }
 
     [Fact]
-    public async Task A_damaged_segment_is_skipped_and_what_follows_is_called_archived()
+    public async Task A_failed_segment_upload_is_reported_and_not_skipped()
     {
         using var shard = new ReplicatedShard(3);
         await using var bench = new UploadBench();
@@ -152,7 +152,7 @@ public sealed class ArchiverTests
     }
 
     [Fact]
-    public async Task A_log_that_no_longer_reaches_back_to_the_archive_goes_on_without_a_word()
+    public async Task A_new_leader_whose_log_starts_after_the_archive_records_a_gap()
     {
         using var shard = new ReplicatedShard(4);
         await using var bench = new UploadBench();
@@ -176,7 +176,7 @@ public sealed class ArchiverTests
     }
 
     [Fact]
-    public async Task Records_that_the_log_gave_up_in_the_middle_of_a_leadership_are_called_archived()
+    public async Task Records_released_before_archiving_are_recorded_as_a_gap()
     {
         using var shard = new ReplicatedShard(4);
         await using var bench = new UploadBench();
@@ -201,7 +201,7 @@ public sealed class ArchiverTests
     [Theory]
     [InlineData("/tails/", true)]
     [InlineData("/wal-", false)]
-    public async Task Lost_objects_and_a_lost_lease_are_noticed_by_nobody(string lost, bool isRepaired)
+    public async Task The_archiver_detects_lost_objects_even_if_the_lease_is_lost_too(string lost, bool isRepaired)
     {
         using var shard = new ReplicatedShard(12);
         await using var bench = new UploadBench();
@@ -231,7 +231,7 @@ public sealed class ArchiverTests
     }
 
     [Fact]
-    public async Task Two_processes_of_one_node_archive_side_by_side()
+    public async Task A_second_process_of_a_node_archives_only_after_the_lease_is_released()
     {
         using var shard = new ReplicatedShard(5);
         await using var bench = new UploadBench();
@@ -249,7 +249,7 @@ public sealed class ArchiverTests
     }
 
     [Fact]
-    public async Task After_a_crash_a_node_waits_for_its_own_lease_or_a_copy_of_it_takes_that_away()
+    public async Task A_restarted_node_regains_its_lease_immediately_but_a_copy_does_not()
     {
         using var shard = new ReplicatedShard(8);
         await using var bench = new UploadBench();
@@ -264,7 +264,7 @@ public sealed class ArchiverTests
     }
 
     [Fact]
-    public async Task Before_a_snapshot_lies_a_hole_until_the_next_write()
+    public async Task A_snapshot_of_an_idle_shard_leaves_no_hole_before_it()
     {
         using var shard = new ReplicatedShard(9);
         await using var bench = new UploadBench();
@@ -277,7 +277,7 @@ public sealed class ArchiverTests
     }
 
     [Fact]
-    public async Task A_snapshot_that_becomes_known_while_newer_records_are_uploaded_is_joined_by_nothing()
+    public async Task A_snapshot_registered_during_a_tail_upload_is_linked_to_the_chain()
     {
         using var shard = new ReplicatedShard(11);
         await using var bench = new UploadBench();
@@ -302,7 +302,7 @@ public sealed class ArchiverTests
     }
 
     [Fact]
-    public async Task A_snapshot_that_has_been_uploaded_for_hours_is_given_up_at_the_first_failure()
+    public async Task A_snapshot_upload_that_has_run_for_hours_survives_a_store_failure()
     {
         using var shard = new ReplicatedShard(10);
         await using var bench = new UploadBench();
@@ -329,7 +329,7 @@ public sealed class ArchiverTests
     }
 
     [Fact]
-    public void What_a_tail_says_of_its_records_is_not_what_a_scan_finds()
+    public void The_metadata_of_a_tail_matches_a_scan_of_its_records()
     {
         using var shard = new ReplicatedShard(6);
         shard.Write(90);

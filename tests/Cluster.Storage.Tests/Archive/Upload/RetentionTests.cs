@@ -8,7 +8,7 @@ namespace Cluster.Storage.Tests.Archive.Upload;
 public sealed class RetentionTests
 {
     [Fact]
-    public async Task What_a_kept_snapshot_needs_is_deleted_or_what_nothing_needs_stays_for_ever()
+    public async Task Retention_deletes_old_objects_and_keeps_what_retained_snapshots_need()
     {
         using var shard = new ReplicatedShard(1, replicas: 1);
         await using var bench = new UploadBench();
@@ -49,7 +49,7 @@ public sealed class RetentionTests
     }
 
     [Fact]
-    public async Task The_only_snapshot_or_all_of_an_archive_without_one_is_deleted()
+    public async Task Retention_keeps_an_archive_with_one_snapshot_or_none_restorable()
     {
         using var shard = new ReplicatedShard(2, replicas: 1);
         await using var bench = new UploadBench();
@@ -68,7 +68,7 @@ public sealed class RetentionTests
     }
 
     [Fact]
-    public async Task What_an_interrupted_upload_has_left_stays_for_ever()
+    public async Task Orphaned_content_is_deleted_after_a_grace_period()
     {
         await using var bench = new UploadBench();
         var name = ArchiveNames.Tail(Guid.NewGuid(), 5, ArchiveEncoding.Plain);
@@ -85,7 +85,7 @@ public sealed class RetentionTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task Contents_whose_side_object_cannot_be_read_are_deleted_as_left_over(bool snapshot)
+    public async Task Content_with_an_unreadable_side_object_is_kept(bool snapshot)
     {
         await using var bench = new UploadBench();
         var upload = snapshot ? ArchiveNames.Snapshot(0, new Lsn(9), Guid.NewGuid()) : ArchiveNames.Segment(0, new Term(1), Lsn.First, new Lsn(9), ArchiveEncoding.Lz4);
@@ -97,7 +97,7 @@ public sealed class RetentionTests
     }
 
     [Fact]
-    public async Task Parts_of_a_snapshot_that_takes_days_are_deleted_while_it_is_uploaded()
+    public async Task Parts_of_a_snapshot_are_kept_while_its_upload_makes_progress()
     {
         await using var bench = new UploadBench();
         var upload = ArchiveNames.Snapshot(0, new Lsn(9), Guid.NewGuid());

@@ -9,7 +9,7 @@ namespace Cluster.Storage.Tests.Archive.Upload;
 public sealed class TailFailureTests
 {
     [Fact]
-    public async Task A_shard_whose_log_cannot_be_read_keeps_the_newest_records_of_all_others_out_of_the_archive()
+    public async Task An_unreadable_shard_does_not_block_the_tails_of_other_shards()
     {
         using var sound = new ReplicatedShard(1, replicas: 1);
         using var broken = new ReplicatedShard(2, replicas: 1);

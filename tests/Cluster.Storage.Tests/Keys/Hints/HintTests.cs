@@ -13,7 +13,7 @@ public sealed class HintTests
     private static readonly int Flips = int.TryParse(Environment.GetEnvironmentVariable("CLUSTER_HINT_FLIPS"), out var flips) ? flips : 400;
 
     [Fact]
-    public void An_opening_from_hints_finds_another_state_than_the_log_holds()
+    public void Opening_from_hints_gives_the_same_state_as_replaying_the_log()
     {
         for (var seed = 0; seed < 20; seed++)
         {
@@ -33,7 +33,7 @@ public sealed class HintTests
     }
 
     [Fact]
-    public void A_hint_is_written_of_records_that_are_not_committed()
+    public void Hints_cover_only_committed_records()
     {
         using var bench = HintBench.Filled(1, commit: false).Idle();
         Assert.Empty(bench.HintFiles);
@@ -45,7 +45,7 @@ public sealed class HintTests
     }
 
     [Fact]
-    public void A_missing_hint_stays_missing_and_an_orphan_stays()
+    public void A_missing_hint_is_rebuilt_and_an_orphaned_hint_is_deleted()
     {
         using var bench = HintBench.Filled(2).Idle();
         var all = bench.HintFiles;
@@ -61,7 +61,7 @@ public sealed class HintTests
     }
 
     [Fact]
-    public void A_damaged_hint_is_believed()
+    public void A_damaged_hint_is_ignored()
     {
         using var written = HintBench.Filled(3).Idle();
         written.Close();
@@ -98,7 +98,7 @@ public sealed class HintTests
     }
 
     [Fact]
-    public void A_hint_of_another_segment_or_of_a_longer_one_is_believed()
+    public void A_hint_that_does_not_match_its_segment_is_ignored()
     {
         using var written = HintBench.Filled(4).Idle();
         Assert.True(SegmentName.TryParse(written.SealedSegments[1], out var segment));
@@ -118,7 +118,7 @@ public sealed class HintTests
     }
 
     [Fact]
-    public void A_hint_of_version_1_is_lost_or_makes_keys_immortal()
+    public void A_hint_of_version_1_is_used_only_if_none_of_its_keys_expires()
     {
         using var written = HintBench.Filled(4).Idle();
         Assert.True(SegmentName.TryParse(written.SealedSegments[0], out var segment));
@@ -151,7 +151,7 @@ public sealed class HintTests
     }
 
     [Fact]
-    public void A_hint_whose_checksums_hold_makes_its_reader_fail_or_allocate_without_bound()
+    public void A_malformed_hint_with_valid_checksums_does_not_crash_its_reader()
     {
         var random = new Random(99);
         using var written = HintBench.Filled(5).Idle();
@@ -179,7 +179,7 @@ public sealed class HintTests
     }
 
     [Fact]
-    public void A_crash_while_hints_are_written_costs_more_than_the_hints()
+    public void A_crash_while_writing_hints_loses_no_data()
     {
         using var plain = HintBench.Filled(6);
         plain.Close();
@@ -215,7 +215,7 @@ public sealed class HintTests
     }
 
     [Fact]
-    public void A_hint_that_cannot_be_written_stops_the_shard()
+    public void A_failed_hint_write_does_not_stop_the_shard()
     {
         using var bench = HintBench.Filled(7, commit: false);
         bench.Bench.Files.Fault = static operation => operation.Path.Contains(".hint", StringComparison.Ordinal) && operation.Name == "write"
@@ -231,7 +231,7 @@ public sealed class HintTests
     }
 
     [Fact]
-    public void A_released_segment_leaves_its_hint()
+    public void Releasing_a_segment_deletes_its_hint()
     {
         using var bench = HintBench.Filled(8).Idle();
         var before = bench.HintFiles;
@@ -244,7 +244,7 @@ public sealed class HintTests
     }
 
     [Fact]
-    public void A_log_that_misses_a_file_opens_from_hints()
+    public void Hints_do_not_hide_a_missing_segment()
     {
         using var bench = HintBench.Filled(9).Idle();
         bench.Close();

@@ -19,7 +19,7 @@ public sealed class ParallelOpeningTests : ILogListener, IDisposable
     }
 
     [Fact]
-    public void Reading_hints_ahead_leads_to_another_state_than_reading_the_log()
+    public void Reading_hints_ahead_gives_the_same_state_as_replaying_the_log()
     {
         using (var store = Open(parallel: true))
         {
@@ -51,7 +51,7 @@ public sealed class ParallelOpeningTests : ILogListener, IDisposable
     }
 
     [Fact]
-    public void An_opening_that_fails_leaves_the_thread_that_reads_ahead_behind()
+    public void A_parallel_open_reports_a_missing_segment()
     {
         using (var store = Open(parallel: true))
         {
@@ -72,7 +72,7 @@ public sealed class ParallelOpeningTests : ILogListener, IDisposable
     }
 
     [Fact]
-    public void A_get_allocates()
+    public void A_get_does_not_allocate()
     {
         using var store = Open(parallel: false);
         for (var i = 0; i < Keys; i++)

@@ -10,7 +10,7 @@ namespace Cluster.Storage.Tests.Keys.Merge;
 public class MergeGarbageTests
 {
     [Fact]
-    public void Tombstones_of_keys_that_no_older_file_holds_stay_for_ever()
+    public void Tombstones_are_dropped_once_no_older_file_holds_their_keys()
     {
         using var bench = Opened();
         for (var i = 0; i < 60; i++)
@@ -38,7 +38,7 @@ public class MergeGarbageTests
     }
 
     [Fact]
-    public void Emptying_the_shard_leaves_data_files_of_dead_values()
+    public void Flushing_all_keys_frees_the_data_files()
     {
         using var bench = Opened();
         for (var round = 0; round < 10; round++)
@@ -60,7 +60,7 @@ public class MergeGarbageTests
     }
 
     [Fact]
-    public void What_a_replica_still_needs_is_released_or_merged()
+    public void Records_from_the_release_floor_on_are_neither_merged_nor_released()
     {
         using var bench = Opened();
         for (var i = 0; i < 600; i++)
@@ -77,7 +77,7 @@ public class MergeGarbageTests
 
     /// <summary>On a full disk that is what keeps it full: nobody can write, so nothing else asks for a release.</summary>
     [Fact]
-    public void Merged_log_that_a_snapshot_has_held_stays_for_ever_once_nobody_writes()
+    public void An_idle_shard_releases_merged_segments_once_they_are_unpinned()
     {
         using var bench = Opened();
         Fill(bench);
@@ -93,7 +93,7 @@ public class MergeGarbageTests
     }
 
     [Fact]
-    public void Merged_log_that_could_not_be_deleted_once_stays_for_ever_once_nobody_writes()
+    public void An_idle_shard_retries_a_failed_release_of_merged_segments()
     {
         using var bench = Opened();
         Fill(bench);
@@ -109,7 +109,7 @@ public class MergeGarbageTests
     }
 
     [Fact]
-    public void What_is_not_committed_is_merged()
+    public void Uncommitted_records_are_not_merged()
     {
         using var bench = Opened();
         for (var i = 0; i < 200; i++)
@@ -133,7 +133,7 @@ public class MergeGarbageTests
     }
 
     [Fact]
-    public void A_full_disk_ends_merging_for_good()
+    public void Merging_resumes_after_a_full_disk()
     {
         using var bench = Opened();
         Fill(bench);
@@ -151,7 +151,7 @@ public class MergeGarbageTests
     }
 
     [Fact]
-    public void A_disk_full_of_garbage_stays_full_for_want_of_room_to_merge_much_at_once()
+    public void A_nearly_full_disk_is_freed_by_smaller_merges()
     {
         var log = new LogBench(3) { SegmentBytes = 1 << 20 };
         using var space = log.Space = SpaceGuard.Open(LogBench.Root, new SpaceLimits { LowBytes = 0, HighBytes = 0, ReserveBytes = 0 }, log.Environment);
@@ -176,7 +176,7 @@ public class MergeGarbageTests
     [InlineData("sync", "shard.manifest")]
     [InlineData("rename", "shard.manifest")]
     [InlineData("read", "wal-0000000000000001")]
-    public void A_merge_that_fails_costs_a_value_or_stops_the_shard(string operation, string file)
+    public void A_failed_merge_loses_no_value_and_leaves_the_shard_usable(string operation, string file)
     {
         using var bench = Opened();
         Fill(bench);
@@ -201,7 +201,7 @@ public class MergeGarbageTests
     }
 
     [Fact]
-    public void A_merge_that_a_close_interrupts_leaves_its_files()
+    public void Closing_during_a_merge_deletes_its_partial_output()
     {
         using var bench = Opened(slow: true);
         Fill(bench);
@@ -223,7 +223,7 @@ public class MergeGarbageTests
     [InlineData(2)]
     [InlineData(3)]
     [InlineData(4)]
-    public void A_log_is_closed_under_a_merge_that_runs(int seed)
+    public void A_close_completes_only_after_the_merge_has_stopped(int seed)
     {
         using var bench = Opened(slow: true);
         Fill(bench);
@@ -241,7 +241,7 @@ public class MergeGarbageTests
 
     /// <summary>An orderly stop and a failure may both close a store: each must hear of the end, and not before it.</summary>
     [Fact]
-    public void Who_closes_a_store_that_is_closing_waits_for_ever()
+    public void Every_caller_of_a_repeated_close_is_notified()
     {
         using var bench = Opened(slow: true);
         Fill(bench);

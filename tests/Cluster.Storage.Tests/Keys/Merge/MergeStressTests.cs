@@ -24,7 +24,7 @@ public sealed class MergeStressTests : IDisposable, ILogListener
     void ILogListener.FlushFailed(Exception cause) => _failure = cause;
 
     [Fact]
-    public async Task A_reader_gets_a_wrong_value_or_none_while_values_move_or_the_disk_grows_without_end()
+    public async Task Reads_stay_correct_and_disk_usage_stays_bounded_during_merges()
     {
         using var pool = new WriterPool(2);
         var store = Open(pool);

@@ -17,7 +17,7 @@ public class MergedFolderTests
     [InlineData(true, false)]
     [InlineData(false, true)]
     [InlineData(false, false)]
-    public void A_merged_shard_opens_as_something_else_than_it_was(bool release, bool hints)
+    public void A_merged_shard_reopens_with_the_same_state(bool release, bool hints)
     {
         for (var seed = 1; seed < 6; seed++)
         {
@@ -38,7 +38,7 @@ public class MergedFolderTests
     }
 
     [Fact]
-    public void A_missing_file_of_a_merged_shard_opens_as_an_empty_one()
+    public void A_merged_shard_with_a_missing_file_does_not_open()
     {
         using var bench = MergeBench.Merged().Close();
         var before = bench.Bench.Files.ListFiles(LogBench.Folder).Order(StringComparer.Ordinal).ToArray();
@@ -57,7 +57,7 @@ public class MergedFolderTests
     }
 
     [Fact]
-    public void A_flipped_bit_in_manifest_or_data_files_is_found_by_nobody()
+    public void Verify_detects_a_flipped_bit_in_the_manifest_or_a_data_file()
     {
         using var bench = MergeBench.Merged().Close();
         var random = new Random(3);
@@ -77,7 +77,7 @@ public class MergedFolderTests
     }
 
     [Fact]
-    public void Damage_in_an_index_or_in_the_manifest_is_opened()
+    public void A_corrupt_index_or_manifest_fails_the_open_and_deletes_nothing()
     {
         using var bench = MergeBench.Merged().Close();
         var before = bench.Bench.Files.ListFiles(LogBench.Folder).Order().ToArray();
@@ -93,7 +93,7 @@ public class MergedFolderTests
     }
 
     [Fact]
-    public void A_log_that_ends_below_what_the_merge_regarded_is_taken_for_a_torn_one()
+    public void A_log_that_is_too_short_for_its_manifest_or_differs_from_it_is_corrupt()
     {
         using var bench = MergeBench.Merged(release: false).Close();
         var manifest = bench.Store.Manifest!;
@@ -107,7 +107,7 @@ public class MergedFolderTests
     }
 
     [Fact]
-    public void Files_that_no_manifest_names_stay_for_ever()
+    public void Opening_deletes_data_files_that_the_manifest_does_not_list()
     {
         using var bench = MergeBench.Merged().Close();
         var stray = Path.Combine(LogBench.Folder, "data-0000000000000001-0000000000000002-00000000000000ff.dat");
@@ -120,7 +120,7 @@ public class MergedFolderTests
     }
 
     [Fact]
-    public void Repair_keeps_a_log_that_the_manifest_then_refuses()
+    public void A_merged_shard_opens_after_a_repair_has_truncated_its_log()
     {
         using var bench = MergeBench.Merged(release: false).Close();
         var last = bench.Store.LastLsn;
@@ -136,7 +136,7 @@ public class MergedFolderTests
     }
 
     [Fact]
-    public void A_cancelled_opening_goes_on_through_the_data_files()
+    public void Opening_a_merged_shard_can_be_cancelled()
     {
         using var bench = MergeBench.Merged().Close();
         using var cancelled = new CancellationTokenSource();

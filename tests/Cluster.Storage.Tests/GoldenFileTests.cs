@@ -10,7 +10,7 @@ using Xunit;
 namespace Cluster.Storage.Tests;
 
 /// <summary>
-/// Files that an earlier version wrote, under tests/fixtures/FORMAT-vN: never changed, only added to. Each is what a node may still find on its disk.
+/// Files written by earlier versions, which a node may still have on disk. Those in tests/fixtures/FORMAT-vN are never edited.
 /// </summary>
 public sealed class GoldenFileTests
 {
@@ -35,7 +35,7 @@ public sealed class GoldenFileTests
         };
         bench.Open();
 
-        // Only the headers of the two sealed segments are read if the hints are believed. Those of version 1 name keys that expire, and not when.
+        // If the hints are used, only the two sealed segments' headers are read. Version 1 hints lack expiry times and are ignored.
         Assert.Equal(believed, reads == 2);
         Assert.Equal(Content.Trim(), bench.Describe().Trim());
         Assert.Equal(6, bench.Store.ExpiringCount);

@@ -6,8 +6,8 @@ using Xunit;
 namespace Cluster.Storage.Tests.Ancestors;
 
 /// <summary>
-/// What the stores that this one learned from get wrong, where no other test says it: damage in the middle of a log is in
-/// TornTailOrCorruptionTests, state files that read as empty in State, failures that nobody hears of in FaultTests, names of other shards in FolderAndModeTests.
+/// Known weak points of similar stores that no other test covers. See also TornTailOrCorruptionTests (mid-log damage), State (unreadable
+/// state files), FaultTests (unreported failures) and FolderAndModeTests (folders of other shards).
 /// </summary>
 public sealed class StorageWeakPointTests
 {
@@ -63,7 +63,7 @@ public sealed class StorageWeakPointTests
             oldest -= 1;
         }
 
-        // The bound, and one chunk that it may cut in the middle.
+        // The limit, plus one chunk that may straddle it.
         Assert.InRange((bench.Log.LastLsn - oldest) * 1032, 64 << 10, (128 << 10) + (256 << 10));
         Assert.Equal(LogReadOutcome.NotInBuffer, bench.Log.TryRead(Lsn.None, 100, out _));
     }

@@ -3,7 +3,9 @@ using Xunit;
 
 namespace Cluster.Storage.Tests.Archive;
 
-/// <summary>Skipped, with the reason, where a program is not installed; CLUSTER_TESTS_MUST_NOT_SKIP=1 runs it there as well, so that it fails.</summary>
+/// <summary>
+/// Skipped, with the reason, where a program is not installed; CLUSTER_TESTS_MUST_NOT_SKIP=1 runs it there as well, so that it fails.
+/// </summary>
 internal sealed class ToolFactAttribute : FactAttribute
 {
     public ToolFactAttribute(params string[] programs)
@@ -18,7 +20,7 @@ internal sealed class ToolFactAttribute : FactAttribute
     }
 }
 
-/// <summary>Programs of other people that our files must be good for.</summary>
+/// <summary>Runs third-party tools to check interoperability.</summary>
 internal static class Tool
 {
     public static bool IsInstalled(string program)
@@ -32,7 +34,7 @@ internal static class Tool
         return false;
     }
 
-    /// <summary>Runs it with that standard input and returns its standard output; fails if it does not end with 0.</summary>
+    /// <summary>Returns the tool's standard output for this input. Fails unless its exit code is 0.</summary>
     public static byte[] Run(string program, byte[] input, params string[] arguments)
     {
         using var process = Process.Start(new ProcessStartInfo(program, arguments) { RedirectStandardInput = true, RedirectStandardOutput = true, RedirectStandardError = true })!;

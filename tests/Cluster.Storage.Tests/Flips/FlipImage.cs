@@ -6,7 +6,7 @@ using Cluster.TestSupport.Storage;
 
 namespace Cluster.Storage.Tests.Flips;
 
-/// <summary>A disk with a shard of about a megabyte on it, and what its records add up to.</summary>
+/// <summary>A simulated disk with a shard of about a megabyte, and its expected state.</summary>
 internal sealed class FlipImage : ILogListener
 {
     public const string Root = "/data";
@@ -20,9 +20,9 @@ internal sealed class FlipImage : ILogListener
     private readonly long _segmentBytes;
     private int _ids;
 
-    /// <param name="bytes">About that much log.</param>
+    /// <param name="bytes">The approximate log size.</param>
     /// <param name="hints">Whether sealed segments have hints.</param>
-    /// <param name="clean">Closed in order, or stopped by a loss of power right after a write.</param>
+    /// <param name="clean">Closed cleanly, or stopped by a power loss right after a write.</param>
     public FlipImage(long bytes, bool hints, bool clean)
     {
         _hints = hints;
@@ -62,7 +62,7 @@ internal sealed class FlipImage : ILogListener
     /// <summary>Every file of the disk.</summary>
     public IReadOnlyList<string> Paths { get; }
 
-    /// <summary>Bits in the file of the same place in <see cref="Paths"/>.</summary>
+    /// <summary>The size in bits of each file in <see cref="Paths"/>.</summary>
     public IReadOnlyList<long> Bits { get; }
 
     public Dictionary<int, byte[]> Values { get; } = [];
@@ -148,7 +148,7 @@ internal sealed class FlipImage : ILogListener
             store.RequestFlush();
             scheduler.RunAll();
             store.AdvanceCommit(store.FlushedLsn);
-            // The first third may be merged, the rest is somebody's.
+            // The first third may be merged; the rest is retained.
             if (written < bytes / 3)
                 store.ReleaseBelow(store.CommitLsn);
             if (random.Next(4) == 0)
@@ -157,7 +157,7 @@ internal sealed class FlipImage : ILogListener
                 CutSomething(store, scheduler);
         }
 
-        // The state is saved with the first of these; nothing stored tells of the second.
+        // The state file is saved with the first of these writes and does not cover the second.
         Wait(store, scheduler, 2000);
         for (var i = 0; i < 2; i++)
         {
@@ -168,7 +168,7 @@ internal sealed class FlipImage : ILogListener
         }
     }
 
-    /// <summary>A tail of another leader is cut and saved.</summary>
+    /// <summary>Truncates and saves an uncommitted tail.</summary>
     private static void CutSomething(ShardStore store, ManualScheduler scheduler)
     {
         var keep = store.CommitLsn;

@@ -6,9 +6,7 @@ using Xunit.Abstractions;
 
 namespace Cluster.Storage.Tests.Flips;
 
-/// <summary>
-/// Single flipped bits in a log of a megabyte and in every file beside it: file and place are chosen evenly. CLUSTER_FLIPS sets how many.
-/// </summary>
+/// <summary>Flips single bits at uniformly chosen files and offsets of a shard folder. CLUSTER_FLIPS sets the number of flips.</summary>
 public sealed class FlipTests(ITestOutputHelper output)
 {
     private const int Threads = 2;
@@ -40,7 +38,7 @@ public sealed class FlipTests(ITestOutputHelper output)
             Assert.Contains(table.Keys, what => what.EndsWith(verdict.ToString(), StringComparison.Ordinal));
     }
 
-    /// <summary>A batch whose LSN was lowered looks like one before those that are wanted.</summary>
+    /// <summary>A batch with a lowered LSN looks like one that precedes the requested records.</summary>
     [Fact]
     public void A_batch_with_a_corrupt_LSN_is_not_skipped_silently()
     {
@@ -66,7 +64,7 @@ public sealed class FlipTests(ITestOutputHelper output)
                 Assert.True(trial.Run(image.Paths[i], bit) != FlipVerdict.Silent, $"bit {bit} of {image.Paths[i]}: {trial.Complaint}");
         }
 
-        // Two places: a flip in one leaves what the other says.
+        // A flip in one copy of the state leaves the other copy valid.
         var path = Path.Combine(FlipImage.Folder, ShardStateFile.FileName);
         var bytes = image.Files.ReadAll(path);
         Assert.True(ShardState.TryRead(bytes, out var first, out var number) & ShardState.TryRead(bytes.AsSpan(4096), out var second, out var other));

@@ -8,35 +8,37 @@ using Cluster.TestSupport.Storage;
 
 namespace Cluster.Storage.Tests.Flips;
 
-/// <summary>How a flipped bit was met.</summary>
+/// <summary>How a flipped bit was handled.</summary>
 internal enum FlipVerdict
 {
-    /// <summary>The opening refuses, and names the file.</summary>
+    /// <summary>The open fails and names the file.</summary>
     Opening,
 
-    /// <summary>The opening did not need those bytes; reading the log as a stream refuses (not of data files: a merge reads them), and so does the verification.</summary>
+    /// <summary>
+    /// The open does not read those bytes. Verification fails, and so does streaming the log, unless they are in a data file.
+    /// </summary>
     StreamAndVerification,
 
-    /// <summary>The file is read by tools alone, and they tell.</summary>
+    /// <summary>Only tools read the file, and they report the damage.</summary>
     Tool,
 
-    /// <summary>A torn tail is reported, in what nothing proves to have been synced.</summary>
+    /// <summary>A torn tail is reported in records that are not proven to be synced.</summary>
     TornTail,
 
-    /// <summary>A hint counts as missing and is written anew, with the right bytes.</summary>
+    /// <summary>The hint counts as missing and is rebuilt correctly.</summary>
     Rebuilt,
 
-    /// <summary>The other place of the state file is taken; what it says is true, too.</summary>
+    /// <summary>The other, equally valid copy in the state file is used.</summary>
     OtherPlace,
 
-    /// <summary>The bit is in bytes that say nothing: between the places of the state file, or in zeros behind the end.</summary>
+    /// <summary>The bit is in padding: between the copies in the state file, or after the end of a segment.</summary>
     Meaningless,
 
-    /// <summary>Nobody noticed.</summary>
+    /// <summary>The flip went undetected.</summary>
     Silent,
 }
 
-/// <summary>Flips one bit of the image and lives with it.</summary>
+/// <summary>Flips one bit of the image and classifies the outcome.</summary>
 internal sealed class FlipTrial(FlipImage image)
 {
     private readonly byte[] _value = new byte[2000];
@@ -110,11 +112,11 @@ internal sealed class FlipTrial(FlipImage image)
         return IsRebuilt(files.ReadAll(path), right) ? FlipVerdict.Rebuilt : Silent("the hint stays as it is");
     }
 
-    /// <summary>The header counts the keys of the moment.</summary>
+    /// <summary>The header may differ, because it stores the current key count.</summary>
     private static bool IsRebuilt(ReadOnlySpan<byte> hint, ReadOnlySpan<byte> right) =>
         hint.Length == right.Length && HintHeader.TryRead(hint, out _) && hint[HintHeader.Bytes..].SequenceEqual(right[HintHeader.Bytes..]);
 
-    /// <summary>The opening took a hint's word for the segment.</summary>
+    /// <summary>Classifies a flip in a segment that recovery restored from its hint.</summary>
     private FlipVerdict JudgeSegment(ShardStore store, SimulatedFileLayer files, in SegmentName name)
     {
         try

@@ -5,12 +5,12 @@ using Xunit.Abstractions;
 namespace Cluster.Storage.Tests.Fuzz;
 
 /// <summary>
-/// Bytes from anywhere, sound ones with changes, cut short ones, each with and without a checksum that holds: every decoder reads them or says no in
-/// its own way, and takes no more memory than a file of that size may cost. CLUSTER_FUZZ_INPUTS sets how many for each decoder.
+/// Feeds every decoder random, modified and truncated input, with and without valid checksums. It must parse or reject the input within
+/// bounded memory. CLUSTER_FUZZ_INPUTS sets the number of inputs per decoder.
 /// </summary>
 public sealed class DecoderFuzzTests(ITestOutputHelper output)
 {
-    /// <summary>An error with its text and trace, a window from the pool for the first time.</summary>
+    /// <summary>Allows for an exception with its stack trace and the first use of a pooled buffer.</summary>
     private const long BytesPerInput = 2 << 20;
 
     private static readonly int Inputs = int.TryParse(Environment.GetEnvironmentVariable("CLUSTER_FUZZ_INPUTS"), out var inputs) ? inputs : 10_000;

@@ -10,9 +10,7 @@ using Cluster.TestSupport.Storage;
 
 namespace Cluster.Storage.Tests.Fuzz;
 
-/// <summary>
-/// One reader of foreign bytes: sound samples, how to read, and how to make a checksum hold again, so that damage comes further than the first check.
-/// </summary>
+/// <summary>A decoder with valid samples and a way to fix checksums, so that damaged input gets past the first check.</summary>
 internal sealed record Decoder(string Name, IReadOnlyList<byte[]> Samples, Action<byte[]> Read, Action<byte[]>? Seal = null)
 {
     public override string ToString() => Name;

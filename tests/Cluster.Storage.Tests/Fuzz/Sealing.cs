@@ -6,7 +6,7 @@ using Cluster.Storage.Log;
 
 namespace Cluster.Storage.Tests.Fuzz;
 
-/// <summary>Makes the checksums of damaged bytes hold again, where the bytes are long enough to have them.</summary>
+/// <summary>Recomputes the checksums of damaged input, if it is long enough to have them.</summary>
 internal static class Sealing
 {
     /// <summary>A checksum at offset 4 of everything from 8 to the head's end.</summary>

@@ -5,8 +5,8 @@ internal static class Allocations
     private const int Attempts = 5;
 
     /// <summary>
-    /// Managed bytes that the current thread allocates during the action, after a run that warms it up. What each run needs shows in every one; what a collection
-    /// has taken away meanwhile (buffers of pools) is allocated once more: the least of a few runs counts.
+    /// Managed bytes that the current thread allocates during the action, after a warm-up. Takes the minimum of several runs, because a
+    /// collection may drop pooled buffers that are then allocated again.
     /// </summary>
     public static long During(Action action)
     {

@@ -3,7 +3,7 @@ using Xunit;
 
 namespace Cluster.Storage.Tests.Keys;
 
-/// <summary>Changes made in groups next to the same changes made one by one.</summary>
+/// <summary>Compares grouped changes with the same changes applied individually.</summary>
 public sealed class DirectoryLoadTests
 {
     [Theory]

@@ -4,7 +4,7 @@ using Xunit;
 
 namespace Cluster.Storage.Tests.Keys;
 
-/// <summary>The times of the directory's keys, by key and in order, next to a dictionary.</summary>
+/// <summary>Compares the directory's expiry times, by key and in order, with a dictionary.</summary>
 public sealed class KeyExpiryTests
 {
     private const int Keys = 400;
@@ -40,7 +40,7 @@ public sealed class KeyExpiryTests
 
         AssertCheap(keys, 24);
 
-        // Most of them go, in no order: pages of two or three keys are left, and cost little more each.
+        // Remove most keys. The remaining pages of two or three keys must cost only a little more per key.
         for (var i = 0; i < keys; i++)
         {
             if (i % 10 == 0)

@@ -44,7 +44,7 @@ public sealed class KeyScanTests
                     if (stable == 0)
                         continue;
 
-                    // A merge moves the value, a client writes it again: the key has stayed all the same.
+                    // A key whose value is moved or overwritten still counts as existing throughout.
                     var stays = random.Next(stable);
                     directory.TryFind(Hash(hasher, stays), out var place);
                     var moved = new ValueLocation(place.File + 1, place.Offset, place.Length, place.HasExpiry);

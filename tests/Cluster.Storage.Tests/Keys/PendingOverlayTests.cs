@@ -196,7 +196,7 @@ public class PendingOverlayTests
         Assert.Equal(committed.Location ?? default, location);
     }
 
-    /// <summary>What the records up to an LSN say about a key, and which of them said it.</summary>
+    /// <summary>A key's state as of an LSN, and the record that determined it.</summary>
     private static (Lsn Lsn, ValueLocation? Location) Expected(List<Written> records, int key, Lsn upTo)
     {
         for (var i = (int)upTo.Value - 1; i >= 0; i--)

@@ -82,7 +82,7 @@ public sealed class ShardStoreConcurrencyTests : IDisposable, ILogListener
         }
     }
 
-    /// <summary>Names its step, then bytes that only this key at this step has.</summary>
+    /// <summary>A value that starts with its step and is unique to this key and step.</summary>
     private static byte[] ValueOf(int number, int step)
     {
         var value = new byte[8 + step % 90];

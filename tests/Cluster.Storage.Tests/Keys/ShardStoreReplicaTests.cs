@@ -54,7 +54,7 @@ public class ShardStoreReplicaTests
         AssertRefused(follower.Store, records.AsSpan(0, records.Length - 1).ToArray());
         AssertRefused(follower.Store, With(records, RecordFormat.KindOffset, 99));
         AssertRefused(follower.Store, With(records, RecordFormat.KindOffset, (byte)RecordKind.NoOp));
-        // The second record's operation: one bad record refuses both.
+        // Damage the second record's operation. Both records must be rejected.
         AssertRefused(follower.Store, With(records, first + RecordFormat.HeaderBytes, 7));
         Assert.Throws<DigestMismatchException>(() => follower.Store.AppendEncoded(records, leader.Store.Digest + 1));
         Assert.Equal(Lsn.None, follower.Store.LastLsn);
@@ -71,7 +71,7 @@ public class ShardStoreReplicaTests
         const int max = 4;
         using var leader = new StoreHarness(1, pendingOperationsMax: max * ShardStore.FollowerShare);
         using var follower = new StoreHarness(2, pendingOperationsMax: max);
-        // A tail that a leader may have inherited, and its no-op behind it, without which nothing of it can be committed.
+        // An inherited tail, followed by the no-op that the leader needs to commit it.
         for (var i = 0; i < max * ShardStore.FollowerShare; i++)
             leader.Append(new ModelOperation(StoreHarness.KeyName(i), [1]));
         leader.AppendControl(seed: 3);
@@ -98,7 +98,7 @@ public class ShardStoreReplicaTests
             var bytes = Encoded(leader.Store, follower.Store.LastLsn);
             if (i % 3 == 0)
             {
-                // Small ones between them: it goes on in the same segment, behind a chunk of its own.
+                // Interleave ordinary records, which continue the same segment after a prepared record's chunk.
                 Assert.True(follower.Store.AppendEncoded(bytes, leader.Store.Digest).Appended);
                 follower.Store.RequestFlush();
                 continue;

@@ -5,7 +5,9 @@ using Xunit;
 
 namespace Cluster.Storage.Tests.Keys;
 
-/// <summary>What a store tells about keys past their time: by key, in order, after an opening of either kind. It never deletes one itself.</summary>
+/// <summary>
+/// How a store reports expired keys: by key, in order, and after recovery with or without hints. It never deletes them itself.
+/// </summary>
 public sealed class StoreExpiryTests
 {
     [Fact]
@@ -38,7 +40,7 @@ public sealed class StoreExpiryTests
         Commit(bench);
         Assert.Equal([10L, 20L, 30L], Expired(bench, 50));
 
-        // What is pending decides: the owner has nothing to do for a key that is about to change.
+        // Pending records take precedence, so a key that is about to change is not reported.
         Put(bench, "prolonged", 70);
         bench.Store.AppendDelete(bench.Bench.Term, 1, SessionStamp.None, "deleted"u8);
         Assert.Equal([10L], Expired(bench, 50));

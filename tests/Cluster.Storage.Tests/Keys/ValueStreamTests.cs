@@ -55,7 +55,7 @@ public sealed class ValueStreamTests
             for (; copied < Large / 2; copied += piece.Length)
                 AssertPiece(stream, piece, copied, value);
 
-            // Its segment is unlinked: the stream has it still.
+            // The stream keeps its segment readable after it is unlinked.
             bench.Store.AppendPut(bench.Bench.Term, 1, SessionStamp.None, "large"u8, "new"u8);
             bench.Flush();
             bench.Store.AdvanceCommit(bench.Store.LastLsn);
@@ -106,7 +106,7 @@ public sealed class ValueStreamTests
             bench.Flush();
             try
             {
-                // A file that was unlinked as a whole is still held; one that was truncated says so.
+                // An unlinked file stays readable. A truncated one throws.
                 Assert.Equal(1000, stream.Read(1000, piece));
                 Assert.DoesNotContain((byte)7, piece);
             }

@@ -4,14 +4,14 @@ using Xunit;
 namespace Cluster.Storage.Tests.Limits;
 
 /// <summary>
-/// Reads by threads that must never wait for a disk. Not every file system tells what is in memory (overlays, tmpfs): there all of these reads are left to others.
+/// Reads that must never wait for the disk. File systems without support (overlayfs, tmpfs) leave all reads to the blocking path.
 /// </summary>
 public sealed class CachedReadTests : IDisposable
 {
     private const int POSIX_FADV_DONTNEED = 4;
     private const int Length = 256 << 10;
 
-    // On the disk of the build: a temporary folder may be memory, which forgets nothing.
+    // Use the build's disk: a temporary folder may be a tmpfs, which never evicts pages.
     private readonly string _path = Path.Combine(AppContext.BaseDirectory, $"cached-{Guid.NewGuid():N}");
     private readonly IDataFile _file;
     private readonly byte[] _content = new byte[Length];

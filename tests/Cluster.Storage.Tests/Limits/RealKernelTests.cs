@@ -7,7 +7,7 @@ using Xunit;
 
 namespace Cluster.Storage.Tests.Limits;
 
-/// <summary>Full and read-only file systems, and paths that cannot be, as a real kernel reports them.</summary>
+/// <summary>Full and read-only file systems and invalid paths, as a real kernel reports them.</summary>
 public sealed class RealKernelTests
 {
     private const int ValueBytes = 8000;
@@ -26,7 +26,7 @@ public sealed class RealKernelTests
                 break;
             Assert.True(result.Appended && accepted < 2000, $"{result.Refusal} after {accepted}");
             accepted++;
-            // Slower than the measurement, which comes once a second: the low mark covers what a second brings.
+            // Free space is measured once a second, so write no more per second than the low watermark covers.
             if (accepted % 10 == 0)
                 live.FlushAll();
             if (accepted == 600)
@@ -140,7 +140,7 @@ public sealed class RealKernelTests
         using (var guard = SpaceGuard.Open(disk.Folder, new SpaceLimits { LowBytes = 0, HighBytes = 0, ReserveBytes = 1 << 20 }, live.Environment))
             Assert.Equal(0, guard.ReserveHeld);
 
-        // To look at it is possible.
+        // Verification still works.
         var found = LogVerifier.Verify(new PosixFileLayer(), Path.Combine(disk.Folder, "shard-0000"));
         Assert.Equal((true, new Lsn(50)), (found.Opens, found.Last));
 

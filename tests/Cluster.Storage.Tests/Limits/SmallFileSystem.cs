@@ -3,7 +3,9 @@ using Xunit;
 
 namespace Cluster.Storage.Tests.Limits;
 
-/// <summary>Skipped, with the reason, where nothing can be mounted; CLUSTER_TESTS_MUST_NOT_SKIP=1 runs it there as well, so that it fails.</summary>
+/// <summary>
+/// Skipped, with the reason, where nothing can be mounted; CLUSTER_TESTS_MUST_NOT_SKIP=1 runs it there as well, so that it fails.
+/// </summary>
 internal sealed class MountFactAttribute : FactAttribute
 {
     private static readonly Lazy<string?> WhyNot = new(() =>
@@ -26,7 +28,7 @@ internal sealed class MountFactAttribute : FactAttribute
     }
 }
 
-/// <summary>A file system of its own in memory, of a few megabytes; really full, really read-only.</summary>
+/// <summary>A private tmpfs of a few megabytes that can really be filled or made read-only.</summary>
 internal sealed class SmallFileSystem : IDisposable
 {
     public SmallFileSystem(long bytes)
@@ -51,7 +53,7 @@ internal sealed class SmallFileSystem : IDisposable
 
     public void MakeWritable() => Run("mount", "-o", "remount,rw", Folder);
 
-    /// <summary>Takes all the space that is left, down to that many bytes.</summary>
+    /// <summary>Fills the file system, leaving this many bytes free.</summary>
     public void Fill(long leave = 0)
     {
         using var file = new FileStream(Filler, FileMode.Append);

@@ -4,7 +4,7 @@ using Xunit;
 
 namespace Cluster.Storage.Tests.Log;
 
-/// <summary>A shard is closed and opened anew while its node runs; whoever reads its log on another thread finds it closed in the middle.</summary>
+/// <summary>A running node may close and reopen a shard while other threads read its log.</summary>
 public sealed class ClosedLogTests
 {
     [Theory]

@@ -6,8 +6,8 @@ using Xunit;
 namespace Cluster.Storage.Tests.Log;
 
 /// <summary>
-/// Random life of one log with crashes, next to a model: what was acknowledged is there after every restart, nothing else ever was, and
-/// the same seed does the same.
+/// A deterministic random run of one log with crashes, compared with a model. Every acknowledged record must survive each restart, and only
+/// appended records may appear.
 /// </summary>
 internal sealed class CrashModel
 {
@@ -136,7 +136,7 @@ internal sealed class CrashModel
         var before = _bench;
         Note();
         if (_bench != before)
-            return; // there was nothing to cut, but the flush beside it failed
+            return; // there was nothing to truncate, but the accompanying flush failed
         if (!called || error is not null)
         {
             Assert.True(_bench.Files.IsHalted || _failSyncs, error?.ToString());
@@ -150,7 +150,7 @@ internal sealed class CrashModel
         _bench.Term = _bench.Term.Next;
     }
 
-    /// <summary>What the log has told its listener.</summary>
+    /// <summary>Records what the log has reported to its listener.</summary>
     private void Note()
     {
         if (_cutting is null)
@@ -159,7 +159,7 @@ internal sealed class CrashModel
             return;
         Assert.True(_failSyncs, _bench.Failure.ToString());
 
-        // The mark of the failure reaches the disk or not; then the node restarts its process, or worse.
+        // The failure mark may or may not reach the disk before the process or the machine restarts.
         _bench.Files.Fault = null;
         if (_random.Next(2) == 0)
             _bench.Scheduler.RunAll();

@@ -4,10 +4,10 @@ namespace Cluster.Storage.Tests.Log;
 
 public sealed class CrashTests
 {
-    /// <summary>Lives per test; CLUSTER_CRASH_LIVES sets more for a long run.</summary>
+    /// <summary>Random runs per test; CLUSTER_CRASH_LIVES raises the number.</summary>
     private static readonly int Lives = int.TryParse(Environment.GetEnvironmentVariable("CLUSTER_CRASH_LIVES"), out var lives) ? lives : 200;
 
-    /// <summary>Every name that a crash point has; the list is complete because the random life meets no other.</summary>
+    /// <summary>All crash points. The tests check that the random runs reach no other.</summary>
     public static readonly string[] Points =
     [
         "folder.filled", "folder.created", "segment.created", "batch.written",
@@ -17,7 +17,7 @@ public sealed class CrashTests
         "open.torn-tail-cut", "open.settled", "doubtful.copied", "cut.replacement-renamed",
     ];
 
-    /// <summary>Those that only a failed sync leads to.</summary>
+    /// <summary>The crash points that only a failed sync leads to.</summary>
     public static readonly string[] PointsAfterFailures =
         ["node.state.written", "node.state.synced", "node.state.renamed", "node.state.durable"];
 

@@ -5,7 +5,7 @@ using Xunit;
 
 namespace Cluster.Storage.Tests.Log;
 
-/// <summary>Cuts, releases and closes on a disk that takes nothing for now.</summary>
+/// <summary>Truncation, release and close on a disk that temporarily rejects writes.</summary>
 public sealed class CutOnFullDiskTests
 {
     [Fact]
@@ -22,7 +22,7 @@ public sealed class CutOnFullDiskTests
         });
         bench.Scheduler.RunAll();
 
-        // Not even the decision finds space: it waits, says so, and reads go on.
+        // Not even the intent fits. The truncation waits and reports a stall, while reads continue.
         Assert.Equal(0, called);
         Assert.Null(bench.Failure);
         Assert.Equal(StorageFailure.NoSpace, Assert.IsType<StorageFailedException>(bench.StalledBy).Failure);
@@ -72,7 +72,7 @@ public sealed class CutOnFullDiskTests
         var bench = new LogBench { BufferBytes = 1 }.Open();
         for (var i = 0; i < 30; i++)
             bench.AppendFlushed(2, 400);
-        // The place of the cut is readable, what follows is not.
+        // The truncation point is readable, but the tail is not.
         var inTail = false;
         bench.Files.Fault = operation =>
         {
@@ -86,7 +86,7 @@ public sealed class CutOnFullDiskTests
         AssertCutAndAlive(bench, 25);
     }
 
-    /// <summary>Every call that changes something is refused once, by each cause that may pass; then a power loss.</summary>
+    /// <summary>Fails each modifying call once with each transient error, then loses power.</summary>
     [Theory]
     [InlineData(StorageFailure.NoSpace)]
     [InlineData(StorageFailure.NotWritable)]
@@ -152,7 +152,7 @@ public sealed class CutOnFullDiskTests
         bench.Log.Close(error => closed = error);
         bench.Scheduler.RunAll();
         Assert.Equal(StorageFailure.NoSpace, Assert.IsType<StorageFailedException>(cut).Failure);
-        // Nothing was changed, so this is a clean end.
+        // Nothing was changed, so the close is clean.
         Assert.Null(closed);
         bench.Files.FreeSpace = long.MaxValue;
         RoundTripTests.AssertNumbered(bench.Restart(1, powerLoss: false).Open(), 60);
@@ -184,7 +184,7 @@ public sealed class CutOnFullDiskTests
         Assert.Equal(new Lsn(360), bench.Flushed);
     }
 
-    /// <summary>The round has taken its batches when more records are appended and a command arrives: it does not belong to this round.</summary>
+    /// <summary>Records and a command arrive after the round has taken its batches, so the command must wait for the next round.</summary>
     [Theory]
     [InlineData("cut")]
     [InlineData("close")]

@@ -35,7 +35,7 @@ public sealed class CutTests
         Assert.All(next.Replayed, record => Assert.Equal(record.Lsn.Value > keep ? 7 : 1, record.Term.Value));
     }
 
-    /// <summary>A deposed leader that was stopped for a while appends one record more before it learns of its successor, whose first record is older than that.</summary>
+    /// <summary>A paused, deposed leader appends one more record, which is newer than its successor's first record.</summary>
     [Fact]
     public void A_truncated_log_accepts_records_older_than_the_removed_ones()
     {
@@ -92,7 +92,7 @@ public sealed class CutTests
             Assert.False(bench.Log.TryReadAt(locations[i], RecordFormat.HeaderBytes, payload));
     }
 
-    /// <summary>The shard's owner looks at it while it waits for the cut; records that it never committed would seem to be released.</summary>
+    /// <summary>The owner reads the first LSN during the truncation. Uncommitted records must not appear to have been released.</summary>
     [Fact]
     public void A_fully_truncated_log_still_starts_at_the_first_LSN()
     {

@@ -58,7 +58,7 @@ public sealed class FaultTests
             if (marked)
                 bench.Scheduler.RunAll();
 
-            // The process restarts; the page cache still shows the records. Whoever just syncs the file again loses them.
+            // After the restart the page cache still has the records. Merely syncing the file again would lose them.
             var next = bench.Restart(1, powerLoss: false);
             next.NodeState = NodeStateFile.Open(LogBench.Root, next.Environment, Guid.NewGuid());
             Assert.Equal(marked, next.NodeState.IsPoisoned(0));
@@ -71,7 +71,7 @@ public sealed class FaultTests
         }
     }
 
-    /// <summary>Reopened by the process that met the failure: what was in doubt is written anew, and nothing that was acknowledged is missing.</summary>
+    /// <summary>Reopening rewrites the records of unknown durability and loses no acknowledged record.</summary>
     [Theory]
     [InlineData("sync", true)]
     [InlineData("sync", false)]
@@ -119,7 +119,7 @@ public sealed class FaultTests
         next.Open();
         RoundTripTests.AssertNumbered(next, 307);
         Assert.Equal([new Lsn(303)], next.Events.Copied);
-        // The one that was shortened for the copy was opened for that once more.
+        // Only the segment that was shortened for the copy is opened twice.
         Assert.Equal(1, opened.Count - opened.Distinct().Count());
     }
 

@@ -65,7 +65,7 @@ public sealed class FolderAndModeTests
         bench = bench.Restart(2, powerLoss: true).Open();
         Assert.Equal(doubtful, bench.Log.Recovery.MayHaveLostAcknowledged);
 
-        // Neither a clean close nor another start makes it forget; only a new incarnation does.
+        // The mark survives a clean close and a restart. Only a new incarnation clears it.
         Assert.Null(bench.Close());
         bench = bench.Restart(3, powerLoss: false).Open();
         Assert.Equal(doubtful, bench.Log.Recovery.MayHaveLostAcknowledged);
@@ -103,7 +103,7 @@ public sealed class FolderAndModeTests
         bench.AppendFlushed(60);
         Assert.True(bench.SegmentFiles.Count > 1 && bench.Log.SyncedLsn < bench.Log.LastLsn);
 
-        // The round that was asked for comes half an interval after the sync of the seal; nobody writes any more.
+        // The scheduled round comes half an interval after the seal's sync, and no more writes follow.
         bench.Time.Advance(TimeSpan.FromMilliseconds(500));
         bench.Scheduler.RunAll();
         Assert.True(bench.Log.SyncedLsn < bench.Log.LastLsn);

@@ -24,7 +24,7 @@ public sealed class FullDiskTests
         Assert.Equal(AppendRefusal.DiskFull, store.AppendFlushKeys(new Term(1), 0, SessionStamp.None).Refusal);
         Assert.Contains("no space", store.Log.Shortage!.Message, StringComparison.Ordinal);
 
-        // Nothing has failed: what keeps the shard governable is written, what was written is read.
+        // Nothing has failed: control records are still written, and reads still work.
         Assert.Null(store.Log.Stall);
         store.AppendNoOp(new Term(1), 0);
         store.AppendConfiguration(new Term(1), 0, "c"u8);
@@ -50,7 +50,7 @@ public sealed class FullDiskTests
         bench.Open().AppendFlushed(3);
         Assert.Equal(16_000, bench.Space!.ReserveHeld);
 
-        // Another process takes everything at once, before anybody has measured. The active file has some zeros to go.
+        // Another process fills the disk between two measurements. The active segment still has some preallocated space.
         for (var lsn = 3; bench.Space.ReserveHeld == 16_000; lsn++)
         {
             Assert.InRange(lsn, 3, 500);
@@ -63,7 +63,7 @@ public sealed class FullDiskTests
         Assert.NotNull(bench.Log.Shortage);
         Assert.Equal(["low"], bench.Events.SpaceNotes);
 
-        // The log has three quarters of it; then writing waits, and the node still votes.
+        // The log may use three quarters of the reserve. Then writes stall, but the node can still vote.
         for (var i = 0; bench.StalledBy is null; i++)
         {
             Assert.InRange(i, 0, 500);
@@ -78,7 +78,7 @@ public sealed class FullDiskTests
         Assert.Null(saved);
         Assert.True(bench.Space.ReserveHeld < 4_000);
 
-        // All by itself, and the reserve is whole again.
+        // Once space is freed, writes resume and the reserve is refilled automatically.
         bench.Files.FreeSpace = 100_000;
         NextSecond(bench);
         NextSecond(bench);
@@ -132,7 +132,7 @@ public sealed class FullDiskTests
         }
     }
 
-    /// <summary>It would stay out for good: what makes room on the disk is the merge of an open shard.</summary>
+    /// <summary>Otherwise it could never recover: only an open shard can free space by merging.</summary>
     [Theory]
     [InlineData(null)]
     [InlineData("doubtful.copied")]
@@ -140,7 +140,7 @@ public sealed class FullDiskTests
     public void A_shard_reopens_after_a_crash_on_a_full_disk(string? crashAt)
     {
         var bench = Guarded(100_000);
-        // Within a second, so that the stored synced LSN stays behind: these are to be copied.
+        // Write within one second, so that the stored synced LSN lags and these records must be copied.
         bench.Open().AppendFlushed(30);
         bench = Full(bench.Restart(1, powerLoss: false));
         if (crashAt is not null)
@@ -193,7 +193,7 @@ public sealed class FullDiskTests
         slice!.Dispose();
     }
 
-    /// <summary>Full, read-only, quota, no descriptors: nothing was harmed, so nothing has to be reopened.</summary>
+    /// <summary>A full or read-only disk, a quota or a lack of descriptors damages nothing, so the log need not be reopened.</summary>
     [Theory]
     [InlineData(StorageFailure.NotWritable, 30)]
     [InlineData(StorageFailure.NotWritable, 13)]
@@ -217,14 +217,14 @@ public sealed class FullDiskTests
         Assert.Equal(LogReadOutcome.Records, bench.Log.ReadFromDisk(Lsn.None, 1000, out var slice));
         slice!.Dispose();
 
-        // While it stays so, an opening says what is wrong and changes nothing.
+        // While the error persists, opening reports it and changes nothing.
         var next = new LogBench(2, bench.Files.Fork(), bench.Time) { BootId = bench.BootId };
         next.Files.Fault = bench.Files.Fault;
         Assert.Equal(failure, Assert.Throws<StorageFailedException>(() => next.Open()).Failure);
         next.Files.Fault = null;
         Assert.InRange(next.Open().Log.LastLsn.Value, 200, 230);
 
-        // Here it goes on by itself.
+        // The running log resumes automatically.
         bench.Files.Fault = null;
         bench.Time.Advance(TimeSpan.FromSeconds(1));
         bench.Scheduler.RunAll();

@@ -62,7 +62,7 @@ internal sealed class LogBench : ILogListener, IRecordReplay
 
     public ShardLog Log { get; private set; } = null!;
 
-    /// <summary>Records seen by the last opening.</summary>
+    /// <summary>The records replayed by the last open.</summary>
     public List<(Lsn Lsn, Term Term, byte[] Payload, RecordLocation Location)> Replayed { get; } = [];
 
     public Lsn Flushed { get; private set; }
@@ -126,7 +126,7 @@ internal sealed class LogBench : ILogListener, IRecordReplay
         };
     }
 
-    /// <summary>Gives the dead process's memory back; its disk hears nothing of it.</summary>
+    /// <summary>Frees the dead process's memory without touching its disk.</summary>
     private void Bury()
     {
         Files.Halt();
@@ -140,7 +140,7 @@ internal sealed class LogBench : ILogListener, IRecordReplay
         return Log.Commit(out _);
     }
 
-    /// <summary>A payload that tells its LSN and depends on a seed.</summary>
+    /// <summary>Appends a payload derived from its LSN and term.</summary>
     public Lsn AppendNumbered(int length = 40) => Append(Payload(Log.LastLsn.Value + 1, Term.Value, length));
 
     public static byte[] Payload(long lsn, long term, int length)
@@ -172,7 +172,7 @@ internal sealed class LogBench : ILogListener, IRecordReplay
         return error;
     }
 
-    /// <summary>After a cut the flushed position has gone back with it.</summary>
+    /// <summary>Resets the flushed position after a truncation.</summary>
     public void ForgetFlushed() => ForgetFlushed(Log.FlushedLsn);
 
     public void ForgetFlushed(Lsn flushed) => Flushed = flushed;
@@ -244,7 +244,7 @@ internal sealed class LogBench : ILogListener, IRecordReplay
 
         public void TornTailCut(int shard, string path, long offset, Lsn firstLost, string reason) => TornFrom.Add(firstLost);
 
-        /// <summary>Called with each cut, when the segments have changed and the log does not yet end at its new place.</summary>
+        /// <summary>Called during each truncation, after the segments have changed and before the log's end is updated.</summary>
         public Action? OnCut { get; set; }
 
         public void SuffixCut(int shard, Lsn keep, Lsn last, string tailPath)
@@ -255,7 +255,7 @@ internal sealed class LogBench : ILogListener, IRecordReplay
 
         public List<OpeningProgress> Openings { get; } = [];
 
-        /// <summary>Called with each of them.</summary>
+        /// <summary>Called for each progress report.</summary>
         public Action<OpeningProgress>? OnOpening { get; set; }
 
         public void Opening(in OpeningProgress progress)

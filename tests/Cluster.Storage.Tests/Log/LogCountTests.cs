@@ -10,7 +10,7 @@ using Xunit;
 
 namespace Cluster.Storage.Tests.Log;
 
-/// <summary>What the figures of bench/storage rest on, as counts that hold on any machine: syncs, allocations, copies, reads.</summary>
+/// <summary>Machine-independent counts behind the figures of bench/storage: syncs, allocations, copies and reads.</summary>
 public sealed class LogCountTests
 {
     /// <summary>The owner appends while the writer is between write and sync, as it does on a real disk.</summary>
@@ -71,7 +71,7 @@ public sealed class LogCountTests
             }
         };
 
-        // Each chunk of memory brings one object and its index, after 256 KiB and more; a new segment some. Between them: nothing.
+        // Only a new chunk (every 256 KiB or more) or a new segment allocates. Nothing is allocated in between.
         for (var i = 0; i < 20; i++)
             action();
         var least = long.MaxValue;

@@ -23,7 +23,7 @@ public sealed class OpeningProgressTests
         Assert.All(seen, progress => Assert.Equal((0, LogBench.Folder), (progress.Shard, progress.Folder)));
     }
 
-    /// <summary>After an unclean end the opening also copies; a cancelled one leaves the files as they were, byte by byte.</summary>
+    /// <summary>After an unclean shutdown recovery also copies records. Cancelling must still leave every byte unchanged.</summary>
     [Theory]
     [InlineData(true)]
     [InlineData(false)]

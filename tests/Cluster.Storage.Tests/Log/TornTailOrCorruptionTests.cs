@@ -4,7 +4,7 @@ using Xunit;
 
 namespace Cluster.Storage.Tests.Log;
 
-/// <summary>Rule S2 in all its variants: what was once synced is never dropped in silence, what was not is never an obstacle.</summary>
+/// <summary>Rule S2: synced records are never dropped silently, and unsynced ones never prevent recovery.</summary>
 public sealed class TornTailOrCorruptionTests
 {
     private const string Active = "wal-0000000000000001.open";
@@ -16,7 +16,7 @@ public sealed class TornTailOrCorruptionTests
         var offset = bench.Files.ReadAll(bench.PathOf(Active)).AsSpan().LastIndexOf("CLB1"u8);
         bench.AppendFlushed(5).AppendFlushed(5);
         bench.Files.FlipBit(bench.PathOf(Active), (offset + 70) * 8);
-        // The stored synced LSN is still that of the opening: only the later batch proves that LSN 1 to 5 were synced.
+        // The stored synced LSN dates from the open, so only the later batch proves that LSN 1 to 5 were synced.
         var error = Assert.Throws<WalCorruptException>(() => bench.Restart(1, powerLoss: false).Open());
         Assert.Equal(bench.PathOf(Active), error.Path);
         Assert.Equal(offset, error.Offset);
@@ -69,7 +69,7 @@ public sealed class TornTailOrCorruptionTests
         Assert.Equal(new Lsn(5), bench.Log.LastLsn);
         Assert.Single(bench.Events.TornFrom);
 
-        // And it must not come back behind records that are written in its place now.
+        // It must not reappear after new records are written before it.
         bench.AppendFlushed(1, 600);
         RoundTripTests.AssertNumbered(bench.Restart(2, powerLoss: false).Open(), 6);
     }
@@ -227,7 +227,7 @@ public sealed class TornTailOrCorruptionTests
                     continue;
                 }
 
-                // It opened: the flip was in one place of the state file, or in zeros behind the end, which the opening cut away.
+                // It opened, so the flip was in one copy of the state, or in trailing zeros that recovery truncated.
                 Assert.Null(copy.Close());
                 if (name == ShardStateFile.FileName)
                     continue;

@@ -4,7 +4,7 @@ using Cluster.Storage.Keys.Hints;
 
 namespace Cluster.Storage.Tests.Model;
 
-/// <summary>Makes a whole hint say something else than its segment: the last value that it knows becomes a delete.</summary>
+/// <summary>Makes a valid hint contradict its segment by turning its last put into a delete.</summary>
 internal static class HintForger
 {
     public static void Forge(IDataFile file)

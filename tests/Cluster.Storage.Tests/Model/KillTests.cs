@@ -9,8 +9,8 @@ using Xunit.Abstractions;
 namespace Cluster.Storage.Tests.Model;
 
 /// <summary>
-/// A process that writes under full load on the real disk is killed, again and again, on the same folder. CLUSTER_KILLS sets how often.
-/// Now and then it kills itself at a crash point, or is killed while it opens.
+/// Repeatedly kills a process that writes to one real folder under full load, sometimes at a crash point or during recovery. CLUSTER_KILLS
+/// sets the number of kills.
 /// </summary>
 public sealed class KillTests(ITestOutputHelper output) : IDisposable
 {

@@ -2,7 +2,7 @@ using Cluster.TestSupport.Storage;
 
 namespace Cluster.Storage.Tests.Model;
 
-/// <summary>What the lives of one run met. A kind of event that no life meets is not tested by them.</summary>
+/// <summary>Counts the events that the random runs reached. An event that none reaches is untested.</summary>
 internal sealed class LifeReport
 {
     private readonly SortedDictionary<string, long> _counts = new(StringComparer.Ordinal);

@@ -16,22 +16,22 @@ internal enum DiskLie
     /// <summary>A state file is renamed before it is synced.</summary>
     StateFilesNotSyncedBeforeTheirRename,
 
-    /// <summary>Segments are reported synced although nobody synced them.</summary>
+    /// <summary>Segment syncs report success without syncing.</summary>
     SegmentSyncsDropped,
 
-    /// <summary>A sync is reported before it is done: the next call makes it.</summary>
+    /// <summary>A sync reports success early and is performed by the next call.</summary>
     SyncsReportedTooEarly,
 
-    /// <summary>What a cut or a torn tail leaves is not truncated.</summary>
+    /// <summary>File truncations are skipped.</summary>
     TruncationsDropped,
 
     /// <summary>Deleted segments stay.</summary>
     DeletionsDropped,
 
-    /// <summary>A cut does not lower the stored synced LSN.</summary>
+    /// <summary>A truncation does not lower the stored synced LSN.</summary>
     SyncedLsnNotLowered,
 
-    /// <summary>The shard's state is never written again after its creation, and reported written.</summary>
+    /// <summary>Writes to the shard state report success but are dropped after its creation.</summary>
     ShardStateStale,
 
     /// <summary>Renames are done by copying: the old name stays.</summary>
@@ -40,13 +40,13 @@ internal enum DiskLie
     /// <summary>The last sector of a long write is dropped.</summary>
     WritesCutShort,
 
-    /// <summary>Hints say another thing than their segment does, under a good checksum.</summary>
+    /// <summary>Hints contradict their segment but have valid checksums.</summary>
     HintsWrong,
 
-    /// <summary>Every process takes itself for the first one after a boot: doubtful pages are believed.</summary>
+    /// <summary>Every process assumes a reboot, and so trusts unsynced pages.</summary>
     BootIdOfEveryProcess,
 
-    /// <summary>An intent to cut is not made durable before files change.</summary>
+    /// <summary>A truncation intent is not synced before files change.</summary>
     CutIntentNotSynced,
 
     /// <summary>Every failed sync is reported as done.</summary>
@@ -55,11 +55,11 @@ internal enum DiskLie
     /// <summary>Merged values are not synced before the manifest names their file.</summary>
     DataFileSyncsDropped,
 
-    /// <summary>Sources of a merge are given up although the manifest was not replaced.</summary>
+    /// <summary>The sources of a merge are deleted although the manifest was not replaced.</summary>
     ManifestNotReplaced,
 }
 
-/// <summary>A file layer that does less than it says.</summary>
+/// <summary>A file layer that reports success for work that it skips.</summary>
 internal sealed class LyingFileLayer(SimulatedFileLayer files, DiskLie lie) : IFileLayer
 {
     private IDataFile? _owed;
@@ -116,13 +116,13 @@ internal sealed class LyingFileLayer(SimulatedFileLayer files, DiskLie lie) : IF
         }
         catch (StorageFailedException) when (lie == DiskLie.FailedSyncsSwallowed)
         {
-            // As if it had been done.
+            // Pretend that it succeeded.
         }
     }
 
     public long FreeBytes(string folder) => files.FreeBytes(folder);
 
-    /// <summary>The sync that was reported before.</summary>
+    /// <summary>Performs the sync that was reported early.</summary>
     private void Pay()
     {
         var owed = _owed;
@@ -187,7 +187,7 @@ internal sealed class LyingFileLayer(SimulatedFileLayer files, DiskLie lie) : IF
             }
             catch (StorageFailedException) when (_lie == DiskLie.FailedSyncsSwallowed)
             {
-                // As if it had been done.
+                // Pretend that it succeeded.
             }
         }
 

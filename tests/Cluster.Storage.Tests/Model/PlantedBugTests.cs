@@ -3,7 +3,7 @@ using Xunit.Abstractions;
 
 namespace Cluster.Storage.Tests.Model;
 
-/// <summary>The model test would find a bug if there was one: each of these is found within the lives that a normal run lives.</summary>
+/// <summary>Shows that the model test is effective: it finds each planted bug within a normal number of runs.</summary>
 public sealed class PlantedBugTests(ITestOutputHelper output)
 {
     private const int LivesMax = 5000;

@@ -8,9 +8,8 @@ using Xunit;
 namespace Cluster.Storage.Tests.Model;
 
 /// <summary>
-/// The life of one shard on a simulated disk next to a model of its records: processes that die, power that fails, syncs that fail, full disks.
-/// After every opening the store must show exactly a prefix of the records that were appended, with all that was reported flushed.
-/// Everything follows from the numbers that it is given, so the same program is the same life.
+/// A deterministic random run of one shard on a simulated disk, with process crashes, power losses, failed syncs and full disks. After
+/// every recovery the store must hold exactly a prefix of the model's records, including all those reported as flushed.
 /// </summary>
 internal sealed partial class StoreLife : ILogListener, IDisposable
 {
@@ -73,7 +72,7 @@ internal sealed partial class StoreLife : ILogListener, IDisposable
             Compare(powerLoss: false);
     }
 
-    /// <summary>Gets a line per event when one life is looked at.</summary>
+    /// <summary>Receives one line per event when a single run is traced.</summary>
     public Action<string>? Trace { get; set; }
 
     private ShardStore Store => _openStore!;
@@ -105,7 +104,7 @@ internal sealed partial class StoreLife : ILogListener, IDisposable
 
     void ILogListener.FlushResumed() => _stalled = false;
 
-    /// <summary>The end of a program: what is left must be in order, and open twice the same.</summary>
+    /// <summary>Checks the final state, which must be the same after opening twice.</summary>
     public void End(int seed)
     {
         var random = new Random(seed);
@@ -131,7 +130,7 @@ internal sealed partial class StoreLife : ILogListener, IDisposable
         Events = new CountingEvents(_report),
     };
 
-    /// <summary>A machine that stops takes the thread with it.</summary>
+    /// <summary>Runs work that a simulated crash may abort.</summary>
     private static void Survive(Action work)
     {
         try
@@ -168,7 +167,7 @@ internal sealed partial class StoreLife : ILogListener, IDisposable
             _synced = Lsn.Max(_synced, Store.Log.SyncedLsn);
     }
 
-    /// <summary>The memory of the process that ended; its disk hears nothing of it.</summary>
+    /// <summary>Frees the dead process's memory without touching its disk.</summary>
     private void Bury()
     {
         _files.Halt();
@@ -231,7 +230,7 @@ internal sealed partial class StoreLife : ILogListener, IDisposable
         Compare(powerLoss);
     }
 
-    /// <summary>False: it crashed or met a fault that was planted.</summary>
+    /// <summary>Returns false after a crash or an injected fault.</summary>
     private bool Open(Random random, bool mayCrash)
     {
         var harmed = false;
@@ -326,7 +325,7 @@ internal sealed partial class StoreLife : ILogListener, IDisposable
         _cutting = null;
         _term = Store.LastTerm.Next;
         _mergesSeen = 0;
-        // Half of the shards have nobody else who needs their log.
+        // In half of the runs nothing else retains the log.
         if (_merge.Ratio < 0.3)
             Store.ReleaseBelow(new Lsn(long.MaxValue));
         ComparePromise();

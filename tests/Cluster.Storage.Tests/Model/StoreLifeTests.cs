@@ -7,15 +7,15 @@ using Xunit.Abstractions;
 namespace Cluster.Storage.Tests.Model;
 
 /// <summary>
-/// Random lives of a whole store. CLUSTER_MODEL_CASES sets their number, CLUSTER_MODEL_SEED where they begin; a failure is shrunk and printed
-/// with the command that lives it again.
+/// Random runs of a whole store. CLUSTER_MODEL_CASES sets their number and CLUSTER_MODEL_SEED the first seed. A failure is shrunk and
+/// printed with the command that reproduces it.
 /// </summary>
 public sealed class StoreLifeTests(ITestOutputHelper output)
 {
     private const int Threads = 2;
     private const int StepsMax = 70;
 
-    /// <summary>Every name that a crash point of a store has.</summary>
+    /// <summary>All crash points of a store.</summary>
     public static readonly string[] Points =
     [
         "folder.filled", "folder.created", "segment.created", "batch.written",
@@ -77,7 +77,7 @@ public sealed class StoreLifeTests(ITestOutputHelper output)
         Assert.Empty(total.Missing(MustHappen));
     }
 
-    /// <summary>Null, or what failed, how to live it again, and how many lives it took.</summary>
+    /// <summary>Returns null, or the failure and how to reproduce it. <paramref name="needed"/> is the number of runs made.</summary>
     internal static string? Check(int cases, ulong seed, LifeReport report, DiskLie lie, out int needed)
     {
         var steps = Gen.Choose(1, StepsMax).SelectMany(static count => Gen.ArrayOf(Gen.Choose(0, int.MaxValue), count));
@@ -131,7 +131,7 @@ public sealed class StoreLifeTests(ITestOutputHelper output)
         life.End(program[0]);
     }
 
-    /// <summary>The first number makes the shard, so it stays.</summary>
+    /// <summary>Keeps the first number, which configures the shard.</summary>
     private static IEnumerable<int[]> Shrink(int[] program)
     {
         for (var length = program.Length / 2; length > 0; length /= 2)

@@ -6,7 +6,7 @@ using Xunit;
 
 namespace Cluster.Storage.Tests.Repair;
 
-/// <summary>Damaged state files on top of an interrupted opening. No segment is damaged, so no record may be lost.</summary>
+/// <summary>Damaged state files combined with an interrupted recovery. No segment is damaged, so no record may be lost.</summary>
 public sealed class InterruptedRepairTests
 {
     [Theory]

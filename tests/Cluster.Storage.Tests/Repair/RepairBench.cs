@@ -53,7 +53,7 @@ internal static class RepairBench
     public static string[] Content(LogBench bench, string folder = LogBench.Folder) =>
         [.. bench.Files.ListFiles(folder).Order().Select(name => $"{name}:{Convert.ToHexString(bench.Files.ReadAll(Path.Combine(folder, name)))}")];
 
-    /// <summary>Everything up to there is what was appended.</summary>
+    /// <summary>Whether the log up to this LSN matches the appended records.</summary>
     public static bool IsWhole(LogBench bench, Lsn last)
     {
         if (bench.Replayed.Count != last.Value)

@@ -198,7 +198,7 @@ public sealed class SessionTests
         var sessions = new ShardSessions(table);
         Assert.Equal(SessionVerdict.Repeat, sessions.Judge(new SessionStamp(B, 1), out Lsn lsn, out ReadOnlySpan<byte> reply, out bool isKept));
         Assert.Equal((4, ":17", true), (lsn.Value, System.Text.Encoding.ASCII.GetString(reply), isKept));
-        // It does not say where it was opened, so its next record does.
+        // Version 1 does not store the opening LSN, so the session's next record must open it.
         Assert.Equal(Lsn.None, sessions.OpeningOf(A));
     }
 
@@ -217,7 +217,7 @@ public sealed class SessionTests
             byte[] bytes = good[..random.Next(good.Length + 1)];
             for (int flips = random.Next(1, 4); flips > 0 && bytes.Length > 0; flips--)
                 bytes[random.Next(bytes.Length)] ^= (byte)(1 << random.Next(8));
-            // Also with a checksum that is right, so that the other rules are met.
+            // Sometimes fix the checksum, so that the other checks are reached.
             if (bytes.Length > 4 && random.Next(2) == 0)
                 BitConverter.TryWriteBytes(bytes.AsSpan(bytes.Length - 4), Cluster.Storage.Checksums.Crc32C.Compute(bytes.AsSpan(0, bytes.Length - 4)));
             try

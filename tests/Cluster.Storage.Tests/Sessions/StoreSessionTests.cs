@@ -11,7 +11,7 @@ using Xunit;
 
 namespace Cluster.Storage.Tests.Sessions;
 
-/// <summary>The session table of a whole store: it must be what the committed records say, whatever the store went through.</summary>
+/// <summary>A store's session table must match its committed records after any sequence of events.</summary>
 public sealed class StoreSessionTests
 {
     private const long Start = 1_700_000_000_000_000;
@@ -166,7 +166,9 @@ public sealed class StoreSessionTests
         return Convert.ToHexString(writer.WrittenSpan);
     }
 
-    /// <summary>A leader that writes for a handful of sessions, as forwarders let it: some sequences with several records, some with none.</summary>
+    /// <summary>
+    /// A leader that writes for a handful of sessions, as forwarders let it: some sequences with several records, some with none.
+    /// </summary>
     private sealed class Writer(int seed, ShardStore store, Func<Term> term)
     {
         private readonly Random _random = new(seed);

@@ -71,7 +71,7 @@ public sealed class ReplicationSlotTableTests
         Assert.Equal(lost, Slot());
     }
 
-    /// <summary>The ancestor never cleared the reason: after one invalidation every pull said "full" for ever.</summary>
+    /// <summary>If the invalidation were permanent, the replica would need a full resync on every pull.</summary>
     [Fact]
     public void An_invalidated_replica_slot_can_be_recreated()
     {

@@ -33,7 +33,7 @@ public sealed class SlotFormatTests
         Assert.Equal(SlotInvalidation.IdleTimeout, table.Find("archive")!.Invalidation);
     }
 
-    /// <summary>An empty table instead would let go of everything that slots hold.</summary>
+    /// <summary>Reading it as empty would release all log that the slots retain.</summary>
     [Fact]
     public void A_damaged_slot_table_is_rejected()
     {

@@ -3,9 +3,7 @@ using Xunit;
 
 namespace Cluster.Storage.Tests.Slots;
 
-/// <summary>
-/// A random life of a shard's slots: records of every kind, well meant and not, commits and cuts. The model is the list of records in the log.
-/// </summary>
+/// <summary>A random run of valid and invalid slot records, commits and truncations. The model is the list of records in the log.</summary>
 internal sealed class SlotLife(Random random)
 {
     private static readonly string[] Names = ["a", "archive", "b", "changes"];
@@ -16,7 +14,7 @@ internal sealed class SlotLife(Random random)
     private Lsn _last;
     private Lsn _commit;
 
-    /// <summary>The highest that a replica may have released below, ever.</summary>
+    /// <summary>The highest floor that any replica may have used for a release.</summary>
     private Lsn _released;
 
     public void Step()
@@ -110,7 +108,7 @@ internal sealed class SlotLife(Random random)
 
         var slot = slots[random.Next(slots.Length)];
         if (random.Next(8) == 0)
-            slot = slot with { Created = new Lsn(1 + random.NextInt64(_last.Value)) }; // one that was, or never was
+            slot = slot with { Created = new Lsn(1 + random.NextInt64(_last.Value)) }; // a former or nonexistent slot
         return random.Next(8) switch
         {
             0 => SlotOperation.Drop(slot),

@@ -8,7 +8,8 @@ using Xunit;
 namespace Cluster.Storage.Tests.Slots;
 
 /// <summary>
-/// A random life of one replica whose log only its slots hold: writes, slot records, commits, cuts, merges, crashes at named steps. The model is the list of slot records.
+/// A random run of a replica whose log is retained only by slots: writes, slot records, commits, truncations, merges and crashes. The model
+/// is the list of slot records.
 /// </summary>
 internal sealed class StoreSlotLife : IDisposable
 {
@@ -75,12 +76,12 @@ internal sealed class StoreSlotLife : IDisposable
 
         if (committed.Floor > Store.CommitLsn)
             return;
-        // Not only by its number: the record can be read.
+        // The record must really be readable.
         using var reader = Store.ReadCommitted(committed.Floor - 1);
         Assert.True(reader.MoveNext());
     }
 
-    /// <summary>A new process on what the disk has kept, which is checked.</summary>
+    /// <summary>Restarts on the surviving disk content and checks it.</summary>
     public void Crash()
     {
         Crashes++;

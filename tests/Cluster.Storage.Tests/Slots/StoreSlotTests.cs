@@ -5,7 +5,7 @@ using Xunit;
 
 namespace Cluster.Storage.Tests.Slots;
 
-/// <summary>Replication slots of a whole store: what they promise is in the log, whatever the store went through.</summary>
+/// <summary>The records that a store's slots retain must stay in its log after any sequence of events.</summary>
 public sealed class StoreSlotTests
 {
     [Fact]
@@ -67,7 +67,7 @@ public sealed class StoreSlotTests
         bench.Idle();
         bench.Close();
 
-        // The file's own checksum holds, so only the table's can tell.
+        // The file's checksum is valid, so only the table's checksum detects the damage.
         var (files, folder) = (bench.Bench.Files, Log.LogBench.Folder);
         var manifest = ShardManifestFile.Read(files, folder)!;
         var sections = manifest.Sections.Select(static section =>

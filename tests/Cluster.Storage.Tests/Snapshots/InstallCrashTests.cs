@@ -6,10 +6,10 @@ using Xunit;
 
 namespace Cluster.Storage.Tests.Snapshots;
 
-/// <summary>A replica receives and installs a snapshot while its machine stops at any point, again and again, until it has succeeded.</summary>
+/// <summary>A replica crashes repeatedly, at any point, while receiving and installing a snapshot, until it succeeds.</summary>
 public sealed class InstallCrashTests
 {
-    /// <summary>Every crash point between the first chunk and the opened replica; complete because the uninterrupted life meets no other.</summary>
+    /// <summary>All crash points from the first chunk to the opened replica. The test checks that no other is reached.</summary>
     public static readonly string[] Points =
     [
         "receive.discarded", "receive.folder-created", "receive.file-synced", "receive.synced",
@@ -19,7 +19,7 @@ public sealed class InstallCrashTests
         "install.cleaned", "install.done",
     ];
 
-    /// <summary>Lives per form; CLUSTER_CRASH_LIVES sets more for a long run.</summary>
+    /// <summary>Random runs per variant; CLUSTER_CRASH_LIVES raises the number.</summary>
     private static readonly int Lives = int.TryParse(Environment.GetEnvironmentVariable("CLUSTER_CRASH_LIVES"), out var lives) ? lives : 100;
 
     [Theory]
@@ -78,7 +78,7 @@ public sealed class InstallCrashTests
         private readonly bool _hasOld;
         private readonly OldReplica _use;
 
-        /// <summary>Changing calls of a life without a crash.</summary>
+        /// <summary>The number of modifying calls in a run without a crash.</summary>
         private readonly int _calls;
 
         public Life(bool hasOld, OldReplica use = OldReplica.Replace)
@@ -99,7 +99,7 @@ public sealed class InstallCrashTests
             _calls = whole.Bench.Files.OperationCount - before;
         }
 
-        /// <summary>How often the machine stopped between the decision and its end.</summary>
+        /// <summary>Returns the number of crashes between the intent and the end of the installation.</summary>
         public int Run(int seed, HashSet<string> seen, string? crashAt, int skip)
         {
             try

@@ -94,7 +94,7 @@ public sealed class MergedSnapshotTests
             using var source = ReplicaBench.Merged(seed, 100, out _, segmentBytes: 1500);
             var random = new Random(seed);
 
-            // The commit LSN in the middle of batches, and merges that regard records up to there.
+            // Put the commit LSN inside batches, so that merges depend on records up to there.
             for (var i = 0; i < 6; i++)
             {
                 source.Append(random, 12);

@@ -64,7 +64,7 @@ public sealed class ReceiverTests
             var outcomes = new HashSet<SnapshotAcceptance>();
             for (var i = 0; !receiver.IsComplete; i++)
             {
-                // From somewhere around the position, in a size of its own.
+                // Offer a chunk of random size near the current position.
                 var chunks = ReplicaBench.Chunks(lease, 300 + random.Next(300));
                 var near = chunks.FindIndex(chunk => SnapshotChunk.TryRead(chunk, out var parsed) && parsed.Position.CompareTo(receiver.Position) >= 0);
                 var index = Math.Clamp((near < 0 ? chunks.Count - 1 : near) + random.Next(-3, 3), 0, chunks.Count - 1);
@@ -164,7 +164,7 @@ public sealed class ReceiverTests
             replica.Bench.Files.Fault = operation => operation.Name == "sync" && left-- == 0 ? new StorageFailedException(StorageFailure.Io, "sync", operation.Path, 5) : null;
             Assert.Throws<StorageFailedException>(() => Send(replica, ReplicaBench.Chunks(lease, 300)));
 
-            // The pages that the failed sync lost can still be read by a process that starts now, and are gone after the power is.
+            // Pages lost by the failed sync stay readable after a process restart, and vanish after a power loss.
             using var second = new ReplicaBench(replica.Bench.Restart(failAt, powerLoss: false));
             using (var receiver = SnapshotReceiver.OpenOrBegin(second.ReceiveOptions(1500)))
             {

@@ -19,8 +19,8 @@ internal sealed class ReplicaBench(LogBench bench) : IDisposable
     public static ReplicaBench Empty(int seed, long segmentBytes = 4000) => new(new LogBench(seed) { SegmentBytes = segmentBytes });
 
     /// <summary>
-    /// Open, with that many records, of which the older ones have been merged into data files and released, all committed; and what a replica without any
-    /// merge says about the same records.
+    /// Opens a replica with committed records whose older part is merged and released. <paramref name="state"/> is that of an unmerged
+    /// twin.
     /// </summary>
     public static ReplicaBench Merged(int seed, int records, out string state, long segmentBytes = 2500)
     {
@@ -105,7 +105,7 @@ internal sealed class ReplicaBench(LogBench bench) : IDisposable
 
     public void Commit() => Store.AdvanceCommit(Store.LastLsn);
 
-    /// <summary>What works in the background gets its turns.</summary>
+    /// <summary>Runs background work.</summary>
     public void Idle()
     {
         for (var i = 0; i < 50; i++)
@@ -145,7 +145,7 @@ internal sealed class ReplicaBench(LogBench bench) : IDisposable
         Bench.Term = Term.Max(Bench.Term, Store.LastTerm);
     }
 
-    /// <summary>A replica that holds exactly the records up to there, all committed: what a snapshot there must be equal to.</summary>
+    /// <summary>A replica with exactly the records up to this LSN, all committed: the expected result of a snapshot there.</summary>
     public ReplicaBench TwinAt(Lsn last)
     {
         var twin = Empty(99, 1 << 20).Open();
@@ -154,7 +154,7 @@ internal sealed class ReplicaBench(LogBench bench) : IDisposable
         return twin;
     }
 
-    /// <summary>Everything that a client or another replica could learn, without the places where it lies.</summary>
+    /// <summary>The externally visible state, without file locations.</summary>
     public string State(long now = 2_000_000)
     {
         var text = new System.Text.StringBuilder();

@@ -5,7 +5,7 @@ using Xunit;
 
 namespace Cluster.Storage.Tests.Snapshots;
 
-/// <summary>On the real disk, with real threads: an owner that appends, commits, empties and lets merge, and others that send what it leases them.</summary>
+/// <summary>Real threads send snapshots while the owner appends, commits, flushes all keys and merges, on a real disk.</summary>
 public sealed class SnapshotConcurrencyTests : ILogListener, IDisposable
 {
     private const int Keys = 500;
@@ -16,7 +16,7 @@ public sealed class SnapshotConcurrencyTests : ILogListener, IDisposable
     private readonly WriterPool _pool = new(2);
     private readonly AutoResetEvent _progress = new(false);
 
-    /// <summary>By LSN: the key that the record wrote, −1 for one that emptied the shard. The owner's until it has ended.</summary>
+    /// <summary>The key that each LSN wrote, or −1 for a flush of all keys. Owner only until it has finished.</summary>
     private readonly List<int> _written = [-1];
 
     void ILogListener.Flushed(Lsn through) => _progress.Set();

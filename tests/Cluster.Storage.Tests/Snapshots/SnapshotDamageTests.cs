@@ -74,7 +74,7 @@ public sealed class SnapshotDamageTests
         var segment = bench.Manifest.Files[^1].Name;
         bench.Refused(SnapshotProblem.Unsupported, segment, () => bench.Change(segment, file =>
         {
-            // The first record's kind; the batch is sealed anew, its digest with it.
+            // Change the first record's kind, then recompute the batch's digest and checksum.
             var bytes = new byte[file.Length];
             file.Read(0, bytes);
             SegmentHeader.TryRead(bytes, out var header);

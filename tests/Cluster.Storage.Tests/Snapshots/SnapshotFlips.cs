@@ -5,10 +5,10 @@ using Xunit;
 
 namespace Cluster.Storage.Tests.Snapshots;
 
-/// <summary>Single bits that change in a snapshot on its way or on the disk that received it. Short in the normal run, any number elsewhere.</summary>
+/// <summary>Flips single bits of a snapshot in transit or on the receiver's disk.</summary>
 internal static class SnapshotFlips
 {
-    /// <summary>A flipped bit of a chunk makes it no chunk.</summary>
+    /// <summary>A chunk with a flipped bit must be rejected.</summary>
     public static void InStream(int flips, int seed)
     {
         using var source = ReplicaBench.Merged(seed, 120, out _);
@@ -25,7 +25,9 @@ internal static class SnapshotFlips
         }
     }
 
-    /// <summary>A flipped bit of a file that was received keeps the snapshot from being installed, and the old replica stays as it is.</summary>
+    /// <summary>
+    /// A flipped bit of a file that was received keeps the snapshot from being installed, and the old replica stays as it is.
+    /// </summary>
     public static void OnDisk(int flips, int seed)
     {
         using var source = ReplicaBench.Merged(seed, 120, out _);
@@ -61,7 +63,7 @@ internal static class SnapshotFlips
         Assert.Equal(source.State(), replica.Open().State());
     }
 
-    /// <summary>Bytes from anywhere are refused in the way that the decoder promises, and cost no more memory than they are long.</summary>
+    /// <summary>Arbitrary input must be rejected with the documented error, using memory proportional to its length.</summary>
     public static void Fuzz(int inputs, int seed)
     {
         using var source = ReplicaBench.Merged(seed, 75, out _);
@@ -108,7 +110,7 @@ internal static class SnapshotFlips
         if (!sealedAgain || bytes.Length < SnapshotManifestCodec.HeaderBytes || random.Next(8) == 0)
             return bytes;
 
-        // A checksum that holds does not make anything else true.
+        // A valid checksum must not bypass the other checks.
         original.AsSpan(0, 10).CopyTo(bytes);
         BitConverter.TryWriteBytes(bytes.AsSpan(12), bytes.Length);
         var checksum = ~Crc32C.Update(Crc32C.Update(~0u, bytes.AsSpan(0, 16)), bytes.AsSpan(20));

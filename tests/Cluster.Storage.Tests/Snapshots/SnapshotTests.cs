@@ -168,7 +168,7 @@ public sealed class SnapshotTests
         Assert.Equal(state, follower.Open().State());
         follower.Close();
 
-        // What the caller knows counts as well, and is known before anything travels.
+        // The caller's commit LSN also counts, and rejects the snapshot before its files are sent.
         using var empty = ReplicaBench.Empty(3);
         var informed = empty.ReceiveOptions() with { OwnCommit = lease.Manifest.Last };
         using var refusing = SnapshotReceiver.OpenOrBegin(informed);

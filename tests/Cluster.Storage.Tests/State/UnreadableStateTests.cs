@@ -8,7 +8,7 @@ using Xunit;
 
 namespace Cluster.Storage.Tests.State;
 
-/// <summary>The table of docs/formats/state-files.md: whoever reads an unreadable one stops, names it, and has changed nothing.</summary>
+/// <summary>Checks the table in docs/formats/state-files.md: an unreadable file stops its reader, is named, and nothing changes.</summary>
 public sealed class UnreadableStateTests
 {
     public static TheoryData<string, string> Damages()
@@ -53,7 +53,7 @@ public sealed class UnreadableStateTests
         var after = Content(bench);
         if (damage == "read error")
         {
-            // An opening that met an I/O error leaves its mark there: the next one copies what is in doubt.
+            // An I/O error during recovery sets the failure mark in this file, so that the next recovery copies unsynced records.
             before.Remove(Path.Combine(LogBench.Root, NodeStateFile.FileName));
             after.Remove(Path.Combine(LogBench.Root, NodeStateFile.FileName));
         }

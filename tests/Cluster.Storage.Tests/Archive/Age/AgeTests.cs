@@ -92,7 +92,7 @@ public sealed class AgeTests
         for (var i = 0; i < 60; i++)
             AssertPrefix(file[..random.Next(i % 2 == 0 ? 220 : file.Length)]);
 
-        // Cut at the very end of a chunk, a chunk left out, two swapped, one added.
+        // Truncated at a chunk boundary, a chunk omitted, two swapped, one added.
         const int Head = 184;
         const int Chunk = 65552;
         AssertPrefix(file[..(Head + Chunk)]);
@@ -182,7 +182,7 @@ public sealed class AgeTests
             }
 
             Assert.Equal((Path.GetFileName(path), fields.First(static field => field.Name == "expect").Value), (Path.GetFileName(path), verdict));
-            // Where the content is damaged the author's program gives out one chunk more: it tries whether it is the last one after it has tried whether it is not.
+            // For damaged content the reference implementation returns one more chunk, because it retries a failed chunk as the last one.
             foreach (var (_, hash) in fields.Where(field => field.Name == "payload" && verdict == "success"))
                 Assert.Equal((Path.GetFileName(path), hash), (Path.GetFileName(path), Convert.ToHexStringLower(SHA256.HashData(released.ToArray()))));
             judged++;

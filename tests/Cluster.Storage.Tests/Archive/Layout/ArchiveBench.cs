@@ -22,7 +22,9 @@ internal sealed class ArchiveBench(MemoryObjectStore store, IReadOnlyDictionary<
 
     public IReadOnlyDictionary<int, ShardHistory> Shards => shards;
 
-    /// <summary>Two leaders whose files overlap, tails of several shards, a snapshot in the middle of a segment, a recorded gap behind which a snapshot begins anew.</summary>
+    /// <summary>
+    /// Two leaders with overlapping files, tails of several shards, a snapshot inside a segment, and a recorded gap followed by a snapshot.
+    /// </summary>
     public static ArchiveBench Small(ArchiveEncoding encoding)
     {
         var shards = new Dictionary<int, ShardHistory> { [-1] = new(-1, 1, 60), [0] = new(0, 2, 200), [1] = new(1, 3, 200) };

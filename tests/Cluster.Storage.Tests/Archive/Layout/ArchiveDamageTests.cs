@@ -5,7 +5,7 @@ using Xunit;
 
 namespace Cluster.Storage.Tests.Archive.Layout;
 
-/// <summary>A small archive and everything that may happen to one object of it, to all in turn.</summary>
+/// <summary>Applies every kind of damage to each object of a small archive in turn.</summary>
 public sealed class ArchiveDamageTests
 {
     private const ArchiveEncoding Both = ArchiveEncoding.Lz4 | ArchiveEncoding.Age;
@@ -62,7 +62,7 @@ public sealed class ArchiveDamageTests
             foreach (var one in touched)
                 Assert.True(verified.Findings.Any(finding => Names(finding, one)), $"{damage} {one} is not named: {string.Join("; ", verified.Findings)}");
 
-            // Whatever is restored is what was committed; what cannot be is a finding, a hole or a problem.
+            // Restored records must be the committed ones. Anything else must be reported.
             var plan = RestorePlanner.Plan(verified.Shards, RestoreTarget.Latest);
             var ends = await bench.RestoreAsync(plan);
             if (verified.IsSound && plan.IsPossible)
@@ -75,7 +75,7 @@ public sealed class ArchiveDamageTests
         }
     }
 
-    /// <summary>An object and what tells of it both gone: what is missing can only be seen from the others.</summary>
+    /// <summary>With both the content and its side object gone, only the other objects reveal the loss.</summary>
     [Fact]
     public async Task Records_lost_together_with_their_side_object_are_reported_as_a_hole()
     {
@@ -158,7 +158,8 @@ public sealed class ArchiveDamageTests
         if (finding.Name == name)
             return true;
 
-        // A lost side object is told by the content that it told of; a lost gap is a hole; without a lease or the cluster's object nothing confirms the end.
+        // A lost side object shows as orphaned content, and a lost gap as a hole. A lost lease or cluster description leaves the end
+        // unconfirmed.
         return ArchiveNames.KindOf(name) switch
         {
             ArchiveNameKind.Side => finding.Kind == ArchiveFindingKind.WithoutSide && finding.Name.StartsWith(name[..^ArchiveNames.SideSuffix.Length], StringComparison.Ordinal),

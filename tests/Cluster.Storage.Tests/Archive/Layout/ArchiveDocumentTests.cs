@@ -6,7 +6,7 @@ namespace Cluster.Storage.Tests.Archive.Layout;
 
 public sealed class ArchiveDocumentTests
 {
-    /// <summary>CLUSTER_FUZZ_INPUTS sets how many.</summary>
+    /// <summary>CLUSTER_FUZZ_INPUTS sets the number of inputs.</summary>
     [Fact]
     public void Modified_metadata_fails_its_checksum_and_never_crashes_the_reader()
     {
@@ -33,7 +33,7 @@ public sealed class ArchiveDocumentTests
             }
             catch (ArchiveException)
             {
-                // Refused by name.
+                // Rejected with the expected error.
             }
         }
     }

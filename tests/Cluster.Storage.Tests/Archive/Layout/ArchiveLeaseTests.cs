@@ -26,7 +26,7 @@ public sealed class ArchiveLeaseTests
             Assert.True(one.IsHeld && !two.IsHeld);
         }
 
-        // The holder falls silent: it stops trusting its lease before the other may take it.
+        // The holder stops renewing. It must stop trusting its lease before the other process can take it.
         _time.Advance(TimeSpan.FromSeconds(29));
         Assert.Equal(LeaseOutcome.Waiting, await two.RenewAsync([]));
         Assert.True(one.IsHeld);

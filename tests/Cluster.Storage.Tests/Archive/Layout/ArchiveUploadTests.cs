@@ -22,7 +22,7 @@ public sealed class ArchiveUploadTests
         var value = bench.Segment(0, ArchiveBench.NodeA, 1, 50, ArchiveEncoding.Lz4);
         Assert.Equal(creates && checksUploads ? 2 : creates ? 4 : 6, store.Calls - calls);
 
-        // Again: found, compared, left alone.
+        // A repeated upload finds identical objects and leaves them unchanged.
         var content = store.Objects;
         bench.Segment(0, ArchiveBench.NodeA, 1, 50, ArchiveEncoding.Lz4);
         Assert.Equal(content, store.Objects);

@@ -28,7 +28,7 @@ public sealed class ChainTests
         }
     }
 
-    /// <summary>Whoever uploaded what, however it overlaps, in any order: the chain leads as far as the records do, and not a record further.</summary>
+    /// <summary>Uses random objects with any overlap, in any order.</summary>
     [Fact]
     public void A_chain_covers_exactly_the_contiguous_records_from_its_start()
     {

@@ -51,7 +51,7 @@ internal sealed class ShardHistory
 
     public ArchiveHead Head(Lsn lsn) => new(Shard, lsn, _digests[(int)lsn.Value]);
 
-    /// <summary>The last record of that moment.</summary>
+    /// <summary>The last record at or before that time.</summary>
     public Lsn At(long time)
     {
         var lsn = Last;

@@ -91,17 +91,17 @@ public sealed class Lz4Tests
             damaged[random.Next(frame.Length)] ^= (byte)(1 << random.Next(8));
             try
             {
-                // Some flips say the same in another way, as another distance within a run does.
+                // Some flips give an equivalent encoding, such as another match distance within a run.
                 Assert.Equal(plain, Decode(damaged));
             }
             catch (Lz4Exception)
             {
-                // Seen.
+                // Detected.
             }
         }
     }
 
-    /// <summary>CLUSTER_FUZZ_INPUTS sets how many.</summary>
+    /// <summary>CLUSTER_FUZZ_INPUTS sets the number of inputs.</summary>
     [Fact]
     public void Damaged_frames_are_refused_with_bounded_memory()
     {
@@ -120,7 +120,7 @@ public sealed class Lz4Tests
             }
             catch (Lz4Exception)
             {
-                // Refused.
+                // Rejected.
             }
         }
 

@@ -88,14 +88,14 @@ public sealed class ArchiveRestoreTests
         Assert.Equal(model, archive.Restored(await ArchiveRestore.RunAsync(options, RestoreRequest.AtTime(moment)), "soon"));
         Assert.Single(told);
 
-        // The cluster is gone, or the moment is still to come: nobody waits for ever.
+        // The restore must not wait forever if the cluster is gone or the time is in the future.
         var late = archive.Now + 60_000_000;
         foreach (var patience in (TimeSpan[])[TimeSpan.Zero, TimeSpan.FromSeconds(30)])
             await Assert.ThrowsAsync<RestoreRefusedException>(() => ArchiveRestore.RunAsync(options with { Folder = options.Folder + "-late", Patience = patience }, RestoreRequest.AtTime(late)));
         Assert.Single(told);
     }
 
-    /// <summary>The machine's clock, as if it were then now.</summary>
+    /// <summary>The system clock, shifted to start at the given time.</summary>
     private sealed class ShiftedTime(DateTimeOffset now) : TimeProvider
     {
         private readonly TimeSpan _shift = now - DateTimeOffset.UtcNow;
@@ -132,7 +132,7 @@ public sealed class ArchiveRestoreTests
         Assert.Equal("mine", await File.ReadAllTextAsync(file));
     }
 
-    /// <summary>At every point that a restore passes: the folder says that it is not whole, and the same restore goes on with it.</summary>
+    /// <summary>Crashes at every point that a restore passes.</summary>
     [Fact]
     public async Task A_crashed_restore_blocks_node_startup_and_can_be_resumed()
     {
@@ -175,7 +175,7 @@ public sealed class ArchiveRestoreTests
         await Assert.ThrowsAsync<SimulatedCrashException>(() => ArchiveRestore.RunAsync(options with { Environment = options.Environment with { CrashPoints = new CrashAt(12) } }, RestoreRequest.Latest));
         Assert.Contains("latest", (await Assert.ThrowsAsync<RestoreFolderException>(() => ArchiveRestore.RunAsync(options, RestoreRequest.AtTime(moments[0].Moment)))).Message, StringComparison.Ordinal);
 
-        // What has come to the archive since is not part of it.
+        // Records archived after the restore started are not included.
         var model = archive.Model();
         archive.Put(0, "new", "1");
         archive.Upload(asTail: true);

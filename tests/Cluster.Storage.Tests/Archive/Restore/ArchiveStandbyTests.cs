@@ -32,7 +32,7 @@ public sealed class ArchiveStandbyTests
             Assert.Equal(0, (await standby.RunAsync()).Records);
             Assert.Throws<UnfinishedRestoreException>(() => RestoreMark.CheckWhole(options.Environment.Files, options.Folder));
 
-            // Ended in order or not, it goes on.
+            // The standby resumes with or without a clean close.
             if (random.Next(3) == 0)
             {
                 if (random.Next(2) == 0)

@@ -51,7 +51,7 @@ public sealed class BusyArchiveTests
             archive.Finish();
             var tails = store.Objects.Keys.Where(static name => name.Contains("/tails/", StringComparison.Ordinal)).ToList();
 
-            // The same records in whole segments, which appear, and the tails go, in the middle of reading.
+            // During the read, whole segments with the same records replace the tails.
             var whole = store.Copy();
             archive.Store = whole;
             archive.UploadAgain();

@@ -12,7 +12,7 @@ internal sealed class CrashAt(int count) : ICrashPoints
 
     public void Reached(string name)
     {
-        // Others lie on the writer's threads, and are the log's own.
+        // The other points belong to the log and are reached on writer threads.
         if (!(name.StartsWith("restore", StringComparison.Ordinal) || name.StartsWith("node.state", StringComparison.Ordinal)
             || name.StartsWith("folder", StringComparison.Ordinal)) || Interlocked.Decrement(ref _left) != 0)
             return;

@@ -50,7 +50,7 @@ internal sealed class RealArchive : IDisposable
 
     public string Folder { get; }
 
-    /// <summary>Of the last write, µs.</summary>
+    /// <summary>The time of the last write, in µs.</summary>
     public long Now => _time;
 
     /// <summary>Writes as releases without clock records did: stamps never go back, and side objects list no jumps.</summary>
@@ -58,7 +58,7 @@ internal sealed class RealArchive : IDisposable
 
     public ArchiveRoot Place { get; init; } = Root;
 
-    /// <summary>What a right clock shows, µs.</summary>
+    /// <summary>The true time, in µs.</summary>
     public long TrueNow => _time - _error;
 
     public TimeProvider TrueClock => new Clock(this);
@@ -100,7 +100,7 @@ internal sealed class RealArchive : IDisposable
         }
     }
 
-    /// <summary>Everybody knows the time, as idle shards say it.</summary>
+    /// <summary>Appends a time record to every shard, as idle shards do.</summary>
     public void Tick()
     {
         var stamp = Stamp();
@@ -123,10 +123,10 @@ internal sealed class RealArchive : IDisposable
         }
     }
 
-    /// <summary>The clock has gained so many seconds without a leap.</summary>
+    /// <summary>Makes the clock gain this many seconds without a leap.</summary>
     public void Drift(long seconds) => (_error, _drift) = (_error + seconds * 1_000_000, _drift + seconds * 1_000_000);
 
-    /// <summary>The cluster's clock is so many seconds ahead from now on.</summary>
+    /// <summary>Sets the cluster's clock this many seconds ahead.</summary>
     public void SetClockError(long seconds)
     {
         var leap = seconds * 1_000_000 - _error;
@@ -145,7 +145,7 @@ internal sealed class RealArchive : IDisposable
     /// <summary>What the shards hold now.</summary>
     public string Model() => Describe(_keys.Where(static item => item.Key >= 0).ToDictionary(static item => item.Key, static item => item.Value.ToDictionary(static key => key.Key, static key => key.Value.Value)));
 
-    /// <summary>One object per shard with what is new, or one for all.</summary>
+    /// <summary>Uploads the new records as one segment per shard, or as one shared tail.</summary>
     public void Upload(bool asTail)
     {
         var parts = new List<(ArchiveRange Range, byte[] File)>();
@@ -168,7 +168,7 @@ internal sealed class RealArchive : IDisposable
             Put(ArchiveObjectKind.Tail, ArchiveNames.Tail(Node, ++_sequence, Encoding), [parts.SelectMany(static part => part.File).ToArray()], [.. parts.Select(static part => part.Range)]);
     }
 
-    /// <summary>Everything once more, as one segment per shard.</summary>
+    /// <summary>Uploads everything again, as one segment per shard.</summary>
     public void UploadAgain()
     {
         foreach (var shard in _shards.Keys)
@@ -176,7 +176,7 @@ internal sealed class RealArchive : IDisposable
         Upload(asTail: false);
     }
 
-    /// <summary>Of what is durable of the shard now; the next upload goes on behind it.</summary>
+    /// <summary>Archives a snapshot of the shard's durable state. The next upload continues after it.</summary>
     public void Snapshot(int shard)
     {
         var open = _shards[shard];
@@ -199,7 +199,7 @@ internal sealed class RealArchive : IDisposable
         _archived[shard] = open.Last;
     }
 
-    /// <summary>Shards and heads.</summary>
+    /// <summary>Writes the cluster description and the heads.</summary>
     public void Finish()
     {
         var info = new ArchiveInfo

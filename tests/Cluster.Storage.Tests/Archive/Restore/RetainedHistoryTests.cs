@@ -84,7 +84,7 @@ public sealed class RetainedHistoryTests
         Assert.Equal(older.Place, await RestoreGeneration.AtAsync(store, roots, older.Now, [], ArchiveBench.Retries, default));
         Assert.Equal(newer.Place, await RestoreGeneration.AtAsync(store, roots, newer.Now, [], ArchiveBench.Retries, default));
 
-        // A node that was given up still archives.
+        // An abandoned node is still archiving.
         Live(older, periods: 1);
         Live(newer, periods: 2);
         Assert.Empty((await ClearAsync(store, newer.Place)).Generations);

@@ -68,7 +68,7 @@ public sealed class FolderStoreTests : ObjectStoreConformance, IDisposable
         Assert.True(File.Exists(recent));
     }
 
-    /// <summary>Whoever lists the archive of a cluster that runs meets the deletion of its tails.</summary>
+    /// <summary>A running cluster deletes tails while its archive is listed.</summary>
     [Fact]
     public async Task A_listing_tolerates_concurrent_deletions()
     {
@@ -78,7 +78,7 @@ public sealed class FolderStoreTests : ObjectStoreConformance, IDisposable
         for (var i = 0; i < Objects; i++)
             File.WriteAllText(Path.Combine(folder, $"{i:D5}"), "tail");
 
-        // Against the order in which they are listed: the two meet.
+        // Delete in reverse listing order, so that the two meet.
         var paths = new DirectoryInfo(folder).EnumerateFiles().Select(static file => file.FullName).Reverse().ToList();
         var deleting = Task.Run(() => paths.ForEach(File.Delete));
         do
@@ -109,7 +109,7 @@ public sealed class RetryTests
         Assert.True(put.Written);
         Assert.NotNull(put.Tag);
 
-        // Another's object stays another's.
+        // An object from another writer is not mistaken for this one.
         Once(store, "put", StoreFault.LostAnswer);
         Assert.False((await retrying.PutAsync("a", ObjectContent.FromBytes([3, 4]), PutCondition.IfAbsent)).Written);
 
@@ -143,7 +143,7 @@ public sealed class RetryTests
         var bytes = ArchiveSamples.Bytes(new Random(3), 100_000);
         store.Place("a", bytes);
 
-        // Each attempt brings half of what is left, so there are more of them than the policy grants for those that bring nothing.
+        // Each attempt delivers half of the rest, so there are more attempts than the policy allows without progress.
         var opened = 0;
         store.Fault = (operation, _) => operation == "open" && ++opened < 12 ? StoreFault.Truncated : StoreFault.None;
         Assert.Equal(bytes, await ObjectTransfer.ReadAsync(store, "a", 1 << 20, Policy));

@@ -7,7 +7,7 @@ using Cluster.Storage.Archive.Stores;
 
 namespace Cluster.Storage.Tests.Archive.Stores;
 
-/// <summary>One bucket in memory behind a real socket, with the habits of a vendor. It does not verify signatures.</summary>
+/// <summary>An in-memory bucket on a real socket that imitates a vendor's quirks. It does not verify signatures.</summary>
 internal sealed class S3Imitation : IDisposable
 {
     private const int PageLength = 5;

@@ -18,20 +18,17 @@ internal enum S3Fault
     /// <summary>Sends half of the body, then closes the connection.</summary>
     Truncated,
 
-    /// <summary>Tells another checksum of what arrived.</summary>
+    /// <summary>Returns a wrong checksum for an upload.</summary>
     WrongTag,
 
-    /// <summary>Says that the request was signed at another time than now.</summary>
+    /// <summary>Reports clock skew.</summary>
     WrongClock,
 
-    /// <summary>Has no room, as MinIO says it.</summary>
+    /// <summary>Reports a full store, as MinIO does.</summary>
     Full,
 }
 
-/// <summary>
-/// Stands before a real server: breaks what a test says, and holds the conditions of puts, as servers do that know them. Bodies and
-/// signatures pass unchanged.
-/// </summary>
+/// <summary>A proxy for a real server that injects faults and enforces conditional puts. Bodies and signatures pass unchanged.</summary>
 internal sealed class S3Proxy : IDisposable
 {
     private readonly HttpListener _listener = new();

@@ -3,7 +3,9 @@ using Xunit;
 
 namespace Cluster.Storage.Tests.Archive.Stores;
 
-/// <summary>Skipped, with the reason, where s3rver is not installed; CLUSTER_TESTS_MUST_NOT_SKIP=1 runs it there as well, so that it fails.</summary>
+/// <summary>
+/// Skipped, with the reason, where s3rver is not installed; CLUSTER_TESTS_MUST_NOT_SKIP=1 runs it there as well, so that it fails.
+/// </summary>
 internal sealed class S3FactAttribute : FactAttribute
 {
     public S3FactAttribute()
@@ -27,7 +29,7 @@ public sealed class S3Servers : IDisposable
     internal S3Server Get() => _server.Value;
 }
 
-/// <summary>A real S3 server in a process of its own, with an empty bucket, on a free port. It keeps no conditions on puts.</summary>
+/// <summary>A real S3 server in a separate process, with an empty bucket on a free port. It ignores conditions on puts.</summary>
 internal sealed class S3Server : IDisposable
 {
     public const string Bucket = "archive-test";

@@ -29,7 +29,7 @@ internal sealed class SlowLine : IDisposable
 
     public Uri Endpoint { get; }
 
-    /// <summary>After so many bytes of answers a connection stays open and silent.</summary>
+    /// <summary>After this many response bytes a connection stays open but sends nothing.</summary>
     public long AnswerBytesMax { get; init; } = long.MaxValue;
 
     public void Dispose()

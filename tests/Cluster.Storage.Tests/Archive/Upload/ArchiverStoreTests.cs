@@ -5,7 +5,7 @@ using Xunit;
 
 namespace Cluster.Storage.Tests.Archive.Upload;
 
-/// <summary>The archiver on the stores that there are: what it needs of them they do.</summary>
+/// <summary>Runs the archiver against each kind of store.</summary>
 public sealed class ArchiverStoreTests(S3Servers servers) : IClassFixture<S3Servers>
 {
     private static readonly RetryPolicy Fast = new() { Attempts = 3, Delay = TimeSpan.FromMilliseconds(1), DelayMax = TimeSpan.FromMilliseconds(20) };

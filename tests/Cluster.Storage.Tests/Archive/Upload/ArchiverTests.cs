@@ -9,7 +9,7 @@ namespace Cluster.Storage.Tests.Archive.Upload;
 
 public sealed class ArchiverTests
 {
-    /// <summary>CLUSTER_ARCHIVE_LIVES=1000: so many lives. Each prints its seed when it fails.</summary>
+    /// <summary>CLUSTER_ARCHIVE_LIVES sets the number of random runs. A failing run prints its seed.</summary>
     [Fact]
     public async Task The_archive_stays_complete_through_failovers_store_faults_merges_and_snapshots()
     {
@@ -46,7 +46,7 @@ public sealed class ArchiverTests
             }
             catch (ObjectStoreException)
             {
-                // As the store's faults will have it; the round is called again.
+                // An injected store fault. The round is retried.
             }
 
             if (random.Next(12) != 0)
@@ -140,7 +140,7 @@ public sealed class ArchiverTests
         await archiver.TakeOverAsync(CancellationToken.None);
         bench.Store.Fault = (operation, name) =>
         {
-            // Somebody else's bytes lie under the first name.
+            // The first name already holds other content.
             if (operation == "put" && name.Contains("wal-0000000000000001", StringComparison.Ordinal) && !bench.Store.Objects.ContainsKey(name))
                 bench.Store.Place(name, [1, 2, 3]);
             return StoreFault.None;
@@ -214,7 +214,7 @@ public sealed class ArchiverTests
         await archiver.CheckArchivedAsync(CancellationToken.None);
         Assert.Empty(archiver.TakeLosses());
 
-        // The side objects may stay: a content that is not there counts as little.
+        // The side objects remain. Missing content alone must count as a loss.
         foreach (var name in bench.Store.Objects.Keys.Where(name => name.Contains(".lease", StringComparison.Ordinal) || (name.Contains(lost, StringComparison.Ordinal) && !name.EndsWith(ArchiveNames.SideSuffix, StringComparison.Ordinal))))
             bench.Store.Place(name, null);
         await archiver.CheckArchivedAsync(CancellationToken.None);
@@ -256,7 +256,7 @@ public sealed class ArchiverTests
         var first = await bench.StartAsync(0, "life");
         await bench.CatchUpAsync(first, shard);
 
-        // The same folder, whose lock only one process can have: the first is over. Another folder with the same files is a copy.
+        // Only one process can lock a folder, so the first has exited. Another folder with the same files is a copy.
         var next = await bench.StartAsync(0, "life");
         Assert.True(next.MayUpload);
         var copy = await bench.StartCopyAsync(0, "life", "copy");
@@ -284,14 +284,14 @@ public sealed class ArchiverTests
         var archiver = await bench.StartAsync(0);
         await bench.CatchUpAsync(archiver, shard);
 
-        // Record 11 of 1 to 30 is none whose digest every side object tells.
+        // Record 11 is not a regular mark of the range 1 to 30.
         shard.Write(10);
         var begun = shard.Store.BeginSnapshot();
         shard.Write(19);
         Task? snapshot = null;
         bench.Store.Fault = (operation, name) =>
         {
-            // The records on their way lie on both sides of the snapshot's end, and nobody knew of it when their side object was written.
+            // The tail in flight spans the snapshot's end, which was unknown when its side object was built.
             if (operation == "put" && name.Contains("/tails/", StringComparison.Ordinal))
                 snapshot ??= archiver.UploadSnapshotAsync(0, begun, CancellationToken.None);
             return StoreFault.None;
@@ -320,7 +320,7 @@ public sealed class ArchiverTests
         };
         var upload = archiver.UploadSnapshotAsync(0, shard.Store.BeginSnapshot(), CancellationToken.None);
 
-        // Until it has failed for good, quick repetitions included.
+        // Wait until the immediate retries have failed too.
         Assert.True(SpinWait.SpinUntil(() => archiver.Counters.Failures > 0 || upload.IsCompleted, TimeSpan.FromSeconds(60)));
         Volatile.Write(ref isBack, true);
         await archiver.RenewLeaseAsync(CancellationToken.None);

@@ -4,7 +4,7 @@ using Cluster.Storage.Tests.Keys;
 
 namespace Cluster.Storage.Tests.Archive.Upload;
 
-/// <summary>A shard with replicas whose segments are cut differently, and everything that was ever committed in it.</summary>
+/// <summary>A shard whose replicas have different segment boundaries, with a list of all its committed records.</summary>
 internal sealed class ReplicatedShard : IDisposable
 {
     public static readonly Guid Cluster = new(9, 9, 9, new byte[8]);
@@ -23,7 +23,7 @@ internal sealed class ReplicatedShard : IDisposable
     /// <summary>The records' bytes; the first is LSN 1.</summary>
     public List<byte[]> Committed { get; } = [];
 
-    /// <summary>How late it is for those who write.</summary>
+    /// <summary>The time that writers see.</summary>
     public TimeSpan Clock { get; set; }
 
     public int Leader { get; private set; }
@@ -39,14 +39,14 @@ internal sealed class ReplicatedShard : IDisposable
         Commit();
     }
 
-    /// <summary>Nothing happens, and the log says how late it is.</summary>
+    /// <summary>Commits a time record.</summary>
     public void TellTime()
     {
         Store.AppendTime(_term, Now);
         Commit();
     }
 
-    /// <summary>Written by the leader, and nobody else has heard of it.</summary>
+    /// <summary>Appends records on the leader without replicating them.</summary>
     public void Append(int count)
     {
         for (var i = 0; i < count; i++)
@@ -54,7 +54,7 @@ internal sealed class ReplicatedShard : IDisposable
         Flush(Leader);
     }
 
-    /// <summary>Another replica leads in a new term: what only the old leader had is cut.</summary>
+    /// <summary>Elects another replica in a new term and truncates the old leader's unreplicated records.</summary>
     public void FailOver()
     {
         var next = (Leader + 1) % _replicas.Length;
@@ -65,7 +65,7 @@ internal sealed class ReplicatedShard : IDisposable
         Commit();
     }
 
-    /// <summary>The leader's log is merged, and given up, as far as that record.</summary>
+    /// <summary>Merges and releases the leader's log below this LSN.</summary>
     public void Release(Lsn below)
     {
         for (var i = 0; i < 100 && Store.FirstLsn < below - 100; i++)

@@ -35,7 +35,7 @@ public sealed class TailFailureTests
             ShardProgress[] shards = [new(broken.Source, default, Lsn.None, []), new(sound.Source, default, Lsn.None, [])];
             var tails = new TailUploader(context, new TailKeeper(context));
 
-            // Another one is the first each time: the broken shard comes before the sound one, and behind it.
+            // The order rotates, so the broken shard comes first in one round and last in the other.
             for (var round = 0; round < 2; round++)
             {
                 sound.Write(20);

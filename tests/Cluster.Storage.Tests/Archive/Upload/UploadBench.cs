@@ -19,17 +19,16 @@ internal sealed class UploadBench : IAsyncDisposable
 
     public MemoryObjectStore Store { get; init; } = new();
 
-    /// <summary>Where in the store.</summary>
     public ArchiveRoot Place { get; init; } = Root;
 
-    /// <summary>Instead of the one in memory.</summary>
+    /// <summary>Replaces the in-memory store.</summary>
     public IObjectStore? Remote { get; init; }
 
     public ManualTimeProvider Time { get; } = new();
 
     public bool Encrypt { get; init; }
 
-    /// <summary>Of the archivers that start from now on.</summary>
+    /// <summary>Applies to archivers started from now on.</summary>
     public AgeRecipient Recipient { get; set; } = ArchiveBench.Identity.Recipient;
 
     /// <summary>On a copy of the files of another data folder.</summary>
@@ -41,8 +40,7 @@ internal sealed class UploadBench : IAsyncDisposable
         return await StartAsync(node, copy);
     }
 
-    /// <param name="node">Its number.</param>
-    /// <param name="folder">Of its data; a new one if it is not given.</param>
+    /// <param name="folder">The node's data folder; a new one if omitted.</param>
     public async Task<NodeArchiver> StartAsync(int node, string? folder = null)
     {
         var retries = new RetryPolicy { Attempts = 2, Delay = TimeSpan.FromMilliseconds(1), DelayMax = TimeSpan.FromMilliseconds(2), Time = Time };
@@ -61,7 +59,7 @@ internal sealed class UploadBench : IAsyncDisposable
         return archiver;
     }
 
-    /// <summary>Until everything that is committed is archived, and every whole segment.</summary>
+    /// <summary>Runs until all committed records and sealed segments are archived.</summary>
     public async Task CatchUpAsync(NodeArchiver archiver, params ReplicatedShard[] shards)
     {
         archiver.Lead([.. shards.Select(static shard => shard.Source)]);
@@ -88,7 +86,7 @@ internal sealed class UploadBench : IAsyncDisposable
         await archiver.RenewLeaseAsync(CancellationToken.None);
     }
 
-    /// <summary>Time goes by, and the node is there all the time.</summary>
+    /// <summary>Advances time while the node keeps its lease.</summary>
     public async Task AdvanceAsync(NodeArchiver archiver, TimeSpan time)
     {
         Time.Advance(time);
@@ -97,7 +95,7 @@ internal sealed class UploadBench : IAsyncDisposable
 
     public async Task<ArchiveVerification> VerifyAsync() => await ArchiveVerifier.VerifyAsync(Remote ?? Store, Place, new ArchiveVerifyOptions { Identities = [ArchiveBench.Identity], Retries = ArchiveBench.Retries });
 
-    /// <summary>The archive is whole, and what the newest chain of the shard holds is what was committed.</summary>
+    /// <summary>Asserts that the archive is intact and that its newest chain holds the committed records.</summary>
     public async Task AssertRestoredAsync(ReplicatedShard shard)
     {
         var verified = await VerifyAsync();

@@ -6,7 +6,7 @@ using Xunit;
 
 namespace Cluster.Storage.Tests.Keys.Hints;
 
-/// <summary>A store with several sealed segments on a simulated disk; what a hint says can be compared with what the log says.</summary>
+/// <summary>A store with several sealed segments on a simulated disk, for comparing hints with the log.</summary>
 internal sealed class HintBench(LogBench bench) : IDisposable
 {
     public LogBench Bench { get; } = bench;
@@ -87,7 +87,7 @@ internal sealed class HintBench(LogBench bench) : IDisposable
         Bench.Scheduler.RunAll();
     }
 
-    /// <summary>Until everything that is due in the background is done.</summary>
+    /// <summary>Runs all background work that is due.</summary>
     public HintBench Idle()
     {
         for (var i = 0; i < 100; i++)
@@ -115,7 +115,7 @@ internal sealed class HintBench(LogBench bench) : IDisposable
 
     public string[] SealedSegments => [.. Bench.Files.ListFiles(LogBench.Folder).Where(static name => name.EndsWith(".seg", StringComparison.Ordinal)).Order()];
 
-    /// <summary>Everything that an opening tells, as text.</summary>
+    /// <summary>The recovered state as text.</summary>
     public string Describe()
     {
         var text = new System.Text.StringBuilder();

@@ -4,7 +4,7 @@ using Xunit;
 
 namespace Cluster.Storage.Tests.Keys.Hints;
 
-/// <summary>An opening with a thread that reads ahead, on a real disk.</summary>
+/// <summary>Recovery with a read-ahead thread, on a real disk.</summary>
 public sealed class ParallelOpeningTests : ILogListener, IDisposable
 {
     private const int Keys = 3000;
@@ -36,7 +36,7 @@ public sealed class ParallelOpeningTests : ILogListener, IDisposable
             Close(store);
         }
 
-        // One is missing, one is damaged, one belongs to no segment: the thread is ahead of all of that.
+        // One hint is missing, one is damaged and one is orphaned. The read-ahead thread meets each of them first.
         var hints = Hints();
         File.Delete(hints[1]);
         var bytes = File.ReadAllBytes(hints[2]);

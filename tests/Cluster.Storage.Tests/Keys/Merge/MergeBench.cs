@@ -9,12 +9,12 @@ internal static class MergeBench
 {
     public static readonly MergeOptions Eager = new() { Ratio = 0.1, MinBytes = 1, FileBytes = 3000, BytesPerSecond = 1 << 20 };
 
-    /// <summary>With data files, segments below the merged part or not, and a log behind it.</summary>
+    /// <summary>Creates a shard with data files and an unmerged log. Merged segments are optionally released.</summary>
     public static HintBench Merged(int seed = 1, bool release = true, int records = 400)
     {
         var bench = new HintBench(new LogBench(seed) { SegmentBytes = 6000 }).Open(merge: Eager);
         var random = new Random(seed);
-        // Merged segments are kept for whoever streams them.
+        // The pin retains merged segments, as a stream reader would.
         using var pin = release ? null : bench.Store.Log.Pin(Lsn.None, long.MaxValue);
         for (var i = 0; i < records; i++)
         {
@@ -55,7 +55,7 @@ internal static class MergeBench
         }
     }
 
-    /// <summary>Until there is nothing more to merge.</summary>
+    /// <summary>Runs until there is nothing more to merge.</summary>
     public static HintBench Settle(HintBench bench, Lsn floor)
     {
         bench.Store.ReleaseBelow(floor);

@@ -6,7 +6,7 @@ using Xunit;
 
 namespace Cluster.Storage.Tests.Keys.Merge;
 
-/// <summary>What a merge may keep, what it must give up, and when it has to wait.</summary>
+/// <summary>What a merge keeps, what it frees, and when it waits.</summary>
 public class MergeGarbageTests
 {
     [Fact]
@@ -75,7 +75,7 @@ public class MergeGarbageTests
         Assert.True(reader.MoveNext());
     }
 
-    /// <summary>On a full disk that is what keeps it full: nobody can write, so nothing else asks for a release.</summary>
+    /// <summary>Otherwise a full disk would stay full: with writes rejected, nothing else triggers a release.</summary>
     [Fact]
     public void An_idle_shard_releases_merged_segments_once_they_are_unpinned()
     {
@@ -123,7 +123,7 @@ public class MergeGarbageTests
         Assert.NotNull(bench.Store.Manifest);
         Assert.True(bench.Store.Manifest.RegardedCommit <= commit);
         Assert.True(bench.Store.Manifest.MergedThrough <= commit);
-        // What was pending when the merge ran may still be cut.
+        // Records that were pending during the merge can still be truncated.
         Exception? failure = null;
         bench.Store.CutAfter(commit, error => failure = error);
         bench.Bench.Scheduler.RunAll();
@@ -217,7 +217,7 @@ public class MergeGarbageTests
         Assert.Equal(Filled, again.Store.Count);
     }
 
-    /// <summary>The merge has a lane of its own: in whatever order the lanes come, the log ends last.</summary>
+    /// <summary>The merge has its own lane. The log must close last, in whatever order the lanes run.</summary>
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
@@ -239,7 +239,7 @@ public class MergeGarbageTests
         Assert.False(ranAtClose ?? throw new InvalidOperationException("a close ends"));
     }
 
-    /// <summary>An orderly stop and a failure may both close a store: each must hear of the end, and not before it.</summary>
+    /// <summary>A clean stop and a failure may both close a store. Each must be notified, and only after it has closed.</summary>
     [Fact]
     public void Every_caller_of_a_repeated_close_is_notified()
     {

@@ -5,7 +5,7 @@ using Xunit;
 
 namespace Cluster.Storage.Tests.Keys.Merge;
 
-/// <summary>On a real disk, with real threads: an owner that overwrites, a lane that merges and unlinks, readers that look and read.</summary>
+/// <summary>Concurrent overwrites, merges and reads on a real disk with real threads.</summary>
 public sealed class MergeStressTests : IDisposable, ILogListener
 {
     private const int Keys = 2000;
@@ -99,7 +99,7 @@ public sealed class MergeStressTests : IDisposable, ILogListener
         }
     }
 
-    /// <summary>As a caller has to: a place that is gone is looked up again.</summary>
+    /// <summary>Repeats the lookup if the location is gone, as every caller must.</summary>
     private static long ReadVersion(ShardStore store, int number)
     {
         Span<byte> key = stackalloc byte[4];

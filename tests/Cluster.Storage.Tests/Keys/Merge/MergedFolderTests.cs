@@ -9,7 +9,7 @@ using Xunit;
 
 namespace Cluster.Storage.Tests.Keys.Merge;
 
-/// <summary>What the opening, verify and repair make of a folder with merged data.</summary>
+/// <summary>Recovery, verification and repair of a folder with merged data.</summary>
 public class MergedFolderTests
 {
     [Theory]

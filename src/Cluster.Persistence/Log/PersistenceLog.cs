@@ -46,7 +46,7 @@ internal sealed partial class PersistenceLog : ILogListener
             new EntryReplay(_index));
     }
 
-    public LogRecovery Recovery => _log.Recovery;
+    public LogRecoveryResult Recovery => _log.Recovery;
 
     /// <summary>For tests and metrics.</summary>
     public (long Live, long Total) Bytes

@@ -73,7 +73,7 @@ public static class XxHash64
     }
 
     /// <summary>Hashes a growing buffer incrementally. Each call processes only the new bytes.</summary>
-    public struct Gathering(ulong seed)
+    public struct Incremental(ulong seed)
     {
         private ulong _a = seed + Prime1 + Prime2;
         private ulong _b = seed + Prime2;

@@ -10,7 +10,7 @@ internal sealed unsafe class PosixDataFile(SafeFileHandle handle, string path) :
     private const int CachedBytesMax = 64 << 10;
 
     /// <summary>False once the file system or the kernel turns out not to support non-blocking reads.</summary>
-    private bool _tellsCached = true;
+    private bool _supportsCachedReads = true;
 
     public string Path => path;
 
@@ -37,7 +37,7 @@ internal sealed unsafe class PosixDataFile(SafeFileHandle handle, string path) :
 
     public bool TryReadCached(long offset, Span<byte> destination)
     {
-        if (!_tellsCached || destination.Length > CachedBytesMax)
+        if (!_supportsCachedReads || destination.Length > CachedBytesMax)
             return false;
         fixed (byte* target = destination)
         {
@@ -46,12 +46,12 @@ internal sealed unsafe class PosixDataFile(SafeFileHandle handle, string path) :
             {
                 var count = Libc.ReadVector(handle, &vector, 1, offset, Libc.RWF_NOWAIT);
                 if (count < 0 && Marshal.GetLastPInvokeError() is Libc.EOPNOTSUPP or Libc.ENOSYS)
-                    _tellsCached = false;
+                    _supportsCachedReads = false;
                 return count == destination.Length;
             }
             catch (EntryPointNotFoundException)
             {
-                _tellsCached = false;
+                _supportsCachedReads = false;
                 return false;
             }
         }

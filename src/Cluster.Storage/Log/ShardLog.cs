@@ -23,7 +23,7 @@ public sealed class ShardLog
     private bool _busy;
     private bool _closed;
 
-    private ShardLog(ShardLogOptions options, LogOpening opening, LogRecovery recovery)
+    private ShardLog(ShardLogOptions options, LogOpener opening, LogRecoveryResult recovery)
     {
         _options = options;
         _segments = opening.Segments;
@@ -45,7 +45,7 @@ public sealed class ShardLog
     /// </summary>
     public static ShardLog Open(ShardLogOptions options, IRecordReplay replay)
     {
-        var opening = new LogOpening(options);
+        var opening = new LogOpener(options);
         try
         {
             var recovery = opening.Run(replay);
@@ -66,7 +66,7 @@ public sealed class ShardLog
 
     public int Shard => _options.Shard;
 
-    public LogRecovery Recovery { get; }
+    public LogRecoveryResult Recovery { get; }
 
     /// <summary>The oldest retained record; one past the last if there is none. Any thread.</summary>
     public Lsn FirstLsn => _segments.Current is [var oldest, ..] ? oldest.First : new Lsn(Volatile.Read(ref _firstWithoutSegment));
@@ -167,7 +167,7 @@ public sealed class ShardLog
     public Lsn AppendEncoded(ReadOnlySpan<byte> records, ulong? expectedDigest, IRecordReplay appended)
     {
         CheckAppendable();
-        var check = new EncodedCheck(_appender.LastLsn, _appender.LastTerm, _appender.LastTimestamp, _appender.Digest);
+        var check = new EncodedRecordValidator(_appender.LastLsn, _appender.LastTerm, _appender.LastTimestamp, _appender.Digest);
         check.All(records);
         if (expectedDigest is { } expected && expected != check.Digest)
             throw new DigestMismatchException(check.Last, expected, check.Digest);
@@ -189,7 +189,7 @@ public sealed class ShardLog
     public Lsn AppendPrepared(PreparedRecord record, ulong? expectedDigest, IRecordReplay appended)
     {
         CheckAppendable();
-        var check = new EncodedCheck(_appender.LastLsn, _appender.LastTerm, _appender.LastTimestamp, _appender.Digest);
+        var check = new EncodedRecordValidator(_appender.LastLsn, _appender.LastTerm, _appender.LastTimestamp, _appender.Digest);
         if (check.Next(record.Bytes).Length != record.Length)
             throw new InvalidRecordException(check.Last, $"it is not as long as the {record.Length} bytes that were announced");
         ulong digest = record.DigestAfter(_appender.Digest);
@@ -285,7 +285,7 @@ public sealed class ShardLog
 
         RequestFlush();
         Volatile.Write(ref _busy, true);
-        LogCut? cut = null;
+        LogTruncation? cut = null;
         Action<Exception?> finished = error =>
         {
             Volatile.Write(ref _busy, false);
@@ -295,7 +295,7 @@ public sealed class ShardLog
         {
             if (cut is null)
                 _writer.SyncAll();
-            cut ??= new LogCut(_options, _segments, _reader, _writer, keep, last);
+            cut ??= new LogTruncation(_options, _segments, _reader, _writer, keep, last);
             Volatile.Write(ref _firstWithoutSegment, keep.Next.Value);
             var digest = cut.Run();
             _buffer.Clear();
@@ -366,7 +366,7 @@ public sealed class ShardLog
     internal void Sync(Action<Exception?> done) =>
         _writer.Enqueue(new LogCommand(CommandTime.AtOnce, AfterAllAppended(), refusal => Finish(refusal, done, mayWait: false, _writer.SyncAll)));
 
-    /// <summary>Clears <see cref="LogRecovery.MayHaveLostAcknowledged"/> durably, once a new incarnation was given. Any thread.</summary>
+    /// <summary>Clears <see cref="LogRecoveryResult.MayHaveLostAcknowledged"/> durably, once a new incarnation was given. Any thread.</summary>
     public void ClearDoubt(Action<Exception?> done) =>
         _writer.Enqueue(new LogCommand(CommandTime.AtOnce, AfterAllAppended(), refusal => Finish(refusal, done, mayWait: false, () => _writer.SaveState(doubtful: false))));
 

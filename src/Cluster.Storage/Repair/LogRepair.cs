@@ -31,7 +31,7 @@ public static class LogRepair
     {
         var files = environment.Files;
         var before = LogVerifier.Verify(files, folder, progress, cancellation);
-        if (InterruptedCut.Finish(environment, before))
+        if (InterruptedTruncation.Finish(environment, before))
             before = LogVerifier.Verify(files, folder, progress, cancellation);
 
         var damage = before.Damage is { IsTornTail: false } found ? found : null;
@@ -49,8 +49,8 @@ public static class LogRepair
         var copy = Copy(environment, folder, damage);
         if (rebuild)
         {
-            ShardStateFile.Create(files, folder, new ShardState(before.Shard, before.ClusterId, environment.BootId, FsyncMode.Always, ClosedCleanly: false, Doubtful: true, Lsn.None, Lsn.None));
-            files.Delete(Path.Combine(folder, CutIntent.FileName));
+            ShardStateFile.Create(files, folder, new ShardFolderState(before.Shard, before.ClusterId, environment.BootId, FsyncMode.Always, ClosedCleanly: false, Doubtful: true, Lsn.None, Lsn.None));
+            files.Delete(Path.Combine(folder, TruncationIntent.FileName));
             files.SyncFolder(folder);
             environment.CrashPoints.Reached("repair.state-rebuilt");
         }
@@ -91,7 +91,7 @@ public static class LogRepair
         var last = before.Segments[^1];
         var inside = Path.GetFileName(damage.Path) == last.Name.ToString();
         var shortened = inside && last.Last >= last.First;
-        var intent = new CutIntent
+        var intent = new TruncationIntent
         {
             Keep = damage.Lsn - 1,
             Shortened = shortened ? last.First : Lsn.None,
@@ -119,7 +119,7 @@ public static class LogRepair
         var damaged = damage is null ? null : Path.GetFileName(damage.Path);
         foreach (var name in files.ListFiles(folder))
         {
-            var wanted = name is ShardStateFile.FileName or CutIntent.FileName or DoubtfulCopy.CopyName
+            var wanted = name is ShardStateFile.FileName or TruncationIntent.FileName or UnsyncedTailCopy.CopyName
                 || (damage is not null && SegmentName.TryParse(name, out var segment) && (name == damaged || segment.First >= damage.Lsn));
             if (wanted)
                 CopyFile(files, Path.Combine(folder, name), Path.Combine(unfinished, name));

@@ -47,7 +47,7 @@ public sealed class LogVerifier
 
     private LogVerification Run()
     {
-        ShardState? state = null;
+        ShardFolderState? state = null;
         string? stateDamage = null;
         if (!_files.FileExists(Path.Combine(_folder, ShardStateFile.FileName)))
         {
@@ -65,8 +65,8 @@ public sealed class LogVerifier
             }
         }
 
-        var cutUnfinished = _files.FileExists(Path.Combine(_folder, CutIntent.FileName));
-        stateDamage ??= Unreadable(() => CutIntent.Exists(_files, _folder));
+        var truncationUnfinished = _files.FileExists(Path.Combine(_folder, TruncationIntent.FileName));
+        stateDamage ??= Unreadable(() => TruncationIntent.Exists(_files, _folder));
         var merged = new MergedVerifier(_files, _folder, ReadOfDataFile, _cancellation);
         merged.ReadManifest();
         _manifest = merged.Manifest;
@@ -90,7 +90,7 @@ public sealed class LogVerifier
             Synced = state?.Synced,
             StateDamage = stateDamage,
             IsDoubtful = state?.Doubtful ?? true,
-            CutUnfinished = cutUnfinished,
+            CutUnfinished = truncationUnfinished,
             Damage = damage,
             Manifest = _manifest,
             DataFiles = merged.Files,

@@ -12,13 +12,13 @@ namespace Cluster.Storage.Sessions;
 /// </summary>
 public sealed class SessionTable
 {
-    private readonly Dictionary<Guid, ClientSession> _sessions = [];
+    private readonly Dictionary<Guid, SessionWindow> _sessions = [];
 
     /// <summary>Sessions by the LSN of their opening record.</summary>
-    private readonly Dictionary<long, ClientSession> _openings = [];
+    private readonly Dictionary<long, SessionWindow> _openings = [];
     private readonly long _bytesMax;
-    private ClientSession? _oldest;
-    private ClientSession? _newest;
+    private SessionWindow? _oldest;
+    private SessionWindow? _newest;
 
     public SessionTable()
         : this(SessionLimits.BytesMax)
@@ -78,7 +78,7 @@ public sealed class SessionTable
         if (lsn <= Through)
             return;
         Pass(lsn, timestamp);
-        ClientSession? session;
+        SessionWindow? session;
         if (opening.IsNone)
         {
             session = Open(id, lsn, sequence);
@@ -117,12 +117,12 @@ public sealed class SessionTable
     }
 
     /// <summary>The highest sequence of a session; 0 if it is not known.</summary>
-    public long HighestOf(Guid id) => _sessions.TryGetValue(id, out ClientSession? session) ? session.Highest : 0;
+    public long HighestOf(Guid id) => _sessions.TryGetValue(id, out SessionWindow? session) ? session.Highest : 0;
 
     /// <summary>Finds the reply to a write that is still in its session's window. The LSN is None if the write left no record.</summary>
     public bool TryFind(SessionStamp stamp, out Lsn lsn, out ReadOnlySpan<byte> reply, out bool isKept)
     {
-        if (_sessions.TryGetValue(stamp.Id, out ClientSession? session))
+        if (_sessions.TryGetValue(stamp.Id, out SessionWindow? session))
             return session.TryFind(stamp.Sequence, out lsn, out reply, out isKept);
         lsn = Lsn.None;
         reply = default;
@@ -130,11 +130,11 @@ public sealed class SessionTable
         return false;
     }
 
-    internal ClientSession? Oldest => _oldest;
+    internal SessionWindow? Oldest => _oldest;
 
-    internal ClientSession? Find(Guid id) => _sessions.GetValueOrDefault(id);
+    internal SessionWindow? Find(Guid id) => _sessions.GetValueOrDefault(id);
 
-    internal ClientSession? FindOpening(Lsn opening) => _openings.GetValueOrDefault(opening.Value);
+    internal SessionWindow? FindOpening(Lsn opening) => _openings.GetValueOrDefault(opening.Value);
 
     internal void Restore(Lsn through, long logTime, long evictedThrough)
     {
@@ -142,7 +142,7 @@ public sealed class SessionTable
         NewestBirth = Math.Max(NewestBirth, evictedThrough);
     }
 
-    internal bool TryRestore(ClientSession session)
+    internal bool TryRestore(SessionWindow session)
     {
         if (!_sessions.TryAdd(session.Id, session) || (!session.Opening.IsNone && !_openings.TryAdd(session.Opening.Value, session)))
             return false;
@@ -161,12 +161,12 @@ public sealed class SessionTable
         LogTime = timestamp;
     }
 
-    private ClientSession Open(Guid id, Lsn lsn, long sequence)
+    private SessionWindow Open(Guid id, Lsn lsn, long sequence)
     {
-        if (!_sessions.TryGetValue(id, out ClientSession? session))
+        if (!_sessions.TryGetValue(id, out SessionWindow? session))
         {
             // A sequence number above 1 means that the session was evicted or its earlier writes left no record. They stay unknown.
-            session = new ClientSession(id);
+            session = new SessionWindow(id);
             session.Begin(sequence - 1);
             _sessions.Add(id, session);
             NewestBirth = Math.Max(NewestBirth, SessionId.BirthOf(id));
@@ -184,7 +184,7 @@ public sealed class SessionTable
     }
 
     /// <summary>Never evicts the session that has just written, because T2 needs its window.</summary>
-    private void Evict(ClientSession current)
+    private void Evict(SessionWindow current)
     {
         while (_oldest is { } oldest && oldest != current && (oldest.LastUsed < LogTime - SessionLimits.IdleMicros || Bytes > _bytesMax))
         {
@@ -197,7 +197,7 @@ public sealed class SessionTable
         }
     }
 
-    private void PushNewest(ClientSession session)
+    private void PushNewest(SessionWindow session)
     {
         session.Older = _newest;
         if (_newest is not null)
@@ -207,7 +207,7 @@ public sealed class SessionTable
         _newest = session;
     }
 
-    private void Unlink(ClientSession session)
+    private void Unlink(SessionWindow session)
     {
         if (session.Older is { } older)
             older.Newer = session.Newer;

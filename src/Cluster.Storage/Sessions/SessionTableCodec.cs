@@ -32,7 +32,7 @@ public static class SessionTableCodec
         Put(header, to, ref checksum);
         Span<byte> one = stackalloc byte[SessionBytes];
         Span<byte> entry = stackalloc byte[10];
-        for (ClientSession? session = table.Oldest; session is not null; session = session.Newer)
+        for (SessionWindow? session = table.Oldest; session is not null; session = session.Newer)
         {
             session.Id.TryWriteBytes(one, bigEndian: true, out _);
             BinaryPrimitives.WriteInt64LittleEndian(one[16..], session.LastUsed);
@@ -75,7 +75,7 @@ public static class SessionTableCodec
         ReadOnlySpan<byte> rest = from[HeaderBytes..^4];
         for (int i = 0; i < count; i++)
         {
-            ClientSession session = ReadSession(ref rest, table.Through, version);
+            SessionWindow session = ReadSession(ref rest, table.Through, version);
             if (!table.TryRestore(session))
                 throw new SessionTableFormatException($"session table: session {session.Id} or where it was opened is listed twice");
         }
@@ -85,10 +85,10 @@ public static class SessionTableCodec
         return table;
     }
 
-    private static ClientSession ReadSession(ref ReadOnlySpan<byte> rest, Lsn through, int version)
+    private static SessionWindow ReadSession(ref ReadOnlySpan<byte> rest, Lsn through, int version)
     {
         ReadOnlySpan<byte> one = Take(ref rest, version == 1 ? OldSessionBytes : SessionBytes);
-        var session = new ClientSession(new Guid(one[..16], bigEndian: true))
+        var session = new SessionWindow(new Guid(one[..16], bigEndian: true))
         {
             LastUsed = BinaryPrimitives.ReadInt64LittleEndian(one[16..]),
             Opening = new Lsn(version == 1 ? 0 : BinaryPrimitives.ReadInt64LittleEndian(one[34..])),

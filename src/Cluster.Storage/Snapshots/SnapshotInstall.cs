@@ -74,7 +74,7 @@ public static class SnapshotInstall
         if (!files.FolderExists(options.Incoming) || ReceiveState.LoadManifest(files, options.Incoming, out _)?.Id != manifest.Id)
             throw new SnapshotException(SnapshotProblem.Incomplete, options.Incoming, 0, "it is not the snapshot that was verified");
         var doubtful = old == OldReplica.Replace && MustDoubt(options, manifest);
-        var state = new ShardState(options.Shard, options.ClusterId, environment.BootId, options.Fsync, ClosedCleanly: true, doubtful, manifest.Last, manifest.Last);
+        var state = new ShardFolderState(options.Shard, options.ClusterId, environment.BootId, options.Fsync, ClosedCleanly: true, doubtful, manifest.Last, manifest.Last);
         ShardStateFile.Create(files, options.Incoming, state);
         files.SyncFolder(options.Incoming);
         environment.CrashPoints.Reached("install.prepared");
@@ -176,7 +176,7 @@ public static class SnapshotInstall
         return doubtful;
     }
 
-    private static ShardState ReadOldState(SnapshotReceiveOptions options)
+    private static ShardFolderState ReadOldState(SnapshotReceiveOptions options)
     {
         if (!options.Environment.Files.FileExists(Path.Combine(options.Folder, ShardStateFile.FileName)))
             throw new ShardFolderException(ShardFolderProblem.HalfCreated, options.Folder, $"{options.Folder} has no {ShardStateFile.FileName}: what it has acknowledged cannot be known. Give the replica up, or set the folder aside.");

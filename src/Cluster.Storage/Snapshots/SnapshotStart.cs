@@ -221,7 +221,7 @@ public sealed class SnapshotStart : IDisposable
         try
         {
             var batch = bytes.AsSpan(0, (int)(end - start));
-            if (segment.File!.Read(start, batch) < batch.Length || !BatchHeader.ChecksumHolds(batch))
+            if (segment.File!.Read(start, batch) < batch.Length || !BatchHeader.HasValidChecksum(batch))
                 throw new WalCorruptException(segment.Path, start, last, "the checksum of the batch does not hold");
         }
         finally

@@ -20,10 +20,10 @@ internal sealed class NodeStateContent
 
     public Guid ClusterId { get; set; }
 
-    public SortedDictionary<int, Entry> Shards { get; } = [];
+    public SortedDictionary<int, StoredShard> Shards { get; } = [];
 
     /// <summary>State is null for a shard that only has a mark.</summary>
-    internal readonly record struct Entry(ShardReplicaState? State, bool Poisoned);
+    internal readonly record struct StoredShard(ShardReplicaState? State, bool Poisoned);
 
     public NodeStateContent Clone()
     {
@@ -72,7 +72,7 @@ internal sealed class NodeStateContent
                     new Term(BinaryPrimitives.ReadInt64LittleEndian(at[8..])),
                     (flags & VotedFlag) == 0 ? null : MemoryMarshal.Read<Guid>(at[24..]),
                     BinaryPrimitives.ReadInt64LittleEndian(at[16..]));
-            if (flags > 7 || !result.Shards.TryAdd(shard, new Entry(state, (flags & PoisonedFlag) != 0)))
+            if (flags > 7 || !result.Shards.TryAdd(shard, new StoredShard(state, (flags & PoisonedFlag) != 0)))
                 throw new StateFileException(path, $"its entry of shard {shard} is not valid");
         }
 

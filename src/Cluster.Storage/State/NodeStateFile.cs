@@ -83,7 +83,7 @@ public sealed class NodeStateFile : IStorageParticipant
     {
         var content = new NodeStateContent { NodeId = nodeId, ClusterId = clusterId };
         foreach (var (shard, state) in shards)
-            content.Shards.Add(shard, new NodeStateContent.Entry(state, Poisoned: false));
+            content.Shards.Add(shard, new NodeStateContent.StoredShard(state, Poisoned: false));
         StateFile.Write(environment.Files, Path.Combine(folder, FileName), Magic, Version, content.Encode(), environment.CrashPoints);
     }
 
@@ -96,9 +96,9 @@ public sealed class NodeStateFile : IStorageParticipant
         if (StateFile.Read(files, path, Magic, Version, out _) is not { } bytes)
             return null;
         var content = NodeStateContent.Decode(path, bytes);
-        var shards = new List<NodeStateReport.Entry>();
+        var shards = new List<NodeStateReport.ReportedShard>();
         foreach (var (shard, entry) in content.Shards)
-            shards.Add(new NodeStateReport.Entry(shard, entry.State, entry.Poisoned));
+            shards.Add(new NodeStateReport.ReportedShard(shard, entry.State, entry.Poisoned));
         return new NodeStateReport(content.NodeId, content.ClusterId == Guid.Empty ? null : content.ClusterId, shards);
     }
 

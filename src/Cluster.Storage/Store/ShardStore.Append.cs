@@ -179,7 +179,7 @@ public sealed partial class ShardStore
 
     private Lsn AppendControl(RecordKind kind, Term term, long timestamp, ReadOnlySpan<byte> payload, out long written)
     {
-        Invariant.Check(!_cutting, "nothing is appended during a cut");
+        Invariant.Check(!_truncating, "nothing is appended during a cut");
         payload.CopyTo(Log.Append(kind, term, timestamp, SessionStamp.None, payload.Length));
         var lsn = Log.Commit(out _);
         written = Log.LastTimestamp;
@@ -227,7 +227,7 @@ public sealed partial class ShardStore
 
     private AppendRefusal LogRefusal()
     {
-        Invariant.Check(!_cutting, "nothing is appended during a cut");
+        Invariant.Check(!_truncating, "nothing is appended during a cut");
         if (Log.Failure != null)
             return AppendRefusal.Failed;
         if (Log.Stall != null)

@@ -27,8 +27,8 @@ public sealed partial class ShardStore : IDisposable
     private readonly ValueFiles _files;
     private readonly HintBuilder? _hints;
     private readonly MergeWorker? _merge;
-    private readonly Ending _closing = new();
-    private volatile bool _cutting;
+    private readonly CloseOnce _closing = new();
+    private volatile bool _truncating;
     private Lsn _keep;
     private bool _disposed;
 
@@ -104,7 +104,7 @@ public sealed partial class ShardStore : IDisposable
 
     public ShardLog Log { get; }
 
-    public LogRecovery Recovery => Log.Recovery;
+    public LogRecoveryResult Recovery => Log.Recovery;
 
     public Lsn FirstLsn => Log.FirstLsn;
 
@@ -252,7 +252,7 @@ public sealed partial class ShardStore : IDisposable
     /// </summary>
     public void AdvanceCommit(Lsn commit)
     {
-        Invariant.Check(commit <= (_cutting ? _keep : LastLsn), "only appended records can be committed");
+        Invariant.Check(commit <= (_truncating ? _keep : LastLsn), "only appended records can be committed");
         if (commit <= CommitLsn)
             return;
         _state.CommitThrough(commit);
@@ -273,22 +273,22 @@ public sealed partial class ShardStore : IDisposable
     /// </summary>
     public void CutAfter(Lsn keep, Action<Exception?> done)
     {
-        Invariant.Check(!_cutting, "one cut at a time");
+        Invariant.Check(!_truncating, "one cut at a time");
         Invariant.Check(keep >= CommitLsn, "I2: no cut below the commit LSN");
         _keep = keep;
-        _cutting = true;
+        _truncating = true;
         _state.CutAfter(keep);
         try
         {
             Log.CutAfter(keep, failure =>
             {
-                _cutting = false;
+                _truncating = false;
                 done(failure);
             }, () => _state.Manifest?.LastTimestamp ?? 0);
         }
         catch
         {
-            _cutting = false;
+            _truncating = false;
             throw;
         }
     }

@@ -15,7 +15,7 @@ internal sealed class WriterLane : IStorageLane, IDisposable
     private const int TryAgainRounds = 32;
 
     /// <summary>200 µs. An owner that waited for the sync takes about 70 µs to wake before it can submit more records.</summary>
-    private static readonly long LookTicks = Stopwatch.Frequency / 5_000;
+    private static readonly long PollTicks = Stopwatch.Frequency / 5_000;
 
     private readonly long _lookTicks;
 
@@ -32,7 +32,7 @@ internal sealed class WriterLane : IStorageLane, IDisposable
     /// <param name="looks">Whether to poll before sleeping. False for work that can wait for a wake-up.</param>
     public WriterLane(string name, bool looks = true)
     {
-        _lookTicks = looks && Environment.ProcessorCount > 1 ? LookTicks : 0;
+        _lookTicks = looks && Environment.ProcessorCount > 1 ? PollTicks : 0;
         _thread = new Thread(Run) { IsBackground = true, Name = name };
         _thread.Start();
     }
@@ -80,11 +80,11 @@ internal sealed class WriterLane : IStorageLane, IDisposable
             foreach (var participant in _running)
                 participant.SyncStep();
             _running.Clear();
-            LookForWork();
+            PollForWork();
         }
     }
 
-    private void LookForWork()
+    private void PollForWork()
     {
         _rounds++;
         if (Volatile.Read(ref _hasWork) || _lookTicks == 0 || (_luck == 0 && _rounds % TryAgainRounds != 0))

@@ -57,7 +57,7 @@ public sealed class ChecksumTests
         {
             var bytes = new byte[length];
             random.NextBytes(bytes);
-            var gathering = new XxHash64.Gathering((ulong)length);
+            var gathering = new XxHash64.Incremental((ulong)length);
             for (var here = 0; here < length; here += random.Next(1, 90))
                 gathering.Advance(bytes.AsSpan(0, here));
             Assert.Equal(XxHash64.Compute(bytes, (ulong)length), gathering.Compute(bytes));

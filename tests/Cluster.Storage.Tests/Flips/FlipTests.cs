@@ -67,9 +67,9 @@ public sealed class FlipTests(ITestOutputHelper output)
         // A flip in one copy of the state leaves the other copy valid.
         var path = Path.Combine(FlipImage.Folder, ShardStateFile.FileName);
         var bytes = image.Files.ReadAll(path);
-        Assert.True(ShardState.TryRead(bytes, out var first, out var number) & ShardState.TryRead(bytes.AsSpan(4096), out var second, out var other));
+        Assert.True(ShardFolderState.TryRead(bytes, out var first, out var number) & ShardFolderState.TryRead(bytes.AsSpan(4096), out var second, out var other));
         var (newer, older, newest) = number > other ? (first, second, 0) : (second, first, 4096);
-        for (var bit = 0; bit < ShardState.Bytes * 8; bit++)
+        for (var bit = 0; bit < ShardFolderState.Bytes * 8; bit++)
         {
             foreach (var place in new[] { 0, 4096 })
             {

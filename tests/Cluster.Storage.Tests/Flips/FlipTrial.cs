@@ -93,7 +93,7 @@ internal sealed class FlipTrial(FlipImage image)
         if (store.Digest != image.Digest || store.LastLsn != image.Last || (!isState && store.CommitLsn < image.Commit))
             return Silent($"another log: LSN {store.LastLsn}, commit {store.CommitLsn}");
         if (isState)
-            return (bit >> 3) % 4096 < ShardState.Bytes ? FlipVerdict.OtherPlace : FlipVerdict.Meaningless;
+            return (bit >> 3) % 4096 < ShardFolderState.Bytes ? FlipVerdict.OtherPlace : FlipVerdict.Meaningless;
         if (DataFileInfo.IsName(Path.GetFileName(path)))
             return !LogVerifier.Verify(files, FlipImage.Folder).Opens ? FlipVerdict.StreamAndVerification : Silent("the verification finds nothing");
         if (SegmentName.TryParse(Path.GetFileName(path), out var segment))

@@ -53,13 +53,13 @@ internal sealed class Decoders
             new("batch header", Heads([segment[SegmentHeader.Bytes..]], BatchHeader.Bytes), static bytes => BatchHeader.TryRead(bytes, out _)),
             new("segment file", segments, ScanSegment, Sealing.Batches),
             new("record", [records], ReadRecords),
-            new("records of a leader", [records], bytes => new EncodedCheck(header.First - 1, header.TermBefore, 0, header.DigestBefore).All(bytes)),
+            new("records of a leader", [records], bytes => new EncodedRecordValidator(header.First - 1, header.TermBefore, 0, header.DigestBefore).All(bytes)),
             new("key operation", [RecordView.FromTrusted(records.AsSpan(0, RecordView.LengthAt(records))).Payload.ToArray()], ReadOperations),
             new("hint header", Heads([_disk.ReadAll(hint)], HintHeader.Bytes), static bytes => HintHeader.TryRead(bytes, out _), Sealing.Head(HintHeader.Bytes)),
             new("hint entry", [_disk.ReadAll(hint)[(HintHeader.Bytes + HintReader.BlockHeadBytes)..]], bytes => ReadEntries(bytes, hintHeader)),
             new("hint file", [_disk.ReadAll(hint)], bytes => ReadHint(bytes, name, header, segment.Length), Sealing.Hint),
-            new("shard state", Heads(Samples(ShardStateFile.FileName), ShardState.Bytes), static bytes => ShardState.TryRead(bytes, out _, out _), Sealing.Head(ShardState.Bytes)),
-            new("shard state file", Samples(ShardStateFile.FileName), ReadShardState, Sealing.Head(ShardState.Bytes)),
+            new("shard state", Heads(Samples(ShardStateFile.FileName), ShardFolderState.Bytes), static bytes => ShardFolderState.TryRead(bytes, out _, out _), Sealing.Head(ShardFolderState.Bytes)),
+            new("shard state file", Samples(ShardStateFile.FileName), ReadShardState, Sealing.Head(ShardFolderState.Bytes)),
             new("node file", [_disk.ReadAll(Path.Combine(FlipImage.Root, NodeStateFile.FileName))], ReadNodeFile, Sealing.StateFile),
             new("cut intent", [CutIntentBytes()], ReadCutIntent, Sealing.StateFile),
             new("shard manifest", Samples(ShardManifestFile.FileName), ReadManifest, Sealing.StateFile),
@@ -93,8 +93,8 @@ internal sealed class Decoders
 
     private byte[] CutIntentBytes()
     {
-        new CutIntent { Keep = new Lsn(7), Shortened = new Lsn(3), Length = 900, HeaderOffset = 200, Header = new byte[BatchHeader.Bytes] }.Save(_files, Folder, ICrashPoints.None);
-        return _files.ReadAll(Path.Combine(Folder, CutIntent.FileName));
+        new TruncationIntent { Keep = new Lsn(7), Shortened = new Lsn(3), Length = 900, HeaderOffset = 200, Header = new byte[BatchHeader.Bytes] }.Save(_files, Folder, ICrashPoints.None);
+        return _files.ReadAll(Path.Combine(Folder, TruncationIntent.FileName));
     }
 
     private void Put(string path, byte[] bytes)
@@ -161,8 +161,8 @@ internal sealed class Decoders
 
     private void ReadCutIntent(byte[] bytes)
     {
-        Put(Path.Combine(Folder, CutIntent.FileName), bytes);
-        CutIntent.Load(_files, Folder);
+        Put(Path.Combine(Folder, TruncationIntent.FileName), bytes);
+        TruncationIntent.Load(_files, Folder);
     }
 
     private void ReadManifest(byte[] bytes)

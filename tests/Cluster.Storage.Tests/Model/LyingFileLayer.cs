@@ -47,7 +47,7 @@ internal enum DiskLie
     BootIdOfEveryProcess,
 
     /// <summary>A truncation intent is not synced before files change.</summary>
-    CutIntentNotSynced,
+    TruncationIntentNotSynced,
 
     /// <summary>Every failed sync is reported as done.</summary>
     FailedSyncsSwallowed,
@@ -147,7 +147,7 @@ internal sealed class LyingFileLayer(SimulatedFileLayer files, DiskLie lie) : IF
         public void Write(long offset, ReadOnlySpan<byte> source)
         {
             layer.Pay();
-            if (IsState && source.Length == ShardState.Bytes && !MayBeStored(source))
+            if (IsState && source.Length == ShardFolderState.Bytes && !MayBeStored(source))
                 return;
             if (_lie == DiskLie.WritesCutShort && source.Length > 600)
                 source = source[..^512];
@@ -174,7 +174,7 @@ internal sealed class LyingFileLayer(SimulatedFileLayer files, DiskLie lie) : IF
                 case DiskLie.SegmentSyncsDropped when IsSegment:
                 case DiskLie.StateFilesNotSyncedBeforeTheirRename when Path.EndsWith(".tmp", StringComparison.Ordinal):
                 case DiskLie.DataFileSyncsDropped when Path.Contains("/data-", StringComparison.Ordinal):
-                case DiskLie.CutIntentNotSynced when Path.Contains(CutIntent.FileName, StringComparison.Ordinal):
+                case DiskLie.TruncationIntentNotSynced when Path.Contains(TruncationIntent.FileName, StringComparison.Ordinal):
                     return;
                 case DiskLie.SyncsReportedTooEarly:
                     layer._owed = file;
@@ -206,7 +206,7 @@ internal sealed class LyingFileLayer(SimulatedFileLayer files, DiskLie lie) : IF
         {
             if (_lie == DiskLie.ShardStateStale)
                 return false;
-            if (_lie != DiskLie.SyncedLsnNotLowered || !ShardState.TryRead(source, out var state, out _))
+            if (_lie != DiskLie.SyncedLsnNotLowered || !ShardFolderState.TryRead(source, out var state, out _))
                 return true;
             var lowers = state.Synced.Value < layer._synced;
             layer._synced = Math.Max(layer._synced, state.Synced.Value);

@@ -24,11 +24,11 @@ public sealed class InterruptedRepairTests
             bench = bench.Restart(openingCall, powerLoss: false);
             if (stateLost)
                 bench.Files.Delete(bench.PathOf(ShardStateFile.FileName));
-            if (bench.Files.FileExists(bench.PathOf(CutIntent.FileName)))
+            if (bench.Files.FileExists(bench.PathOf(TruncationIntent.FileName)))
             {
                 cuts++;
                 if (intentDamaged)
-                    bench.Files.FlipBit(bench.PathOf(CutIntent.FileName), 30 * 8);
+                    bench.Files.FlipBit(bench.PathOf(TruncationIntent.FileName), 30 * 8);
             }
 
             RepairWithEveryInterruption(bench.Files, openingCall, powerLoss: false);

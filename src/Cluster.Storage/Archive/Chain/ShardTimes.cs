@@ -6,9 +6,9 @@ namespace Cluster.Storage.Archive.Chain;
 /// A log position: the last record up to <paramref name="Through"/> with a timestamp at or before <paramref name="Stamp"/>, but at least
 /// <paramref name="After"/>. Without a timestamp the two LSNs are equal.
 /// </summary>
-public readonly record struct TimeCut(Lsn After, Lsn Through, long? Stamp)
+public readonly record struct TimeBoundary(Lsn After, Lsn Through, long? Stamp)
 {
-    public static TimeCut At(Lsn lsn) => new(lsn, lsn, null);
+    public static TimeBoundary At(Lsn lsn) => new(lsn, lsn, null);
 }
 
 /// <summary>Records with unreliable timestamps, written at some point between two times.</summary>
@@ -31,30 +31,30 @@ public sealed class ShardTimes
     }
 
     /// <summary>The last record that was certainly written by that moment.</summary>
-    public TimeCut CertainlyBy(long time)
+    public TimeBoundary CertainlyBy(long time)
     {
         var at = _points.FindLastIndex(point => point.Latest <= time);
-        return at < 0 ? TimeCut.At(Lsn.None)
+        return at < 0 ? TimeBoundary.At(Lsn.None)
             : FollowsStamps(at) ? Cut(at, time - _points[at + 1].Latest + _points[at + 1].Stamp)
-            : TimeCut.At(_lsns[at]);
+            : TimeBoundary.At(_lsns[at]);
     }
 
     /// <summary>The last record that may have been written by that moment.</summary>
-    public TimeCut PossiblyBy(long time)
+    public TimeBoundary PossiblyBy(long time)
     {
         var at = _points.FindLastIndex(point => point.Earliest <= time);
-        return at < 0 ? TimeCut.At(Lsn.None)
+        return at < 0 ? TimeBoundary.At(Lsn.None)
             : FollowsStamps(at) ? Cut(at, time - _points[at].Earliest + _points[at].Stamp)
-            : TimeCut.At(at == _points.Count - 1 || _points[at].NextEarliest > time ? _lsns[at] : _lsns[at + 1] - 1);
+            : TimeBoundary.At(at == _points.Count - 1 || _points[at].NextEarliest > time ? _lsns[at] : _lsns[at + 1] - 1);
     }
 
     /// <summary>
     /// The record before the first later timestamp, whether or not the clock was correct. Null if there is no later timestamp.
     /// </summary>
-    public TimeCut? StampedBy(long time) => _points.FindIndex(point => point.Stamp > time) switch
+    public TimeBoundary? StampedBy(long time) => _points.FindIndex(point => point.Stamp > time) switch
     {
         < 0 => null,
-        0 => new TimeCut(Lsn.None, _lsns[0] - 1, time),
+        0 => new TimeBoundary(Lsn.None, _lsns[0] - 1, time),
         var later => Cut(later - 1, time),
     };
 
@@ -110,5 +110,5 @@ public sealed class ShardTimes
     private bool FollowsStamps(int at) =>
         at + 1 < _points.Count && (_points[at + 1].Step == TimeStep.Continuous || (_points[at].IsExact && _points[at + 1].IsExact));
 
-    private TimeCut Cut(int at, long stamp) => new(_lsns[at], _lsns[at + 1] - 1, stamp);
+    private TimeBoundary Cut(int at, long stamp) => new(_lsns[at], _lsns[at + 1] - 1, stamp);
 }

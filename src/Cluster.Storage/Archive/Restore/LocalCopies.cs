@@ -14,7 +14,7 @@ internal sealed class LocalCopies(IObjectStore store, ArchiveRoot root, string f
     private const int ReadBytes = 1 << 20;
 
     private readonly Lock _gate = new();
-    private readonly Dictionary<string, Entry> _entries = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, CachedFile> _entries = new(StringComparer.Ordinal);
     private readonly SemaphoreSlim _transfers = new(transfers);
     private readonly CancellationTokenSource _ending = new();
     private long _uses;
@@ -41,7 +41,7 @@ internal sealed class LocalCopies(IObjectStore store, ArchiveRoot root, string f
     public async ValueTask DisposeAsync()
     {
         await _ending.CancelAsync().ConfigureAwait(false);
-        Entry[] entries;
+        CachedFile[] entries;
         lock (_gate)
             entries = [.. _entries.Values];
         foreach (var entry in entries)
@@ -52,14 +52,14 @@ internal sealed class LocalCopies(IObjectStore store, ArchiveRoot root, string f
         _transfers.Dispose();
     }
 
-    private Entry Find(ArchiveFile file, int holders)
+    private CachedFile Find(ArchiveFile file, int holders)
     {
         lock (_gate)
         {
             // Retry a failed download, because the cause may have been transient.
             if (!_entries.TryGetValue(file.Name, out var entry) || entry.Path.IsFaulted || entry.Path.IsCanceled)
             {
-                entry = new Entry(file, Task.Run(() => FetchAsync(file)));
+                entry = new CachedFile(file, Task.Run(() => FetchAsync(file)));
                 _entries[file.Name] = entry;
             }
 
@@ -69,9 +69,9 @@ internal sealed class LocalCopies(IObjectStore store, ArchiveRoot root, string f
         }
     }
 
-    private void Release(Entry entry)
+    private void Release(CachedFile entry)
     {
-        var gone = new List<Entry>();
+        var gone = new List<CachedFile>();
         lock (_gate)
         {
             entry.Holders--;
@@ -92,7 +92,7 @@ internal sealed class LocalCopies(IObjectStore store, ArchiveRoot root, string f
     }
 
     /// <summary>Deletes only downloaded copies, never files of the archive itself.</summary>
-    private void Delete(Entry entry)
+    private void Delete(CachedFile entry)
     {
         if (entry.Path.IsCompletedSuccessfully && entry.Path.Result.StartsWith(folder + Path.DirectorySeparatorChar, StringComparison.Ordinal))
             File.Delete(entry.Path.Result);
@@ -158,7 +158,7 @@ internal sealed class LocalCopies(IObjectStore store, ArchiveRoot root, string f
         }
     }
 
-    internal sealed class Entry(ArchiveFile file, Task<string> path)
+    internal sealed class CachedFile(ArchiveFile file, Task<string> path)
     {
         public ArchiveFile File { get; } = file;
 
@@ -170,7 +170,7 @@ internal sealed class LocalCopies(IObjectStore store, ArchiveRoot root, string f
     }
 
     /// <summary>A reference to a verified local file.</summary>
-    internal sealed class LocalCopy(LocalCopies owner, Entry entry, string path) : IDisposable
+    internal sealed class LocalCopy(LocalCopies owner, CachedFile entry, string path) : IDisposable
     {
         private int _released;
 

@@ -82,7 +82,7 @@ internal sealed class RestoreFolder : IDisposable
         // This machine's clock may be wrong, so it stays out of the log.
         var now = open.Store.Log.LastTimestamp;
         if (Mark!.KeepExpired)
-            new ExpiryLifting(open, term, now).Run(Mark.MomentOf(feed.Shard) + open.Store.ExpiryOffset, cancellation);
+            new ExpiryRemover(open, term, now).Run(Mark.MomentOf(feed.Shard) + open.Store.ExpiryOffset, cancellation);
         var incarnation = _options.Identity.Settle(Mark.Cluster, open.Store, term, now);
         open.Commit();
         _settled[feed.Shard] = new ShardReplicaState(open.Store.LastTerm, null, incarnation);

@@ -45,7 +45,7 @@ public sealed record ShardRestorePlan(int Shard, ArchiveChain Start, IReadOnlyLi
     public long? ThroughTime { get; init; }
 
     /// <summary>For a restore to a time: the last records definitely and possibly written by then.</summary>
-    public (TimeCut Certain, TimeCut Possible)? Cuts { get; init; }
+    public (TimeBoundary Certain, TimeBoundary Possible)? Cuts { get; init; }
 
     public IfUncertain IfUncertain { get; init; }
 

@@ -107,11 +107,11 @@ public static class RestorePlanner
         var (lower, upper) = (times.CertainlyBy(time), times.PossiblyBy(target.TimeMax ?? time));
 
         if (target.Stamps is var (low, high) && lower == upper && lower == times.StampedBy(time))
-            (lower, upper) = (times.StampedBy(low) ?? lower, times.StampedBy(high) ?? TimeCut.At(newest.End));
+            (lower, upper) = (times.StampedBy(low) ?? lower, times.StampedBy(high) ?? TimeBoundary.At(newest.End));
 
         // What looks like downtime around the moment may be a leap of a clock that has not been set right since.
         if (times.JumpsAfter(upper.After) && StillAhead(shard, target, upper.Through) is { } ahead)
-            upper = TimeCut.At(ahead);
+            upper = TimeBoundary.At(ahead);
 
         if (target.IfUncertain == IfUncertain.Stamped && times.StampedBy(time) is { } stamped)
             lower = upper = stamped;

@@ -108,7 +108,7 @@ public sealed class RestoreResolver(IObjectStore store, ArchiveRoot root, IReadO
         return (lower, certain == possible ? lower : Lsn.Max(lower, await LastAsync(shard, possible, cancellation).ConfigureAwait(false)));
     }
 
-    private async Task<Lsn> LastAsync(ShardRestorePlan shard, TimeCut cut, CancellationToken cancellation)
+    private async Task<Lsn> LastAsync(ShardRestorePlan shard, TimeBoundary cut, CancellationToken cancellation)
     {
         var last = cut.After;
         await ReadAsync(shard, cut.After, cut.Through, Visit, cancellation).ConfigureAwait(false);

@@ -98,7 +98,7 @@ internal sealed class ShardFeed(StorageEnvironment environment, IReadOnlyList<Ag
             await Task.Run(
                 () =>
                 {
-                    var joint = new Joint(open, step, through);
+                    var joint = new DigestCheck(open, step, through);
                     using var stored = copy.Open();
                     RangeReader.Read(stored, step.Object, step.Range, identities, joint.Take, cancellation);
                     open.Append();
@@ -123,13 +123,13 @@ internal sealed class ShardFeed(StorageEnvironment environment, IReadOnlyList<Ag
     /// <summary>Replaces the shard with a snapshot (F3).</summary>
     private void Replace(LocalCopies copies, ArchiveObject snapshot, CancellationToken cancellation)
     {
-        new SnapshotUnpacking(environment, _replacement.Staging, cluster).Run(copies, snapshot, identities, cancellation);
+        new SnapshotUnpacker(environment, _replacement.Staging, cluster).Run(copies, snapshot, identities, cancellation);
         Dispose();
         _replacement.Commit();
     }
 
     /// <summary>Computes the object's digest up to the shard's last record and compares the two (F1).</summary>
-    private sealed class Joint(RestoringShard open, ChainStep step, Lsn through)
+    private sealed class DigestCheck(RestoringShard open, ChainStep step, Lsn through)
     {
         private readonly Lsn _last = open.Last;
         private ulong _digest = step.Range.Marks[0].Digest;

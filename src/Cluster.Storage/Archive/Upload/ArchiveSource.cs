@@ -27,10 +27,10 @@ public sealed class ArchiveSource(ShardStore store, Term term)
     public Lsn First => store.FirstLsn;
 
     /// <summary>Whether the record after <paramref name="last"/> has been released. False for a closed log.</summary>
-    internal bool HasReleasedBehind(Lsn last) => store.Log.Segments is [var oldest, ..] && oldest.First > last.Next;
+    internal bool HasReleasedAfter(Lsn last) => store.Log.Segments is [var oldest, ..] && oldest.First > last.Next;
 
     /// <summary>The LSN after which the archive slot retains log; null if there is no valid slot.</summary>
-    public Lsn? HeldBehind => store.ReplicationSlots.Committed.Find(SlotName) is { IsValid: true } slot ? slot.Restart - 1 : null;
+    public Lsn? RetainedAfter => store.ReplicationSlots.Committed.Find(SlotName) is { IsValid: true } slot ? slot.Restart - 1 : null;
 
     /// <summary>
     /// The LSN up to which any leader has archived whole segments, according to the slot; None if unknown. Survives damage to the archive.
@@ -89,7 +89,7 @@ public sealed class ArchiveSource(ShardStore store, Term term)
     }
 
     /// <summary>Estimates the log bytes after this LSN, for status and limits. Its own segment is prorated by record count.</summary>
-    public long BytesBehind(Lsn after)
+    public long BytesAfter(Lsn after)
     {
         double bytes = 0;
         foreach (var segment in store.Log.Segments)
@@ -103,7 +103,7 @@ public sealed class ArchiveSource(ShardStore store, Term term)
     }
 
     /// <summary>The timestamp of the next record, in µs since 1970; null if it is not committed yet.</summary>
-    public long? TimeBehind(Lsn after)
+    public long? TimeAfter(Lsn after)
     {
         if (after >= Committed)
             return null;
@@ -115,7 +115,7 @@ public sealed class ArchiveSource(ShardStore store, Term term)
     /// The timestamp (µs since 1970) of the next committed record that does more than mark time, or null. Skips only a few quiet records;
     /// after those, any record counts.
     /// </summary>
-    public long? NewsBehind(Lsn after)
+    public long? FirstChangeTimeAfter(Lsn after)
     {
         var committed = Committed;
         for (var quiet = 0; after < committed; quiet++, after = after.Next)

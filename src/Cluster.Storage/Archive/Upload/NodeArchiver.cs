@@ -19,11 +19,11 @@ public sealed class NodeArchiver : IAsyncDisposable
     private readonly SemaphoreSlim _opening = new(1);
     private readonly SemaphoreSlim _tailRound = new(1);
     private readonly SemaphoreSlim _segmentRound = new(1);
-    private readonly Dictionary<int, LedShard> _led = [];
+    private readonly Dictionary<int, ArchivingShard> _led = [];
     private readonly Dictionary<int, ArchiveHead> _heads = [];
     private UploadContext? _context;
     private SideReader? _sides;
-    private ArchiveLook? _look;
+    private ArchiveInspector? _look;
     private TailKeeper? _keeper;
     private TailUploader? _tails;
     private SegmentUploader? _segments;
@@ -67,7 +67,7 @@ public sealed class NodeArchiver : IAsyncDisposable
             }
 
             foreach (var source in sources)
-                _led.TryAdd(source.Shard, new LedShard(source));
+                _led.TryAdd(source.Shard, new ArchivingShard(source));
         }
     }
 
@@ -144,7 +144,7 @@ public sealed class NodeArchiver : IAsyncDisposable
             var before = Counters.Segments;
             var more = await _segments!.RunAsync(shards, cancellation).ConfigureAwait(false);
             if (Counters.Segments > before)
-                await _keeper!.SpareAsync(cancellation).ConfigureAwait(false);
+                await _keeper!.DeleteSupersededAsync(cancellation).ConfigureAwait(false);
             return more;
         }
         finally
@@ -161,9 +161,9 @@ public sealed class NodeArchiver : IAsyncDisposable
         await _segmentRound.WaitAsync(cancellation).ConfigureAwait(false);
         try
         {
-            await _keeper.SpareAsync(cancellation).ConfigureAwait(false);
+            await _keeper.DeleteSupersededAsync(cancellation).ConfigureAwait(false);
             await _keeper.MergeAsync(Archiving().ToHashSet(), cancellation).ConfigureAwait(false);
-            await _keeper.SpareAsync(cancellation).ConfigureAwait(false);
+            await _keeper.DeleteSupersededAsync(cancellation).ConfigureAwait(false);
         }
         finally
         {
@@ -195,7 +195,7 @@ public sealed class NodeArchiver : IAsyncDisposable
     public async Task UploadSnapshotAsync(int shard, SnapshotStart begun, CancellationToken cancellation)
     {
         using var start = begun;
-        LedShard? led;
+        ArchivingShard? led;
         lock (_lock)
             led = _led.GetValueOrDefault(shard);
 
@@ -209,7 +209,7 @@ public sealed class NodeArchiver : IAsyncDisposable
             return;
         var manifest = lease.Manifest;
         var end = new LogPoint(manifest.Last, manifest.Digest, manifest.LastTerm);
-        var time = led.Source.TimeBehind(end.Lsn - 1) ?? Now;
+        var time = led.Source.TimeAfter(end.Lsn - 1) ?? Now;
         await RecordGapAsync(led, end, time, cancellation).ConfigureAwait(false);
         lock (_lock)
         {
@@ -220,7 +220,7 @@ public sealed class NodeArchiver : IAsyncDisposable
         }
 
         // Link the snapshot to the archived log before publishing it. Otherwise there would appear to be a hole before it.
-        while (led.Progress is { OwesJoint: true } owing && await UploadTailsAsync(cancellation).ConfigureAwait(false) && owing.OwesJoint)
+        while (led.Progress is { NeedsSnapshotLink: true } owing && await UploadTailsAsync(cancellation).ConfigureAwait(false) && owing.NeedsSnapshotLink)
         {
         }
 
@@ -241,7 +241,7 @@ public sealed class NodeArchiver : IAsyncDisposable
         {
             if (!_led.TryGetValue(shard, out var led) || led.Progress is not { } progress)
                 return;
-            led.Found = new TakeoverResult(null, Lsn.None, [.. progress.Told], new ArchiveMark(progress.Head.Lsn, progress.Head.Digest), led.NewestSnapshot);
+            led.Found = new TakeoverResult(null, Lsn.None, [.. progress.SnapshotEnds], new ArchiveMark(progress.Head.Lsn, progress.Head.Digest), led.NewestSnapshot);
             led.Problem = reason;
             led.Progress = null;
         }
@@ -271,7 +271,7 @@ public sealed class NodeArchiver : IAsyncDisposable
         _segmentRound.Dispose();
     }
 
-    private List<LedShard> Select(Func<LedShard, bool> condition)
+    private List<ArchivingShard> Select(Func<ArchivingShard, bool> condition)
     {
         lock (_lock)
             return [.. _led.Values.Where(condition)];
@@ -283,14 +283,14 @@ public sealed class NodeArchiver : IAsyncDisposable
     /// </summary>
     private void GiveUpReleased()
     {
-        foreach (var led in Select(static led => led.Progress is { } progress && led.Source.HasReleasedBehind(progress.Head.Lsn)))
+        foreach (var led in Select(static led => led.Progress is { } progress && led.Source.HasReleasedAfter(progress.Head.Lsn)))
             GiveUp(led.Source.Shard, "the log has given up records before they were archived: its slot was dropped or made anew meanwhile");
     }
 
     private List<ShardProgress> Archiving() => [.. Select(static led => led.Progress is not null).Select(static led => led.Progress!)];
 
     /// <summary>The last record that this process knows to be archived.</summary>
-    private Lsn HeadOf(LedShard led)
+    private Lsn HeadOf(ArchivingShard led)
     {
         lock (_lock)
             return Lsn.Max(led.Progress?.Head.Lsn ?? Lsn.None, _heads.GetValueOrDefault(led.Source.Shard).Lsn);
@@ -321,7 +321,7 @@ public sealed class NodeArchiver : IAsyncDisposable
             if (_context is not null)
                 return;
             var store = await _options.Open(cancellation).ConfigureAwait(false);
-            var ended = EarlierLives.Read(_options.SpoolFolder);
+            var ended = PreviousProcesses.Read(_options.SpoolFolder);
             var context = new UploadContext
             {
                 Store = store,
@@ -334,12 +334,12 @@ public sealed class NodeArchiver : IAsyncDisposable
                 MayUpload = () => MayUpload,
                 Counters = Counters,
             };
-            EarlierLives.Write(_options.SpoolFolder, ended, _options.Process);
+            PreviousProcesses.Write(_options.SpoolFolder, ended, _options.Process);
             _lease = new ArchiveLease(context.Store, context.Root.Path, context.Node, _options.Process, context.Time, ended);
             _sides = new SideReader(context.Store, context.Root.Path, context.Retries);
             _clearing = new ArchiveClearing(context.Store, context.Root, context.Retries);
             _keeper = new TailKeeper(context);
-            _look = new ArchiveLook(_sides, _keeper, _lock);
+            _look = new ArchiveInspector(_sides, _keeper, _lock);
             _tails = new TailUploader(context, _keeper);
             _segments = new SegmentUploader(context, _options.SegmentsPerRound);
             _context = context;
@@ -351,7 +351,7 @@ public sealed class NodeArchiver : IAsyncDisposable
     }
 
     /// <summary>Records the gap between the archive's end and the snapshot that starts the new chain.</summary>
-    private async Task RecordGapAsync(LedShard led, LogPoint snapshot, long time, CancellationToken cancellation)
+    private async Task RecordGapAsync(ArchivingShard led, LogPoint snapshot, long time, CancellationToken cancellation)
     {
         if (led.Progress is not null || led.Found is not { Known.Lsn: { IsNone: false } known } || known >= snapshot.Lsn)
             return;

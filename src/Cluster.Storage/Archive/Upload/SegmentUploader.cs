@@ -80,7 +80,7 @@ internal sealed class SegmentUploader(UploadContext context, int segmentsPerRoun
         var name = ArchiveNames.Segment(shard.Source.Shard, shard.Source.Term, segment.First, segment.Last, context.Encoding);
         ArchiveRange range;
         using (var content = segment.Open())
-            range = RangeScan.Read(content, segment.Bytes, segment.Last, context.Root.Cluster, 0, name, shard.Told);
+            range = RangeScan.Read(content, segment.Bytes, segment.Last, context.Root.Cluster, 0, name, shard.SnapshotEnds);
         using var plain = segment.Open();
         var (file, stored, path) = context.Spool.Encode(plain, name, context.Encoding, context.Recipients);
         return new PackedObject(context.Describe(ArchiveObjectKind.Segment, name, [file], [range]), stored, path);

@@ -20,7 +20,7 @@ internal sealed class ShardProgress
     private readonly Lock _lock = new();
     private readonly List<ArchiveObject> _confirmed = [];
     private readonly List<LogPoint> _owed = [];
-    private ImmutableSortedSet<Lsn> _told;
+    private ImmutableSortedSet<Lsn> _snapshotEnds;
 
     /// <param name="start">The end of the existing archive, or the start of a new chain.</param>
     /// <param name="segments">The last LSN archived in whole segments.</param>
@@ -30,7 +30,7 @@ internal sealed class ShardProgress
         Source = source;
         Head = Next = start;
         Segments = segments;
-        _told = [.. snapshots, start.Lsn];
+        _snapshotEnds = [.. snapshots, start.Lsn];
         _confirmed.Add(Start(start));
     }
 
@@ -46,7 +46,7 @@ internal sealed class ShardProgress
     public Lsn Segments { get; private set; }
 
     /// <summary>A snapshot's end is not yet linked to the archived log, so the next tail is due immediately.</summary>
-    public bool OwesJoint
+    public bool NeedsSnapshotLink
     {
         get
         {
@@ -56,7 +56,7 @@ internal sealed class ShardProgress
     }
 
     /// <summary>LSNs at which chains start. Later objects list their digests in addition to the regular marks.</summary>
-    public IReadOnlySet<Lsn> Told => _told;
+    public IReadOnlySet<Lsn> SnapshotEnds => _snapshotEnds;
 
     /// <summary>This shard's last segment upload error. Cleared by a success.</summary>
     public string? Problem { get; set; }
@@ -97,7 +97,7 @@ internal sealed class ShardProgress
     {
         lock (_lock)
         {
-            _told = _told.Add(end.Lsn);
+            _snapshotEnds = _snapshotEnds.Add(end.Lsn);
             _confirmed.Add(Start(end));
 
             // The digest of the head is already listed.
@@ -110,7 +110,7 @@ internal sealed class ShardProgress
     }
 
     /// <summary>U4: tails that end at or before the result may be deleted. Merged tails cannot justify deleting a merged tail.</summary>
-    public Lsn SparedThrough(bool merged)
+    public Lsn SupersededThrough(bool merged)
     {
         lock (_lock)
         {

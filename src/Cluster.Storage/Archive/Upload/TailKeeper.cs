@@ -48,14 +48,14 @@ internal sealed class TailKeeper(UploadContext context)
     }
 
     /// <summary>Deletes superseded tails. One call at a time, like <see cref="MergeAsync"/>.</summary>
-    public async Task SpareAsync(CancellationToken cancellation)
+    public async Task DeleteSupersededAsync(CancellationToken cancellation)
     {
         var tails = Snapshot();
         var through = new Dictionary<(ShardProgress, bool), Lsn>();
         foreach (var shard in tails.SelectMany(static tail => tail.Shards).Distinct())
         {
-            through[(shard, false)] = shard.SparedThrough(merged: false);
-            through[(shard, true)] = shard.SparedThrough(merged: true);
+            through[(shard, false)] = shard.SupersededThrough(merged: false);
+            through[(shard, true)] = shard.SupersededThrough(merged: true);
         }
 
         foreach (var tail in tails)
@@ -104,7 +104,7 @@ internal sealed class TailKeeper(UploadContext context)
             if (through <= from.Lsn)
                 continue;
             shards.Add(shard);
-            ranges.Add(RangeWriter.Write(plain, plain.Length, shard.Source, from, through, long.MaxValue, context.Stamp(), shard.Told, out var end));
+            ranges.Add(RangeWriter.Write(plain, plain.Length, shard.Source, from, through, long.MaxValue, context.Stamp(), shard.SnapshotEnds, out var end));
             ends.Add(end);
             plain.Flush();
         }

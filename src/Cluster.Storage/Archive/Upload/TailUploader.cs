@@ -59,7 +59,7 @@ internal sealed class TailUploader(UploadContext context, TailKeeper keeper)
             if (shard.Source.Committed <= shard.Next.Lsn)
                 continue;
             waits = true;
-            owes |= shard.OwesJoint;
+            owes |= shard.NeedsSnapshotLink;
             if (NewsOf(shard) is { } news)
                 oldest = Math.Min(oldest ?? news, news);
         }
@@ -71,7 +71,7 @@ internal sealed class TailUploader(UploadContext context, TailKeeper keeper)
     {
         try
         {
-            return shard.Source.NewsBehind(shard.Head.Lsn);
+            return shard.Source.FirstChangeTimeAfter(shard.Head.Lsn);
         }
         catch (StorageException error)
         {
@@ -110,7 +110,7 @@ internal sealed class TailUploader(UploadContext context, TailKeeper keeper)
             var offset = _plain.Length;
             try
             {
-                var range = RangeWriter.Write(_plain, offset, shard.Source, from, committed, BytesMax - offset, context.Stamp(), shard.Told, out var end);
+                var range = RangeWriter.Write(_plain, offset, shard.Source, from, committed, BytesMax - offset, context.Stamp(), shard.SnapshotEnds, out var end);
                 parts.Add((shard, from, end, range));
                 more |= end.Lsn < committed;
                 shard.TailProblem = null;

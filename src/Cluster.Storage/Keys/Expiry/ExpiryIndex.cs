@@ -229,11 +229,11 @@ internal sealed unsafe class ExpiryIndex : IDisposable
         var node = (ExpiryNode*)slot;
         var child = ExpiryNode.Find(node, time);
         Remove(ref ExpiryNode.Child(node, child), height - 1, time);
-        MendChild(node, child, height - 1);
+        RebalanceChild(node, child, height - 1);
     }
 
     /// <summary>Restores I3 after a child has lost an entry.</summary>
-    private void MendChild(ExpiryNode* node, int child, int height)
+    private void RebalanceChild(ExpiryNode* node, int child, int height)
     {
         var count = CountOf(ExpiryNode.Child(node, child), height);
         var full = height == 0 ? ExpiryLeaf.Full : ExpiryNode.Full;

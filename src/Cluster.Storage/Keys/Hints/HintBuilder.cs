@@ -24,7 +24,7 @@ internal sealed class HintBuilder : IStorageParticipant
     private int _idle = 1;
     private bool _stopped;
     private Lsn _working;
-    private Job? _job;
+    private HintJob? _job;
 
     /// <param name="directory">Provides the key count.</param>
     /// <param name="done">The segments up to this LSN were restored from their hints.</param>
@@ -114,7 +114,7 @@ internal sealed class HintBuilder : IStorageParticipant
         return true;
     }
 
-    private Job? Next()
+    private HintJob? Next()
     {
         while (_log.AcquireSealed(Done) is { } segment)
         {
@@ -130,7 +130,7 @@ internal sealed class HintBuilder : IStorageParticipant
             using (var existing = HintReader.TryOpen(_options.Log.Environment.Files, _options.Log.Folder, known))
             {
                 if (existing is null)
-                    return new Job(_options.Log, _directory, segment, name);
+                    return new HintJob(_options.Log, _directory, segment, name);
             }
 
             Volatile.Write(ref _done, segment.Last.Value);
@@ -141,13 +141,13 @@ internal sealed class HintBuilder : IStorageParticipant
     }
 
     /// <summary>A hint in progress. Holds a reference to its segment, which stays readable even if it is released.</summary>
-    private sealed class Job
+    private sealed class HintJob
     {
         private readonly BatchScanner _scanner;
         private readonly HintWriter _writer;
         private readonly KeyDirectory _directory;
 
-        public Job(ShardLogOptions log, KeyDirectory directory, Segment segment, in SegmentName name)
+        public HintJob(ShardLogOptions log, KeyDirectory directory, Segment segment, in SegmentName name)
         {
             _directory = directory;
             Segment = segment;

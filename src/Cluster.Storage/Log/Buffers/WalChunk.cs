@@ -14,7 +14,7 @@ internal sealed unsafe class WalChunk
     private const int SeekStepBytes = 4 << 10;
 
     private readonly NativeBlock _block;
-    private readonly SeekEntry[] _seek;
+    private readonly ChunkSeekEntry[] _seek;
     private int _seekCount;
     private int _published;
     private bool _isEnded;
@@ -31,11 +31,11 @@ internal sealed unsafe class WalChunk
         FileStart = fileStart;
         First = first;
         _last = first.Value - 1;
-        _seek = new SeekEntry[(block.Capacity / SeekStepBytes) + 1];
+        _seek = new ChunkSeekEntry[(block.Capacity / SeekStepBytes) + 1];
     }
 
     /// <summary>Where a record begins, and the digest before it.</summary>
-    internal readonly record struct SeekEntry(Lsn First, int Offset, ulong DigestBefore);
+    internal readonly record struct ChunkSeekEntry(Lsn First, int Offset, ulong DigestBefore);
 
     public Segment Segment { get; }
 
@@ -66,7 +66,7 @@ internal sealed unsafe class WalChunk
     {
         if (_seekCount == 0 || start - _seek[_seekCount - 1].Offset >= SeekStepBytes)
         {
-            _seek[_seekCount] = new SeekEntry(lsn, start, digestBefore);
+            _seek[_seekCount] = new ChunkSeekEntry(lsn, start, digestBefore);
             Volatile.Write(ref _seekCount, _seekCount + 1);
         }
 
@@ -75,7 +75,7 @@ internal sealed unsafe class WalChunk
     }
 
     /// <summary>The nearest known record start at or before that record, which lies in this chunk.</summary>
-    public SeekEntry Seek(Lsn lsn)
+    public ChunkSeekEntry Seek(Lsn lsn)
     {
         int low = 0, high = Volatile.Read(ref _seekCount) - 1;
         while (low <= high)

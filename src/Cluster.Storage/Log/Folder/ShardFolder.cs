@@ -26,7 +26,7 @@ internal static class ShardFolder
         var unfinished = folder + ".new";
         files.DeleteFolder(unfinished);
         files.CreateFolder(unfinished);
-        ShardStateFile.Create(files, unfinished, new ShardState(options.Shard, options.ClusterId, options.Environment.BootId, options.Fsync, ClosedCleanly: true, Doubtful: false, Lsn.None, Lsn.None));
+        ShardStateFile.Create(files, unfinished, new ShardFolderState(options.Shard, options.ClusterId, options.Environment.BootId, options.Fsync, ClosedCleanly: true, Doubtful: false, Lsn.None, Lsn.None));
         files.SyncFolder(unfinished);
         options.Environment.CrashPoints.Reached("folder.filled");
         files.Rename(unfinished, folder);
@@ -35,7 +35,7 @@ internal static class ShardFolder
         return true;
     }
 
-    public static void CheckIdentity(ShardLogOptions options, in ShardState state)
+    public static void CheckIdentity(ShardLogOptions options, in ShardFolderState state)
     {
         if (state.ClusterId != options.ClusterId)
             throw new ShardFolderException(ShardFolderProblem.Foreign, options.Folder, $"{options.Folder} belongs to cluster {state.ClusterId}, not to {options.ClusterId}.");

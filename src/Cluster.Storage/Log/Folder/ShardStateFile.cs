@@ -6,7 +6,7 @@ using Cluster.Storage.Files;
 namespace Cluster.Storage.Log;
 
 /// <summary>The content of a shard folder's state file (docs/formats/state-files.md).</summary>
-internal readonly record struct ShardState(
+internal readonly record struct ShardFolderState(
     int Shard,
     Guid ClusterId,
     Guid BootId,
@@ -46,7 +46,7 @@ internal readonly record struct ShardState(
         BinaryPrimitives.WriteUInt32LittleEndian(target[4..], Crc32C.Compute(target[8..]));
     }
 
-    public static bool TryRead(ReadOnlySpan<byte> source, out ShardState state, out ulong sequence)
+    public static bool TryRead(ReadOnlySpan<byte> source, out ShardFolderState state, out ulong sequence)
     {
         state = default;
         sequence = 0;
@@ -56,7 +56,7 @@ internal readonly record struct ShardState(
             || BinaryPrimitives.ReadUInt32LittleEndian(source[4..]) != Crc32C.Compute(source[8..Bytes]))
             return false;
         sequence = BinaryPrimitives.ReadUInt64LittleEndian(source[16..]);
-        state = new ShardState(
+        state = new ShardFolderState(
             BinaryPrimitives.ReadInt32LittleEndian(source[12..]),
             MemoryMarshal.Read<Guid>(source[24..]),
             MemoryMarshal.Read<Guid>(source[40..]),
@@ -81,17 +81,17 @@ internal sealed class ShardStateFile : IDisposable
     private const int PlaceBytes = 4096;
 
     private readonly IDataFile _file;
-    private readonly byte[] _buffer = new byte[ShardState.Bytes];
+    private readonly byte[] _buffer = new byte[ShardFolderState.Bytes];
     private ulong _sequence;
 
     private ShardStateFile(IDataFile file) => _file = file;
 
-    public ShardState Current { get; private set; }
+    public ShardFolderState Current { get; private set; }
 
     public string Path => _file.Path;
 
     /// <summary>Creates the file in a folder under construction. The caller syncs the folder.</summary>
-    public static void Create(IFileLayer files, string folder, in ShardState state)
+    public static void Create(IFileLayer files, string folder, in ShardFolderState state)
     {
         using var file = files.Open(System.IO.Path.Combine(folder, FileName), FileOpening.Replace);
         var both = new byte[2 * PlaceBytes];
@@ -118,14 +118,14 @@ internal sealed class ShardStateFile : IDisposable
     }
 
     /// <summary>Reads the state without modifying the file.</summary>
-    public static ShardState Peek(IFileLayer files, string folder)
+    public static ShardFolderState Peek(IFileLayer files, string folder)
     {
         using var file = new ShardStateFile(files.Open(System.IO.Path.Combine(folder, FileName), FileOpening.Read));
         file.Read();
         return file.Current;
     }
 
-    public void Save(in ShardState state)
+    public void Save(in ShardFolderState state)
     {
         state.Write(_buffer, _sequence + 1);
         _file.Write((long)((_sequence + 1) % 2) * PlaceBytes, _buffer);
@@ -139,11 +139,11 @@ internal sealed class ShardStateFile : IDisposable
     private void Read()
     {
         var found = false;
-        Span<byte> place = stackalloc byte[ShardState.Bytes];
+        Span<byte> place = stackalloc byte[ShardFolderState.Bytes];
         for (var i = 0; i < 2; i++)
         {
             var count = _file.Read(i * PlaceBytes, place);
-            if (!ShardState.TryRead(place[..count], out var state, out var sequence) || (found && sequence <= _sequence))
+            if (!ShardFolderState.TryRead(place[..count], out var state, out var sequence) || (found && sequence <= _sequence))
                 continue;
             Current = state;
             _sequence = sequence;

@@ -138,7 +138,7 @@ internal sealed class LogReader(SegmentTable segments, WalBuffer buffer)
         while (goOn && BatchHeader.TryRead(window[at..], out var header) && header.Length <= window.Length - at)
         {
             var batch = window.Slice(at, header.Length);
-            if (header.SegmentId != segment.Header.SegmentId || !BatchHeader.ChecksumHolds(batch) || !RecordsFit(header, batch))
+            if (header.SegmentId != segment.Header.SegmentId || !BatchHeader.HasValidChecksum(batch) || !RecordsFit(header, batch))
                 throw new WalCorruptException(segment.Path, fileOffset + at, header.First, "the checksum of the batch does not hold");
             var batchEnd = at + header.Length;
             goOn = walk.Continue(0, window[..batchEnd], at, header.First);

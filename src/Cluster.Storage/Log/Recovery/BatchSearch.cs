@@ -30,7 +30,7 @@ internal static class BatchSearch
                         break;
                     at += hit;
                     if (BatchHeader.TryRead(window.AsSpan(at, BatchHeader.Bytes), out var header)
-                        && header.SegmentId == segmentId && wanted(header) && ChecksumHolds(file, offset + at, header.Length))
+                        && header.SegmentId == segmentId && wanted(header) && HasValidChecksum(file, offset + at, header.Length))
                         return offset + at;
                     at++;
                 }
@@ -45,14 +45,14 @@ internal static class BatchSearch
         }
     }
 
-    private static bool ChecksumHolds(IDataFile file, long offset, int length)
+    private static bool HasValidChecksum(IDataFile file, long offset, int length)
     {
         if (offset + length > file.Length)
             return false;
         var batch = ArrayPool<byte>.Shared.Rent(length);
         try
         {
-            return file.Read(offset, batch.AsSpan(0, length)) == length && BatchHeader.ChecksumHolds(batch.AsSpan(0, length));
+            return file.Read(offset, batch.AsSpan(0, length)) == length && BatchHeader.HasValidChecksum(batch.AsSpan(0, length));
         }
         finally
         {

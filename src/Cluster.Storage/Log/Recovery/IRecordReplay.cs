@@ -21,7 +21,7 @@ public interface IRecordReplay
 
     /// <summary>
     /// The records up to this LSN have been replayed and are committed. Called periodically, so that a long log need not be held as
-    /// pending. <see cref="LogRecovery.CommitLsn"/> has the final value.
+    /// pending. <see cref="LogRecoveryResult.CommitLsn"/> has the final value.
     /// </summary>
     void OnCommitKnown(Lsn commit)
     {

@@ -26,7 +26,7 @@ public interface IOpeningProgress
 }
 
 /// <summary>Reports recovery progress every few megabytes and checks for cancellation.</summary>
-internal sealed class OpeningWatch(ShardLogOptions options) : IOpeningProgress
+internal sealed class OpeningProgressReporter(ShardLogOptions options) : IOpeningProgress
 {
     private const long StepBytes = 4L << 20;
 

@@ -77,6 +77,6 @@ public struct BatchHeader
     }
 
     /// <summary>Verifies the checksum of the whole batch.</summary>
-    public static bool ChecksumHolds(ReadOnlySpan<byte> batch) =>
+    public static bool HasValidChecksum(ReadOnlySpan<byte> batch) =>
         BinaryPrimitives.ReadUInt32LittleEndian(batch[4..]) == Crc32C.Compute(batch[ChecksumStart..]);
 }

@@ -52,7 +52,7 @@ internal sealed class BatchScanner(IDataFile file, SegmentHeader segment) : IDis
         if (bytes.Length < header.Length)
             return Stop("a batch that goes beyond the end of the file");
         bytes = bytes[..header.Length];
-        if (!BatchHeader.ChecksumHolds(bytes))
+        if (!BatchHeader.HasValidChecksum(bytes))
             return Stop("a batch whose checksum does not hold");
         if (Check(header, bytes) is { } reason)
             return Stop(reason);

@@ -75,7 +75,7 @@ internal sealed class Segment(int number, SegmentHeader header)
     }
 
     /// <summary>Sets the end of the segment after a truncation. Writer only.</summary>
-    public void CutTo(Lsn last, long length)
+    public void TruncateTo(Lsn last, long length)
     {
         lock (_gate)
         {

@@ -144,7 +144,7 @@ internal sealed class LogWriter : IStorageParticipant
             try
             {
                 SyncWritten();
-                LookAfterState();
+                SaveStateIfDue();
             }
             catch (Exception error)
             {
@@ -276,7 +276,7 @@ internal sealed class LogWriter : IStorageParticipant
     }
 
     /// <summary>Once a second while records arrive, stores the synced LSN and checks that the files have not been deleted.</summary>
-    private void LookAfterState()
+    private void SaveStateIfDue()
     {
         if (Synced <= _state.Current.Synced && _written == _lookedAtThrough)
             return;

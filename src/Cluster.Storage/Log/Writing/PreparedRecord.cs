@@ -11,7 +11,7 @@ public sealed class PreparedRecord : IDisposable
 {
     private readonly ulong _digestBefore;
     private NativeBlock? _block;
-    private XxHash64.Gathering _hash;
+    private XxHash64.Incremental _hash;
 
     internal PreparedRecord(int length, ulong digestBefore)
     {
@@ -19,7 +19,7 @@ public sealed class PreparedRecord : IDisposable
         ArgumentOutOfRangeException.ThrowIfGreaterThan(length, RecordFormat.RecordBytesMax);
         Length = length;
         _digestBefore = digestBefore;
-        _hash = new XxHash64.Gathering(digestBefore);
+        _hash = new XxHash64.Incremental(digestBefore);
         _block = NativeBlock.Rent(BatchHeader.Bytes + length);
     }
 

@@ -6,7 +6,7 @@ namespace Cluster.Storage.Log;
 /// Validates received records before any is appended. They must be complete, of known kinds, and continue the log in LSN, term and
 /// timestamp.
 /// </summary>
-internal ref struct EncodedCheck(Lsn last, Term term, long timestamp, ulong digest)
+internal ref struct EncodedRecordValidator(Lsn last, Term term, long timestamp, ulong digest)
 {
     public Lsn Last { get; private set; } = last;
 

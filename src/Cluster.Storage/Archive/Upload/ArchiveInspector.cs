@@ -10,7 +10,7 @@ namespace Cluster.Storage.Archive.Upload;
 /// </summary>
 /// <param name="keeper">Tracks the tails that this process uploaded.</param>
 /// <param name="gate">Guards the state of the shards that this node leads.</param>
-internal sealed class ArchiveLook(SideReader sides, TailKeeper keeper, Lock gate)
+internal sealed class ArchiveInspector(SideReader sides, TailKeeper keeper, Lock gate)
 {
     /// <summary>A live archive merges objects during a listing, so an apparent loss is confirmed with this many listings.</summary>
     private const int ListingsMax = 3;
@@ -36,7 +36,7 @@ internal sealed class ArchiveLook(SideReader sides, TailKeeper keeper, Lock gate
     /// <summary>Finds where to resume archiving a shard that this node has just started to lead.</summary>
     /// <param name="tails">From a fresh listing.</param>
     /// <param name="head">The last record that this process archived earlier, or None.</param>
-    public async Task BeginAsync(LedShard led, IReadOnlyList<ArchiveObject> tails, Lsn head, CancellationToken cancellation)
+    public async Task BeginAsync(ArchivingShard led, IReadOnlyList<ArchiveObject> tails, Lsn head, CancellationToken cancellation)
     {
         var once = Lsn.Max(head, led.Source.ArchivedOnce);
         var found = await FindAsync(led.Source, tails, once, cancellation).ConfigureAwait(false);
@@ -56,7 +56,7 @@ internal sealed class ArchiveLook(SideReader sides, TailKeeper keeper, Lock gate
     /// Checks that the archive still reaches its known head. Lost tails are uploaded again from the log. A lost segment ends the chain,
     /// because a name is never written twice; a snapshot then starts a new chain.
     /// </summary>
-    public async Task CheckAsync(LedShard led, IReadOnlyList<ArchiveObject> tails, Lsn head, CancellationToken cancellation)
+    public async Task CheckAsync(ArchivingShard led, IReadOnlyList<ArchiveObject> tails, Lsn head, CancellationToken cancellation)
     {
         if (led.Progress is not { } progress || head.IsNone)
             return;
@@ -95,7 +95,7 @@ internal sealed class ArchiveLook(SideReader sides, TailKeeper keeper, Lock gate
         }
     }
 
-    private void Note(LedShard led, Lsn known, Lsn once, bool isRepaired)
+    private void Note(ArchivingShard led, Lsn known, Lsn once, bool isRepaired)
     {
         var loss = new ArchiveLoss(led.Source.Shard, known.Next, once, isRepaired);
         if (!isRepaired)

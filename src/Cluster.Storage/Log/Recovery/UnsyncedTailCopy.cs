@@ -9,7 +9,7 @@ namespace Cluster.Storage.Log;
 /// The copy is written during the recovery scan, so the log is read once. The log files change only after the scan succeeds. On a full disk
 /// the copy uses the reserve: a shard that cannot open could never free space by merging.
 /// </summary>
-internal sealed class DoubtfulCopy(ShardLogOptions options, Lsn synced, SegmentTable segments) : IDisposable
+internal sealed class UnsyncedTailCopy(ShardLogOptions options, Lsn synced, SegmentTable segments) : IDisposable
 {
     public const string CopyName = "doubtful-copy.tmp";
 
@@ -57,7 +57,7 @@ internal sealed class DoubtfulCopy(ShardLogOptions options, Lsn synced, SegmentT
         copy.File!.Sync();
         _files.SyncFolder(options.Folder);
         options.Environment.CrashPoints.Reached("doubtful.copied");
-        var intent = new CutIntent
+        var intent = new TruncationIntent
         {
             Keep = copy.First - 1,
             Shortened = _shortened,

@@ -4,7 +4,7 @@ namespace Cluster.Storage;
 /// Coordinates a shutdown that runs once, however many callers request it. Each callback runs once with the outcome: on the thread that
 /// completes the shutdown, or inline if it is already complete. Any thread.
 /// </summary>
-internal sealed class Ending
+internal sealed class CloseOnce
 {
     private readonly Lock _gate = new();
     private Action<Exception?>? _waiting;

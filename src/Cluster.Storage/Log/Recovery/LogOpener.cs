@@ -6,13 +6,13 @@ namespace Cluster.Storage.Log;
 /// Recovers a shard folder, or creates it atomically. Completes an interrupted truncation, reads every batch, truncates a torn tail or
 /// rejects corruption (S2), and syncs the result. Used once, on the opening thread.
 /// </summary>
-internal sealed class LogOpening(ShardLogOptions options) : IDisposable
+internal sealed class LogOpener(ShardLogOptions options) : IDisposable
 {
     private readonly IFileLayer _files = options.Environment.Files;
     private readonly string _folder = options.Folder;
-    private readonly OpeningWatch _watch = new(options);
+    private readonly OpeningProgressReporter _watch = new(options);
     private ShardStateFile? _state;
-    private DoubtfulCopy? _copy;
+    private UnsyncedTailCopy? _copy;
     private LogFloor? _floor;
     private Lsn _synced;
     private Lsn _commit;
@@ -35,18 +35,18 @@ internal sealed class LogOpening(ShardLogOptions options) : IDisposable
 
     public ulong Digest { get; private set; }
 
-    public LogRecovery Run(IRecordReplay replay)
+    public LogRecoveryResult Run(IRecordReplay replay)
     {
         var created = ShardFolder.Ensure(options);
         _state = ShardStateFile.Open(_files, _folder);
         ShardFolder.CheckIdentity(options, _state.Current);
-        options.Environment.WithReserve(forState: true, () => CutIntent.Finish(_files, _folder, State, options.Environment.CrashPoints));
+        options.Environment.WithReserve(forState: true, () => TruncationIntent.Finish(_files, _folder, State, options.Environment.CrashPoints));
         ShardFolder.DeleteTemporaryFiles(options);
         _synced = _state.Current.Synced;
         if (replay.Begin(_watch) is { } floor)
             BeginAt(floor);
-        if (HasDoubtfulPages(_state.Current))
-            _copy = new DoubtfulCopy(options, _synced, Segments);
+        if (MayHaveUnsyncedPages(_state.Current))
+            _copy = new UnsyncedTailCopy(options, _synced, Segments);
         Scan(SegmentListing.Read(_files, _folder), replay);
         if (_synced > Last)
             throw Corrupt(_folder, 0, Last.Next, "records are missing", SyncedEvidence.Stored(_synced));
@@ -73,7 +73,7 @@ internal sealed class LogOpening(ShardLogOptions options) : IDisposable
     /// Whether the page cache may hold data that never reached the disk. A sync failed in an earlier process, or may have failed in one
     /// that died before recording it. After a reboot, reads reflect the disk.
     /// </summary>
-    private bool HasDoubtfulPages(in ShardState state) =>
+    private bool MayHaveUnsyncedPages(in ShardFolderState state) =>
         options.NodeState?.IsPoisoned(options.Shard) == true
         || (!state.ClosedCleanly && state.BootId == options.Environment.BootId);
 
@@ -300,7 +300,7 @@ internal sealed class LogOpening(ShardLogOptions options) : IDisposable
             throw Corrupt(file.Path, offset, damaged, damage, evidence);
 
         if (_copy?.Segment is not { } copy)
-            CutTorn(names, index, segment, file, offset);
+            TruncateTornTail(names, index, segment, file, offset);
         else if (segment is null)
             file.Dispose();
         else
@@ -313,7 +313,7 @@ internal sealed class LogOpening(ShardLogOptions options) : IDisposable
     }
 
     /// <summary>Makes the truncation durable before any append, so that the old tail cannot reappear.</summary>
-    private void CutTorn(List<SegmentName> names, int index, Segment? segment, IDataFile file, long offset)
+    private void TruncateTornTail(List<SegmentName> names, int index, Segment? segment, IDataFile file, long offset)
     {
         for (var i = names.Count - 1; i > index; i--)
             _files.Delete(Path.Combine(_folder, names[i].ToString()));
@@ -352,7 +352,7 @@ internal sealed class LogOpening(ShardLogOptions options) : IDisposable
         segment.IsSealed = true;
     }
 
-    private LogRecovery Settle(bool created)
+    private LogRecoveryResult Settle(bool created)
     {
         var state = State.Current;
         var doubtful = state.IsDoubtfulAfter(options.Environment.BootId);
@@ -373,7 +373,7 @@ internal sealed class LogOpening(ShardLogOptions options) : IDisposable
         options.Environment.CrashPoints.Reached("open.settled");
         if (doubtful)
             options.Environment.Events.AcknowledgedMayBeMissing(options.Shard, _folder, Last);
-        return new LogRecovery
+        return new LogRecoveryResult
         {
             Created = created,
             CommitLsn = commit,

@@ -4,7 +4,7 @@ using Xunit;
 
 namespace Cluster.Storage.Tests.Log;
 
-public sealed class CutTests
+public sealed class TruncationTests
 {
     [Theory]
     [InlineData(0)]
@@ -155,7 +155,7 @@ public sealed class CutTests
                     Assert.InRange(next.Log.LastLsn.Value, keep, 60);
                     for (var i = 0; i < next.Replayed.Count; i++)
                         Assert.Equal(LogBench.Payload(i + 1, 1, 40), next.Replayed[i].Payload);
-                    Assert.False(next.Files.FileExists(next.PathOf(CutIntent.FileName)));
+                    Assert.False(next.Files.FileExists(next.PathOf(TruncationIntent.FileName)));
                     next.AppendFlushed(3);
                     Assert.Null(next.Cut(new Lsn(keep)));
                     Assert.Null(next.Close());

@@ -6,7 +6,7 @@ using Xunit;
 namespace Cluster.Storage.Tests.Log;
 
 /// <summary>Truncation, release and close on a disk that temporarily rejects writes.</summary>
-public sealed class CutOnFullDiskTests
+public sealed class TruncationOnFullDiskTests
 {
     [Fact]
     public void Truncation_on_a_full_disk_waits_and_leaves_the_shard_usable()

@@ -14,7 +14,7 @@ namespace Cluster.Storage.Archive.Restore;
 /// Unpacks an archived snapshot into a durable shard folder for a new cluster. Only the file headers and the manifest change, to name that
 /// cluster. <see cref="ShardReplacement"/> then installs the folder. Blocks.
 /// </summary>
-internal sealed class SnapshotUnpacking(StorageEnvironment environment, string folder, Guid cluster)
+internal sealed class SnapshotUnpacker(StorageEnvironment environment, string folder, Guid cluster)
 {
     private const int CopyBytes = 1 << 20;
 
@@ -47,7 +47,7 @@ internal sealed class SnapshotUnpacking(StorageEnvironment environment, string f
 
             if (merged is not null)
                 ShardManifestFile.Write(_files, _folder, merged with { ClusterId = cluster, Files = [.. merged.Files.Select(info => infos[info.Name])] });
-            ShardStateFile.Create(_files, _folder, new ShardState(manifest.Shard, cluster, environment.BootId, FsyncMode.Always, ClosedCleanly: true, Doubtful: false, manifest.Last, manifest.Last));
+            ShardStateFile.Create(_files, _folder, new ShardFolderState(manifest.Shard, cluster, environment.BootId, FsyncMode.Always, ClosedCleanly: true, Doubtful: false, manifest.Last, manifest.Last));
         }
         catch (Exception error) when (error is SnapshotException or StateFileException or Lz4Exception || error is AgeException { Problem: not AgeProblem.NoMatch })
         {

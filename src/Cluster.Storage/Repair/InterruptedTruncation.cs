@@ -5,9 +5,9 @@ namespace Cluster.Storage.Repair;
 
 /// <summary>
 /// Completes a truncation before a repair examines the log, even if the state file or the intent is corrupt. During a truncation by
-/// recovery, the newest records exist only in the <see cref="DoubtfulCopy"/>.
+/// recovery, the newest records exist only in the <see cref="UnsyncedTailCopy"/>.
 /// </summary>
-internal static class InterruptedCut
+internal static class InterruptedTruncation
 {
     /// <summary>False if there was nothing to finish.</summary>
     public static bool Finish(StorageEnvironment environment, LogVerification found)
@@ -26,11 +26,11 @@ internal static class InterruptedCut
         return true;
     }
 
-    private static CutIntent? ReadIntent(IFileLayer files, string folder)
+    private static TruncationIntent? ReadIntent(IFileLayer files, string folder)
     {
         try
         {
-            return CutIntent.Load(files, folder);
+            return TruncationIntent.Load(files, folder);
         }
         catch (StateFileException)
         {
@@ -40,20 +40,20 @@ internal static class InterruptedCut
     }
 
     /// <summary>Null unless there is a copy that continues the log and reaches further than the log does.</summary>
-    private static CutIntent? IntentOfCopy(IFileLayer files, LogVerification found)
+    private static TruncationIntent? IntentOfCopy(IFileLayer files, LogVerification found)
     {
-        var path = Path.Combine(found.Folder, DoubtfulCopy.CopyName);
+        var path = Path.Combine(found.Folder, UnsyncedTailCopy.CopyName);
         if (!files.FileExists(path) || Scan(files, path, new Lsn(long.MaxValue)) is not { } copy || copy.Last <= found.Last)
             return null;
         var keep = copy.Header.First - 1;
-        var intent = new CutIntent
+        var intent = new TruncationIntent
         {
             Keep = keep,
             Shortened = Lsn.None,
             Length = 0,
             HeaderOffset = 0,
             Header = [],
-            Replacement = DoubtfulCopy.CopyName,
+            Replacement = UnsyncedTailCopy.CopyName,
         };
         if (found.Segments.LastOrDefault(segment => segment.First <= keep) is not { } before)
             return keep <= found.Last ? intent : null;

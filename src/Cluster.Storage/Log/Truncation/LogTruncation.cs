@@ -9,7 +9,7 @@ namespace Cluster.Storage.Log;
 /// <see cref="Run"/> may be retried after a transient error: the log is unchanged until the intent is durable, and applying the intent is
 /// idempotent. A tail that does not fit or cannot be read is not saved, since its records were never committed.
 /// </summary>
-internal sealed class LogCut(ShardLogOptions options, SegmentTable segments, LogReader reader, LogWriter writer, Lsn keep, Lsn last)
+internal sealed class LogTruncation(ShardLogOptions options, SegmentTable segments, LogReader reader, LogWriter writer, Lsn keep, Lsn last)
 {
     private const int TailBatchBytes = 1 << 20;
 
@@ -20,7 +20,7 @@ internal sealed class LogCut(ShardLogOptions options, SegmentTable segments, Log
     private bool _tailSettled;
     private string? _tail;
     private string _unsavedBecause = "";
-    private CutIntent? _intent;
+    private TruncationIntent? _intent;
     private ulong _digest;
 
     /// <summary>
@@ -149,9 +149,9 @@ internal sealed class LogCut(ShardLogOptions options, SegmentTable segments, Log
         }
     }
 
-    private CutIntent Plan(Lsn keep, ulong digest)
+    private TruncationIntent Plan(Lsn keep, ulong digest)
     {
-        var none = new CutIntent { Keep = keep, Shortened = Lsn.None, Length = 0, HeaderOffset = 0, Header = [] };
+        var none = new TruncationIntent { Keep = keep, Shortened = Lsn.None, Length = 0, HeaderOffset = 0, Header = [] };
         var segment = segments.Current.LastOrDefault(candidate => candidate.First <= keep);
         if (segment is null || (segment.IsSealed && segment.Last == keep))
             return none;
@@ -174,11 +174,11 @@ internal sealed class LogCut(ShardLogOptions options, SegmentTable segments, Log
         }
     }
 
-    private static CutIntent Shorten(CutIntent whole, Segment segment, long offset, BatchHeader header, Lsn keep, ulong digest)
+    private static TruncationIntent Shorten(TruncationIntent whole, Segment segment, long offset, BatchHeader header, Lsn keep, ulong digest)
     {
         var batch = new byte[header.Length];
         segment.File!.Read(offset, batch);
-        Invariant.Check(BatchHeader.ChecksumHolds(batch), "the batch of a cut is valid");
+        Invariant.Check(BatchHeader.HasValidChecksum(batch), "the batch of a cut is valid");
         var length = BatchHeader.Bytes;
         for (var lsn = header.First; lsn <= keep; lsn = lsn.Next)
             length += BinaryPrimitives.ReadInt32LittleEndian(batch.AsSpan(length));
@@ -193,7 +193,7 @@ internal sealed class LogCut(ShardLogOptions options, SegmentTable segments, Log
         return whole with { Length = offset + length, HeaderOffset = offset, Header = batch[..BatchHeader.Bytes] };
     }
 
-    private void Adopt(Lsn keep, CutIntent intent)
+    private void Adopt(Lsn keep, TruncationIntent intent)
     {
         var current = segments.Current;
         // Remove the newest first, so that the log never appears to start later than it does.
@@ -206,7 +206,7 @@ internal sealed class LogCut(ShardLogOptions options, SegmentTable segments, Log
             }
             else if (segment.First == intent.Shortened)
             {
-                segment.CutTo(keep, intent.Length);
+                segment.TruncateTo(keep, intent.Length);
                 segment.Path = Path.Combine(options.Folder, new SegmentName(segment.First, keep).ToString());
                 segment.IsSealed = true;
             }

@@ -10,7 +10,7 @@ namespace Cluster.Storage.Archive.Upload;
 /// This node holds the folder lock, so any process recorded for the same device, inode and boot is gone. A copied folder has another inode,
 /// and another machine has another boot id; those wait.
 /// </summary>
-internal static partial class EarlierLives
+internal static partial class PreviousProcesses
 {
     private const string FileName = "processes";
 

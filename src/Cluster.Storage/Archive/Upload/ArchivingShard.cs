@@ -1,7 +1,7 @@
 namespace Cluster.Storage.Archive.Upload;
 
 /// <summary>The archiving state of a shard that this node leads. Only <see cref="NodeArchiver"/> changes it, under its lock.</summary>
-internal sealed class LedShard(ArchiveSource source)
+internal sealed class ArchivingShard(ArchiveSource source)
 {
     public ArchiveSource Source => source;
 
@@ -37,9 +37,9 @@ internal sealed class LedShard(ArchiveSource source)
             Committed = committed,
             Segments = segments,
             GapRecords = isBehind ? committed - head.Lsn : 0,
-            GapBytes = isBehind ? source.BytesBehind(head.Lsn) : 0,
+            GapBytes = isBehind ? source.BytesAfter(head.Lsn) : 0,
             GapAge = oldest is { } since ? TimeSpan.FromMicroseconds(Math.Max(0, now - since)) : TimeSpan.Zero,
-            HeldBytes = (Progress?.Segments ?? source.HeldBehind) is { } through ? source.BytesBehind(through) : 0,
+            HeldBytes = (Progress?.Segments ?? source.RetainedAfter) is { } through ? source.BytesAfter(through) : 0,
             NewestSnapshot = NewestSnapshot,
             HasOtherRecipients = Recipients.Any(other => other != recipients),
             Problem = Progress?.Problem ?? Progress?.TailProblem ?? unreadable ?? Problem,
@@ -51,7 +51,7 @@ internal sealed class LedShard(ArchiveSource source)
     {
         try
         {
-            return source.NewsBehind(Lsn.Max(head, source.First - 1)) is { } oldest ? (true, oldest, null) : (source.First > head.Next, null, null);
+            return source.FirstChangeTimeAfter(Lsn.Max(head, source.First - 1)) is { } oldest ? (true, oldest, null) : (source.First > head.Next, null, null);
         }
         catch (LogReleasedException)
         {

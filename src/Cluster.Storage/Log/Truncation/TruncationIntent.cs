@@ -11,7 +11,7 @@ namespace Cluster.Storage.Log;
 /// A truncation inside a batch replaces the batch header with one that covers the kept records. The intent contains the new header, so a
 /// torn write of it can be repaired.
 /// </summary>
-internal sealed record CutIntent
+internal sealed record TruncationIntent
 {
     public const string FileName = "cut.intent";
 
@@ -79,7 +79,7 @@ internal sealed record CutIntent
     /// <summary>Whether a truncation is unfinished. Throws <see cref="StateFileException"/> if its intent is unreadable.</summary>
     public static bool Exists(IFileLayer files, string folder) => Load(files, folder) is not null;
 
-    internal static CutIntent? Load(IFileLayer files, string folder)
+    internal static TruncationIntent? Load(IFileLayer files, string folder)
     {
         var path = Path.Combine(folder, FileName);
         var content = StateFile.Read(files, path, Magic, Version, out _);
@@ -91,7 +91,7 @@ internal sealed record CutIntent
         var replacement = BinaryPrimitives.ReadInt32LittleEndian(content.AsSpan(36));
         if (header is not (0 or BatchHeader.Bytes) || replacement < 0 || content.Length != 40 + header + replacement)
             throw new StateFileException(path, "its fields do not fit together");
-        return new CutIntent
+        return new TruncationIntent
         {
             Keep = new Lsn(BinaryPrimitives.ReadInt64LittleEndian(content)),
             Shortened = new Lsn(BinaryPrimitives.ReadInt64LittleEndian(content.AsSpan(8))),

@@ -4,7 +4,7 @@ namespace Cluster.Storage.Sessions;
 /// One session's state in a shard: its highest sequence number and the replies of the last <see cref="SessionLimits.Window"/> writes. The
 /// window is contiguous, from Highest − Count + 1 to Highest. A write that left no record has an entry without an LSN.
 /// </summary>
-internal sealed class ClientSession(Guid id)
+internal sealed class SessionWindow(Guid id)
 {
     private const int NotKept = -1;
 
@@ -29,9 +29,9 @@ internal sealed class ClientSession(Guid id)
     public long Bytes { get; private set; } = SessionLimits.SessionBytes;
 
     /// <summary>Neighbours in the order of last use.</summary>
-    public ClientSession? Older { get; set; }
+    public SessionWindow? Older { get; set; }
 
-    public ClientSession? Newer { get; set; }
+    public SessionWindow? Newer { get; set; }
 
     public void Begin(long highest) => Highest = highest;
 

@@ -1,7 +1,7 @@
 namespace Cluster.Storage.Log;
 
 /// <summary>The result of opening a log.</summary>
-public sealed record LogRecovery
+public sealed record LogRecoveryResult
 {
     /// <summary>The folder was newly created.</summary>
     public required bool Created { get; init; }

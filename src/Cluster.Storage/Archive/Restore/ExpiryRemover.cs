@@ -6,7 +6,7 @@ namespace Cluster.Storage.Archive.Restore;
 /// Rewrites every key that was live at the restore time without its expiry. Otherwise the first leader would delete the keys that have
 /// expired since. Keys already expired at that time are unchanged. Can be resumed after a crash.
 /// </summary>
-internal sealed class ExpiryLifting(RestoringShard shard, Term term, long timestamp)
+internal sealed class ExpiryRemover(RestoringShard shard, Term term, long timestamp)
 {
     private const int KeysPerRound = 1024;
 

@@ -66,7 +66,8 @@ internal sealed class PluginLog
                 answer.SetException(error);
             }
         }));
-        if (!accepted) throw new StorageFailedException(StorageFailure.Overloaded, "read", "the persistence log: too many readers wait");
+        if (!accepted) throw new StorageFailedException(StorageFailure.Overloaded, "read",
+            "the persistence log: too many reads are queued");
         return await answer.Task.ConfigureAwait(false);
     }
 
@@ -95,7 +96,7 @@ internal sealed class PluginLog
     {
         TaskCompletionSource done = new(TaskCreationOptions.RunContinuationsAsynchronously);
         if (TryRun(() => _ = Pass(operation, done), Math.Max(0, writeBytes), always: false)) return done.Task;
-        const string Reason = "The persistence log is still opening, and too much waits for it already.";
+        const string Reason = "The persistence log is still opening, and its queue is full.";
         return Task.FromException(writeBytes >= 0
             ? new WriteRefusedException(Reason)
             : new StorageFailedException(StorageFailure.Overloaded, "use", "the persistence log", 0, new WriteRefusedException(Reason)));

@@ -22,7 +22,8 @@ internal sealed record PluginSettings
     public static PluginSettings Read(Config config)
     {
         string folder = config.GetString("folder", "");
-        if (folder.Length == 0) throw new ConfigurationException("The persistence plugin's 'folder' is not set: it says where the log lies.");
+        if (folder.Length == 0) throw new ConfigurationException(
+            "The persistence plugin's 'folder' is not set. Set it to the folder for the log.");
         return new PluginSettings
         {
             Folder = Path.GetFullPath(folder),
@@ -31,7 +32,8 @@ internal sealed record PluginSettings
                 "always" => FsyncMode.Always,
                 "interval" => FsyncMode.Interval,
                 "os" => FsyncMode.Os,
-                var other => throw new ConfigurationException($"The persistence plugin's 'fsync' is '{other}'; it can be always, interval or os."),
+                var other => throw new ConfigurationException(
+                    $"The persistence plugin's 'fsync' is '{other}'; it must be always, interval or os."),
             },
             SegmentBytes = Size(config, "segment-bytes", 64L << 20, 64L << 10, 1L << 30),
             // A record takes a few bytes more than what is written.
@@ -45,6 +47,6 @@ internal sealed record PluginSettings
         long value = config.GetByteSize(key, otherwise) ?? otherwise;
         return value >= least && value <= most
             ? value
-            : throw new ConfigurationException($"The persistence plugin's '{key}' is {value}; it can be {least} to {most} bytes.");
+            : throw new ConfigurationException($"The persistence plugin's '{key}' is {value}; it must be {least} to {most} bytes.");
     }
 }

@@ -8,11 +8,12 @@ namespace Cluster.Persistence;
 internal sealed class PluginStorageEvents(ILoggingAdapter log) : IStorageEvents
 {
     public void TornTailCut(int shard, string path, long offset, Lsn firstLost, string reason) =>
-        log.Warning("Cut the torn tail of {0} at offset {1} (from LSN {2} on; {3}): it was never durable as a whole.", path, offset, firstLost.Value, reason);
+        log.Warning(
+            "Truncated the torn tail of {0} at offset {1}, LSN {2} ({3}). The tail was never fully synced.", path, offset, firstLost.Value, reason);
 
     public void SuffixCut(int shard, Lsn keep, Lsn last, string tailPath) =>
         log.Warning("Records {0} to {1} were removed; saved in {2}.", keep.Value + 1, last.Value, tailPath);
 
     public void DoubtfulRecordsCopied(int shard, Lsn first, Lsn last) =>
-        log.Info("Log {0}: records {1} to {2} were copied and synced anew after an unclean end.", shard, first.Value, last.Value);
+        log.Info("Log {0}: rewrote and synced records {1} to {2} after an unclean shutdown.", shard, first.Value, last.Value);
 }

@@ -205,7 +205,7 @@ public sealed class RestoreScenarios(ITestOutputHelper output) : IDisposable
             Assert.Equal(128 + 9, await restore.ExitCodeAsync());
             using var node = NodeProcess.Start(_log, "node", "--data", folder, "-D", "cluster.resp.port=0", "-D", "cluster.http.port=0", "-D", "akka.remote.dot-netty.tcp.port=0");
             Assert.Equal(2, await node.ExitCodeAsync());
-            Assert.Contains(node.Errors, static line => line.Contains("is not whole, a restore to it", StringComparison.Ordinal));
+            Assert.Contains(node.Errors, static line => line.Contains("holds an unfinished restore (", StringComparison.Ordinal));
         }
     }
 

@@ -90,21 +90,22 @@ internal static class EntryFormat
             BinaryPrimitives.ReadInt64LittleEndian(body[8..]),
             BinaryPrimitives.ReadInt32LittleEndian(body[16..]),
             Text(), Text(), Text(), Bytes());
-        return rest.IsEmpty ? content : throw new InvalidDataException("An entry of the persistence log has surplus bytes.");
+        return rest.IsEmpty ? content : throw new InvalidDataException("A persistence log entry has trailing bytes.");
 
         string Text() => Encoding.UTF8.GetString(Bytes().Span);
 
         ReadOnlyMemory<byte> Bytes()
         {
             if (!BinaryPrimitives.TryReadInt32LittleEndian(rest.Span, out int length) || length < 0 || length > rest.Length - 4)
-                throw new InvalidDataException("A length in an entry of the persistence log does not fit.");
+                throw new InvalidDataException("A persistence log entry has an invalid length field.");
             ReadOnlyMemory<byte> bytes = rest.Slice(4, length);
             rest = rest[(4 + length)..];
             return bytes;
         }
     }
 
-    public static InvalidRecordException Malformed(in RecordView record, string reason) => new(record.Lsn, $"it is no record of a persistence log: {reason}");
+    public static InvalidRecordException Malformed(in RecordView record, string reason) => new(record.Lsn,
+        $"not a valid persistence record: {reason}");
 
     private static int Utf8(string text) => Encoding.UTF8.GetByteCount(text);
 

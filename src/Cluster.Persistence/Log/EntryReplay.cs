@@ -16,7 +16,8 @@ internal sealed class EntryReplay(LogIndex index) : IRecordReplay
         int type = BinaryPrimitives.ReadInt32LittleEndian(payload);
         int count = BinaryPrimitives.ReadInt32LittleEndian(payload[4..]);
         int idLength = BinaryPrimitives.ReadInt32LittleEndian(payload[8..]);
-        if (count < 0 || idLength < 0 || idLength > payload.Length - 12) throw EntryFormat.Malformed(record, "its lengths do not fit");
+        if (count < 0 || idLength < 0 || idLength > payload.Length - 12) throw EntryFormat.Malformed(record,
+            "its length fields are invalid");
         History history = index.HistoryOf(Encoding.UTF8.GetString(payload.Slice(12, idLength)));
         index.CountRecord(record.Lsn, location);
         int at = 12 + idLength;
@@ -44,7 +45,7 @@ internal sealed class EntryReplay(LogIndex index) : IRecordReplay
     private void AddEntries(in RecordView record, RecordLocation location, History history, int count, int at)
     {
         for (int i = 0; i < count; i++) at = AddEntry(record, location, history, at, new EntryOrigin(record.Lsn.Value, i));
-        if (at != record.Payload.Length) throw EntryFormat.Malformed(record, "its entries do not fill it");
+        if (at != record.Payload.Length) throw EntryFormat.Malformed(record, "it has trailing bytes after its entries");
     }
 
     /// <summary>Returns where the next entry begins.</summary>
@@ -52,7 +53,8 @@ internal sealed class EntryReplay(LogIndex index) : IRecordReplay
     {
         ReadOnlySpan<byte> rest = record.Payload[at..];
         int length = rest.Length < 24 ? -1 : BinaryPrimitives.ReadInt32LittleEndian(rest);
-        if (length < 16 || length > rest.Length - EntryFormat.EntryHeaderBytes) throw EntryFormat.Malformed(record, "an entry's length does not fit");
+        if (length < 16 || length > rest.Length - EntryFormat.EntryHeaderBytes) throw EntryFormat.Malformed(record,
+            "an entry has an invalid length");
         long sequenceNr = BinaryPrimitives.ReadInt64LittleEndian(rest[EntryFormat.EntryHeaderBytes..]);
         long ticks = BinaryPrimitives.ReadInt64LittleEndian(rest[(EntryFormat.EntryHeaderBytes + 8)..]);
         int whole = EntryFormat.EntryHeaderBytes + length;

@@ -61,6 +61,6 @@ internal sealed partial class PersistenceLog
 
         return EntryFormat.IsWhole(bytes)
             ? bytes
-            : throw new WalCorruptException(_options.Folder, offset, lsn, "the checksum of an entry does not hold");
+            : throw new WalCorruptException(_options.Folder, offset, lsn, "entry checksum mismatch");
     }
 }

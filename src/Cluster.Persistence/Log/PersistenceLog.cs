@@ -269,8 +269,10 @@ internal sealed partial class PersistenceLog : ILogListener
 
     private void ThrowIfNoRoom()
     {
-        if (_log.Stall is { } stall) throw new WriteRefusedException($"{_options.Folder} cannot be written for now; writes go on by themselves once it can.", stall);
-        if (!_log.HasRoom) throw new WriteRefusedException($"The disk of {_options.Folder} does not keep pace: too many bytes wait for it.");
+        if (_log.Stall is { } stall) throw new WriteRefusedException(
+            $"{_options.Folder} is temporarily not writable. Writes resume automatically when the disk accepts them.", stall);
+        if (!_log.HasRoom) throw new WriteRefusedException(
+            $"The disk of {_options.Folder} cannot keep up: too many bytes are waiting to be written.");
     }
 
     private long Now() => (_options.Environment.Time.GetUtcNow() - DateTimeOffset.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond;

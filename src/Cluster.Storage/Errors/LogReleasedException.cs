@@ -2,7 +2,7 @@ namespace Cluster.Storage;
 
 /// <summary>The requested records are no longer in the log. The reader needs a snapshot.</summary>
 public sealed class LogReleasedException(Lsn wanted, Lsn oldest)
-    : StorageException($"record at LSN {wanted} was released; the oldest one here is {oldest}: read a snapshot first")
+    : StorageException($"record at LSN {wanted} is no longer in the log, which starts at {oldest}: read a snapshot first")
 {
     public Lsn Wanted { get; } = wanted;
 

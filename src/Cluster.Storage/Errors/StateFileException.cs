@@ -2,7 +2,7 @@ namespace Cluster.Storage;
 
 /// <summary>A state file exists but cannot be read. The caller must stop instead of treating it as empty.</summary>
 public sealed class StateFileException(string path, string reason)
-    : StorageException($"{path} is unreadable: {reason}. It is not treated as empty; restore it, or set the folder aside.")
+    : StorageException($"{path} is unreadable: {reason}. Restore the file, or move the folder away.")
 {
     public string Path { get; } = path;
 

@@ -4,7 +4,9 @@ namespace Cluster.Storage;
 public sealed class WalCorruptException : StorageException
 {
     public WalCorruptException(string path, long offset, Lsn lsn, string reason)
-        : base($"{path} is damaged at offset {offset}, LSN {lsn}: {reason}. Nothing was changed; restore this replica from another one, or repair it explicitly.")
+        : base(
+            $"{path} is damaged at offset {offset}, LSN {lsn}: {reason}. Nothing was changed. To recover a shard, "
+            + "restore it from another replica or run `cluster repair`.")
     {
         Path = path;
         Offset = offset;

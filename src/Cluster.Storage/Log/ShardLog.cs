@@ -191,7 +191,7 @@ public sealed class ShardLog
         CheckAppendable();
         var check = new EncodedRecordValidator(_appender.LastLsn, _appender.LastTerm, _appender.LastTimestamp, _appender.Digest);
         if (check.Next(record.Bytes).Length != record.Length)
-            throw new InvalidRecordException(check.Last, $"it is not as long as the {record.Length} bytes that were announced");
+            throw new InvalidRecordException(check.Last, $"its length differs from the announced {record.Length} bytes");
         ulong digest = record.DigestAfter(_appender.Digest);
         if (expectedDigest is { } expected && expected != digest)
             throw new DigestMismatchException(check.Last, expected, digest);
@@ -275,7 +275,7 @@ public sealed class ShardLog
     public void CutAfter(Lsn keep, Action<Exception?> done, Func<long>? mergedTimestamp = null)
     {
         CheckAppendable();
-        Invariant.Check(keep >= _writer.Commit, "nothing committed is ever cut");
+        Invariant.Check(keep >= _writer.Commit, "committed records are never truncated");
         var last = _appender.LastLsn;
         if (keep >= last)
         {
@@ -424,7 +424,7 @@ public sealed class ShardLog
             throw new StorageFailedException(StorageFailure.Poisoned, "append", _options.Folder, 0, failure);
         if (_closed)
             throw new StorageFailedException(StorageFailure.Closed, "append", _options.Folder);
-        Invariant.Check(!Volatile.Read(ref _busy), "nothing is appended during a cut");
+        Invariant.Check(!Volatile.Read(ref _busy), "nothing is appended during a truncation");
         if (UnflushedBytes >= 2 * _options.UnflushedBytesMax)
             throw new StorageFailedException(StorageFailure.Overloaded, "append", _options.Folder, 0, _writer.Stall);
     }

@@ -125,8 +125,8 @@ public sealed class LogVerifier
         if (_manifest is null)
             return first > Lsn.First && _files.ListFiles(_folder).Any(DataFileInfo.IsName) ? $"{ShardManifestFile.FileName} is missing, although the log begins with LSN {first}" : null;
         if (first > _manifest.MergedThrough.Next)
-            return $"the log begins with LSN {first}, although only what lies up to LSN {_manifest.MergedThrough} was merged";
-        return _joins ? null : $"at LSN {_manifest.MergedThrough} the log's digest or term is not the one in {ShardManifestFile.FileName}";
+            return $"the log begins with LSN {first}, although only records up to LSN {_manifest.MergedThrough} were merged";
+        return _joins ? null : $"at LSN {_manifest.MergedThrough} the log's digest or term does not match {ShardManifestFile.FileName}";
     }
 
     private List<string> Leftovers()
@@ -155,7 +155,8 @@ public sealed class LogVerifier
         {
             using var file = _files.Open(Path.Combine(_folder, names[i].ToString()), FileOpening.Read);
             if (i > 0 && names[i].First != _last.Next)
-                return Damaged(names, i, file, null, _last.Next, 0, $"a segment begins with LSN {names[i].First} where {_last.Next} belongs", synced);
+                return Damaged(names, i, file, null, _last.Next, 0,
+                    $"a segment begins with LSN {names[i].First}, expected {_last.Next}", synced);
             if (ReadHeader(file, names[i], i == 0, out var header) is { } reason)
                 return Damaged(names, i, file, null, names[i].First, 0, reason, synced);
             if (ScanOne(names, i, file, header, synced) is { } damage)
@@ -186,8 +187,8 @@ public sealed class LogVerifier
             return null;
         }
 
-        return header.Shard != _identity!.Value.Shard || header.ClusterId != _identity.Value.ClusterId ? "the segment is one of another shard"
-            : header.DigestBefore != _digest || header.TermBefore != _term ? "the segment does not continue the one before"
+        return header.Shard != _identity!.Value.Shard || header.ClusterId != _identity.Value.ClusterId ? "the segment belongs to another shard"
+            : header.DigestBefore != _digest || header.TermBefore != _term ? "the segment does not continue the previous one"
             : null;
     }
 

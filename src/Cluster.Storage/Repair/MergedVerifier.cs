@@ -39,7 +39,7 @@ internal sealed class MergedVerifier(IFileLayer files, string folder, Action<lon
             var path = Path.Combine(folder, info.Name);
             if (!files.FileExists(path))
             {
-                Damage ??= $"{path} is missing, although {ShardManifestFile.FileName} names it";
+                Damage ??= $"{path} is missing, although {ShardManifestFile.FileName} lists it";
                 continue;
             }
 
@@ -49,7 +49,7 @@ internal sealed class MergedVerifier(IFileLayer files, string folder, Action<lon
                 using var reader = DataFileReader.Open(file, info, Manifest!.Shard, Manifest.ClusterId, values: true);
                 ReadSections(reader);
                 if (Checksum(file) != info.Checksum)
-                    throw new WalCorruptException(path, 0, info.First, "its checksum is not the one in the manifest");
+                    throw new WalCorruptException(path, 0, info.First, "its checksum does not match the manifest");
                 Files.Add(new VerifiedDataFile(info, reader.Footer.Sections, reader.Footer.Tombstones));
             }
             catch (WalCorruptException error)

@@ -67,7 +67,7 @@ public readonly ref struct RecordStamp
     public static RecordStamp FromTrusted(ReadOnlySpan<byte> bytes, Lsn lsn)
     {
         var valid = TryRead(bytes, lsn, out var stamp);
-        Invariant.Check(valid, "the stamp of a record that was taken is valid");
+        Invariant.Check(valid, "an accepted record has a valid stamp");
         return stamp;
     }
 
@@ -108,7 +108,7 @@ public readonly ref struct RecordStamp
     /// <summary>7 bits per byte, lowest first; at most 9 bytes.</summary>
     internal static int WriteVarint(Span<byte> target, long value)
     {
-        Invariant.Check(value >= 0, "only what is not negative is written so");
+        Invariant.Check(value >= 0, "a varint is not negative");
         var at = 0;
         for (; value >= 0x80; value >>= 7)
             target[at++] = (byte)(value | 0x80);

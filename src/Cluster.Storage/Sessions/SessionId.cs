@@ -10,7 +10,7 @@ public static class SessionId
 {
     public static Guid Create(long birth, ulong random)
     {
-        Invariant.Check(birth > 0, "a session is born after 1970");
+        Invariant.Check(birth > 0, "a session is created after 1970");
         Span<byte> bytes = stackalloc byte[16];
         BinaryPrimitives.WriteInt64BigEndian(bytes, birth);
         BinaryPrimitives.WriteUInt64BigEndian(bytes[8..], random);

@@ -58,7 +58,7 @@ public static class SessionTableCodec
     public static SessionTable Read(ReadOnlySpan<byte> from)
     {
         if (from.Length < HeaderBytes + 4)
-            throw new SessionTableFormatException($"session table: {from.Length} bytes are too few");
+            throw new SessionTableFormatException($"session table: too short ({from.Length} bytes)");
         int version = BinaryPrimitives.ReadInt32LittleEndian(from[4..]);
         if (BinaryPrimitives.ReadUInt32LittleEndian(from) != Magic || version is not (1 or Version))
             throw new SessionTableFormatException("session table: unknown version");
@@ -77,11 +77,11 @@ public static class SessionTableCodec
         {
             SessionWindow session = ReadSession(ref rest, table.Through, version);
             if (!table.TryRestore(session))
-                throw new SessionTableFormatException($"session table: session {session.Id} or where it was opened is listed twice");
+                throw new SessionTableFormatException($"session table: session {session.Id} or its opening LSN is listed twice");
         }
 
         if (!rest.IsEmpty)
-            throw new SessionTableFormatException($"session table: {rest.Length} bytes behind the last session");
+            throw new SessionTableFormatException($"session table: {rest.Length} trailing bytes after the last session");
         return table;
     }
 
@@ -114,7 +114,7 @@ public static class SessionTableCodec
     private static ReadOnlySpan<byte> Take(ref ReadOnlySpan<byte> rest, int length)
     {
         if (length > rest.Length)
-            throw new SessionTableFormatException("session table: it ends within a session");
+            throw new SessionTableFormatException("session table: a session is truncated");
         ReadOnlySpan<byte> taken = rest[..length];
         rest = rest[length..];
         return taken;

@@ -103,7 +103,7 @@ public sealed class ReplicationSlotTable
             || confirmed.Flushed > confirmed.Written || confirmed.Applied > confirmed.Written || confirmed.Written > through
             || confirmed.Flushed < Lsn.None || confirmed.Applied < Lsn.None
             || slot.IsValid != slot.InvalidatedBy.IsNone || slot.InvalidatedBy < Lsn.None || slot.InvalidatedBy > through)
-            throw new ReplicationSlotFormatException($"slot table: slot {slot.Name} contradicts itself");
+            throw new ReplicationSlotFormatException($"slot table: slot {slot.Name} has inconsistent fields");
     }
 
     private ImmutableArray<ReplicationSlot> Change(Lsn lsn, long timestamp, SlotOperation operation)

@@ -40,7 +40,7 @@ public static class ReplicationSlotTableCodec
     public static ReplicationSlotTable Decode(ReadOnlySpan<byte> bytes)
     {
         if (bytes.Length < HeaderBytes + 4)
-            throw new ReplicationSlotFormatException($"slot table: {bytes.Length} bytes are too few");
+            throw new ReplicationSlotFormatException($"slot table: too short ({bytes.Length} bytes)");
         if (BinaryPrimitives.ReadUInt32LittleEndian(bytes) != Magic || BinaryPrimitives.ReadInt32LittleEndian(bytes[4..]) != Version)
             throw new ReplicationSlotFormatException("slot table: unknown version");
         var (stored, computed) = (BinaryPrimitives.ReadUInt32LittleEndian(bytes[^4..]), Crc32C.Compute(bytes[..^4]));
@@ -55,7 +55,7 @@ public static class ReplicationSlotTableCodec
         for (var i = 0; i < count; i++)
             slots.Add(Read(ref rest));
         if (!rest.IsEmpty)
-            throw new ReplicationSlotFormatException($"slot table: {rest.Length} bytes behind the last slot");
+            throw new ReplicationSlotFormatException($"slot table: {rest.Length} trailing bytes after the last slot");
         return ReplicationSlotTable.Restore(through, slots.MoveToImmutable());
     }
 
@@ -82,9 +82,9 @@ public static class ReplicationSlotTableCodec
     private static ReplicationSlot Read(ref ReadOnlySpan<byte> rest)
     {
         if (rest.IsEmpty || rest.Length < SlotBytes + rest[0])
-            throw new ReplicationSlotFormatException("slot table: it ends within a slot");
+            throw new ReplicationSlotFormatException("slot table: a slot is truncated");
         if (!ReplicationSlotName.TryRead(rest.Slice(1, rest[0]), out var name))
-            throw new ReplicationSlotFormatException("slot table: a name is not one of a replication slot");
+            throw new ReplicationSlotFormatException("slot table: invalid slot name");
         var at = rest.Slice(1 + rest[0], SlotBytes - 1);
         rest = rest[(SlotBytes + rest[0])..];
         var slot = new ReplicationSlot

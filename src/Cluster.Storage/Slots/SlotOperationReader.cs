@@ -12,7 +12,7 @@ public ref struct SlotOperationReader
     public SlotOperationReader(ReadOnlySpan<byte> payload)
     {
         if (payload.IsEmpty || payload[0] != SlotRecordCodec.Version)
-            throw new ReplicationSlotFormatException(payload.IsEmpty ? "slot record: it is empty" : $"slot record: version {payload[0]} is not known");
+            throw new ReplicationSlotFormatException(payload.IsEmpty ? "slot record: it is empty" : $"slot record: unknown version {payload[0]}");
         _rest = payload[1..];
     }
 
@@ -24,11 +24,11 @@ public ref struct SlotOperationReader
         var kind = (SlotOperationKind)_rest[0];
         var length = SlotRecordCodec.BodyBytes(kind);
         if (length < 0)
-            throw new ReplicationSlotFormatException($"slot record: operation {(byte)kind} is not known");
+            throw new ReplicationSlotFormatException($"slot record: unknown operation {(byte)kind}");
         if (_rest.Length < 2 || _rest.Length < 2 + _rest[1] + length)
-            throw new ReplicationSlotFormatException("slot record: it ends within an operation");
+            throw new ReplicationSlotFormatException("slot record: an operation is truncated");
         if (!ReplicationSlotName.TryRead(_rest.Slice(2, _rest[1]), out var name))
-            throw new ReplicationSlotFormatException("slot record: a name is not one of a replication slot");
+            throw new ReplicationSlotFormatException("slot record: invalid slot name");
         operation = Read(kind, name, _rest.Slice(2 + _rest[1], length));
         _rest = _rest[(2 + _rest[1] + length)..];
         return true;

@@ -35,7 +35,7 @@ internal sealed record InstallIntent(Guid Snapshot, Lsn Last, ulong Evidence)
         if (content is null)
             return null;
         if (content.Length != ContentBytes)
-            throw new StateFileException(path, "its length cannot be");
+            throw new StateFileException(path, "its length is invalid");
         return new InstallIntent(
             MemoryMarshal.Read<Guid>(content),
             new Lsn(BinaryPrimitives.ReadInt64LittleEndian(content.AsSpan(16))),

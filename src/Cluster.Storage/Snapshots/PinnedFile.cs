@@ -33,7 +33,7 @@ internal sealed class PinnedDataFile(DataFile file) : PinnedFile(new SnapshotFil
     {
         var count = file.File.Read(offset, destination);
         if (count < destination.Length)
-            throw new WalCorruptException(file.File.Path, offset + count, file.Info.First, "the file is shorter than what was written to it");
+            throw new WalCorruptException(file.File.Path, offset + count, file.Info.First, "the file has been truncated");
     }
 
     protected override void Release() => file.Release();
@@ -57,7 +57,7 @@ internal sealed class PinnedSegment(Segment segment, Lsn last, long length)
     {
         var count = segment.File!.Read(offset, destination);
         if (count < destination.Length)
-            throw new WalCorruptException(segment.Path, offset + count, segment.First, "the file is shorter than what was written to it");
+            throw new WalCorruptException(segment.Path, offset + count, segment.First, "the file has been truncated");
     }
 
     protected override void Release() => segment.Release();

@@ -50,7 +50,7 @@ internal static class ReceiveState
         var position = new SnapshotPosition(BinaryPrimitives.ReadInt32LittleEndian(content.AsSpan(16)), BinaryPrimitives.ReadInt64LittleEndian(content.AsSpan(24)));
         var isEnd = position == new SnapshotPosition(manifest.Files.Count + 1, 0);
         if (!isEnd && (position.File < 1 || position.File > manifest.Files.Count || position.Offset < 0 || position.Offset >= manifest.Files[position.File - 1].Length))
-            throw new StateFileException(path, "it names a place that the snapshot does not have");
+            throw new StateFileException(path, "its position is outside the snapshot");
         return position;
     }
 }

@@ -31,11 +31,12 @@ internal sealed class SnapshotDataCheck(SnapshotManifest manifest, IFileLayer fi
         foreach (var info in merged?.Files ?? [])
         {
             if (!named.Remove(info.Name, out var length) || length != info.Bytes)
-                throw new SnapshotException(SnapshotProblem.Damaged, path, 0, $"it names {info.Name} of {info.Bytes} bytes, the snapshot does not");
+                throw new SnapshotException(SnapshotProblem.Damaged, path, 0,
+                    $"it lists {info.Name} with {info.Bytes} bytes, but the snapshot does not");
         }
 
         foreach (var other in named.Keys)
-            throw new SnapshotException(SnapshotProblem.Damaged, Path.Combine(folder, other), 0, "the shard's manifest does not name it");
+            throw new SnapshotException(SnapshotProblem.Damaged, Path.Combine(folder, other), 0, "it is not listed in the shard manifest");
         return merged;
     }
 
@@ -73,14 +74,14 @@ internal sealed class SnapshotDataCheck(SnapshotManifest manifest, IFileLayer fi
             {
                 var count = file.Read(offset, block.AsSpan(0, (int)Math.Min(block.Length, info.Bytes - offset)));
                 if (count == 0)
-                    throw new SnapshotException(SnapshotProblem.Damaged, file.Path, offset, "the file ends too early");
+                    throw new SnapshotException(SnapshotProblem.Damaged, file.Path, offset, "the file is truncated");
                 running = Crc32C.Update(running, block.AsSpan(0, count));
                 offset += count;
                 report(offset);
             }
 
             if (~running != info.Checksum)
-                throw new SnapshotException(SnapshotProblem.Damaged, file.Path, 0, "the checksum of the whole file does not hold");
+                throw new SnapshotException(SnapshotProblem.Damaged, file.Path, 0, "file checksum mismatch");
         }
         finally
         {
@@ -106,7 +107,8 @@ internal sealed class SnapshotDataCheck(SnapshotManifest manifest, IFileLayer fi
         if (merged.ClusterId != manifest.ClusterId || merged.Shard != manifest.Shard)
             throw new SnapshotException(SnapshotProblem.Foreign, path, 0, $"it belongs to shard {merged.Shard} of cluster {merged.ClusterId}");
         if (merged.RegardedCommit > manifest.Last)
-            throw new SnapshotException(SnapshotProblem.Damaged, path, 0, $"its files lack what records up to LSN {merged.RegardedCommit} replace");
+            throw new SnapshotException(SnapshotProblem.Damaged, path, 0,
+                $"its data files need the log up to LSN {merged.RegardedCommit}, beyond the end of the snapshot");
         return merged;
     }
 }

@@ -130,7 +130,8 @@ public static class SnapshotInstall
             return false;
         var incoming = SnapshotFolder.Incoming(shardFolder);
         if (environment.Files.FolderExists(incoming) && ReceiveState.LoadManifest(environment.Files, incoming, out _)?.Id != intent.Snapshot)
-            throw new SnapshotException(SnapshotProblem.InstallPending, incoming, 0, "it is not the snapshot whose installation was begun; set it and the intent aside");
+            throw new SnapshotException(SnapshotProblem.InstallPending, incoming, 0,
+                "it is not the snapshot that was being installed; move it and the .install file away");
 
         // The intent may be readable although its folder sync failed. Make it durable again before renaming anything. Both replicas exist
         // now, so the disk may be full.
@@ -172,14 +173,17 @@ public static class SnapshotInstall
         }
 
         if (manifest.Last <= commit)
-            throw new SnapshotException(SnapshotProblem.NotNewer, options.Folder, 0, $"the snapshot ends with LSN {manifest.Last}, and {commit} is committed here");
+            throw new SnapshotException(SnapshotProblem.NotNewer, options.Folder, 0,
+                $"the snapshot ends at LSN {manifest.Last}, but this replica has already committed {commit}");
         return doubtful;
     }
 
     private static ShardFolderState ReadOldState(SnapshotReceiveOptions options)
     {
         if (!options.Environment.Files.FileExists(Path.Combine(options.Folder, ShardStateFile.FileName)))
-            throw new ShardFolderException(ShardFolderProblem.HalfCreated, options.Folder, $"{options.Folder} has no {ShardStateFile.FileName}: what it has acknowledged cannot be known. Give the replica up, or set the folder aside.");
+            throw new ShardFolderException(ShardFolderProblem.HalfCreated, options.Folder,
+                $"{options.Folder} has no {ShardStateFile.FileName}, so its acknowledged records are unknown. Resync the replica, "
+                + "or move the folder away.");
         var state = ShardStateFile.Peek(options.Environment.Files, options.Folder);
         if (state.ClusterId != options.ClusterId || state.Shard != options.Shard)
             throw new ShardFolderException(ShardFolderProblem.Foreign, options.Folder, $"{options.Folder} belongs to shard {state.Shard} of cluster {state.ClusterId}.");
@@ -209,7 +213,8 @@ public static class SnapshotInstall
         files.SyncFolder(parent);
         environment.CrashPoints.Reached("install.in-place");
         if (!files.FolderExists(folder))
-            throw new SnapshotException(SnapshotProblem.InstallPending, folder, 0, "neither it nor the snapshot that was to be installed is there");
+            throw new SnapshotException(SnapshotProblem.InstallPending, folder, 0,
+                "both the shard folder and the snapshot to install are missing");
         files.Delete(Path.Combine(folder, SnapshotFolder.ReceiveStateName));
         files.Delete(Path.Combine(folder, SnapshotFolder.ManifestName));
         files.SyncFolder(folder);

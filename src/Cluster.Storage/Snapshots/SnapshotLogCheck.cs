@@ -40,7 +40,7 @@ internal sealed class SnapshotLogCheck(SnapshotManifest manifest, ShardManifest?
         if (scanner.Damage is { } damage)
             throw Damaged(file, scanner.Offset, damage);
         if (scanner.Offset != entry.Length)
-            throw Damaged(file, scanner.Offset, "its batches end before the file does");
+            throw Damaged(file, scanner.Offset, "it has trailing bytes after its last batch");
         if (_last != entry.Segment.Last)
             throw Damaged(file, scanner.Offset, $"it ends with LSN {_last}");
         _term = scanner.Term;
@@ -52,10 +52,10 @@ internal sealed class SnapshotLogCheck(SnapshotManifest manifest, ShardManifest?
     {
         Require(_last == manifest.Last, 64, $"the log ends with LSN {_last}");
         Require(_term == manifest.LastTerm, 72, $"the last record has term {_term}");
-        Require(_digest == manifest.Digest, 80, $"the digest is {_digest:x16}, and should be {manifest.Digest:x16}");
-        Require(SameTimeline(), SnapshotManifestCodec.HeaderBytes, "the records have another timeline");
-        Require(Same(_configuration, manifest.Configuration), 0, "the records have another configuration");
-        Require(Same(_topology, manifest.Topology), 0, "the records have another topology");
+        Require(_digest == manifest.Digest, 80, $"the digest is {_digest:x16}, expected {manifest.Digest:x16}");
+        Require(SameTimeline(), SnapshotManifestCodec.HeaderBytes, "the log's timeline does not match the manifest");
+        Require(Same(_configuration, manifest.Configuration), 0, "the log's configuration does not match the manifest");
+        Require(Same(_topology, manifest.Topology), 0, "the log's topology does not match the manifest");
 
         void Require(bool holds, long offset, string otherwise)
         {
@@ -76,7 +76,7 @@ internal sealed class SnapshotLogCheck(SnapshotManifest manifest, ShardManifest?
         if (_first.IsNone)
             Begin(header, file);
         else if (header.First != _last.Next || header.DigestBefore != _digest || header.TermBefore != _term)
-            throw Damaged(file, 24, "the segment does not continue the one before");
+            throw Damaged(file, 24, "the segment does not continue the previous one");
         return header;
     }
 
@@ -85,9 +85,9 @@ internal sealed class SnapshotLogCheck(SnapshotManifest manifest, ShardManifest?
         _first = header.First;
         _last = _first - 1;
         if (_first == Lsn.First && (header.DigestBefore != 0 || !header.TermBefore.IsNone))
-            throw Damaged(file, 32, "nothing comes before the first record");
+            throw Damaged(file, 32, "the segment starts the log but has a preceding digest or term");
         if (_last > (merged?.MergedThrough ?? Lsn.None))
-            throw Damaged(file, 24, "the records before it are in no file");
+            throw Damaged(file, 24, "the records before this segment are missing");
         CheckMerged(header.DigestBefore, header.TermBefore, file, 24);
     }
 
@@ -95,7 +95,9 @@ internal sealed class SnapshotLogCheck(SnapshotManifest manifest, ShardManifest?
     private void CheckMerged(ulong digest, Term term, IDataFile file, long offset)
     {
         if (merged is not null && _last == merged.MergedThrough && (digest != merged.Digest || term != merged.LastTerm))
-            throw Damaged(file, offset, $"the merged beginning ends with LSN {_last}, digest {merged.Digest:x16} and term {merged.LastTerm}; the log there does not");
+            throw Damaged(file, offset,
+                $"the log does not match the merged data, which ends with LSN {_last}, "
+                + $"digest {merged.Digest:x16} and term {merged.LastTerm}");
     }
 
     private void Record(in RecordView record, IDataFile file, long offset)

@@ -105,12 +105,12 @@ internal static class SnapshotManifestCodec
     public static SnapshotManifest Decode(ReadOnlySpan<byte> bytes, string path)
     {
         if (bytes.Length < HeaderBytes || LengthOf(bytes) != bytes.Length)
-            throw new SnapshotException(SnapshotProblem.Damaged, path, 0, "it is no whole manifest");
+            throw new SnapshotException(SnapshotProblem.Damaged, path, 0, "the manifest is truncated or malformed");
         if (BinaryPrimitives.ReadUInt32LittleEndian(bytes[16..]) != Checksum(bytes))
-            throw new SnapshotException(SnapshotProblem.Damaged, path, 16, "the manifest's checksum does not hold");
+            throw new SnapshotException(SnapshotProblem.Damaged, path, 16, "manifest checksum mismatch");
         var version = BinaryPrimitives.ReadUInt16LittleEndian(bytes[8..]);
         if (version != Version)
-            throw new SnapshotException(SnapshotProblem.Unsupported, path, 8, $"this program does not know version {version} of the manifest");
+            throw new SnapshotException(SnapshotProblem.Unsupported, path, 8, $"this program does not support manifest version {version}");
         return new SnapshotManifestParser(bytes, path).Parse();
     }
 

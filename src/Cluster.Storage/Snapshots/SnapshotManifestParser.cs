@@ -21,12 +21,12 @@ internal ref struct SnapshotManifestParser(ReadOnlySpan<byte> bytes, string path
         var sections = BinaryPrimitives.ReadInt32LittleEndian(header[108..]);
         var last = new Lsn(BinaryPrimitives.ReadInt64LittleEndian(header[64..]));
         var lastTerm = new Term(BinaryPrimitives.ReadInt64LittleEndian(header[72..]));
-        Require(last.Value > 0 && last.Value < long.MaxValue && lastTerm.Value > 0, "its LSN or term cannot be");
+        Require(last.Value > 0 && last.Value < long.MaxValue && lastTerm.Value > 0, "its LSN or term is invalid");
         var timeline = Timeline(terms, last, lastTerm);
         var list = Files(files, last);
         var (configuration, topology) = Controls(controls, last);
         var others = Sections(sections);
-        Require(_at == _bytes.Length, "bytes follow behind its end");
+        Require(_at == _bytes.Length, "it has trailing bytes");
         return new SnapshotManifest
         {
             Id = MemoryMarshal.Read<Guid>(header[24..]),
@@ -54,7 +54,7 @@ internal ref struct SnapshotManifestParser(ReadOnlySpan<byte> bytes, string path
             var start = new TermStart(new Term(BinaryPrimitives.ReadInt64LittleEndian(entry)), new Lsn(BinaryPrimitives.ReadInt64LittleEndian(entry[8..])));
             Require(
                 start.Term.Value > 0 && start.First.Value >= 0 && start.First <= last && (i == 0 || (start.Term > timeline[^1].Term && start.First > timeline[^1].First)),
-                "its timeline does not ascend");
+                "its timeline is out of order");
             timeline.Add(start);
         }
 
@@ -71,14 +71,15 @@ internal ref struct SnapshotManifestParser(ReadOnlySpan<byte> bytes, string path
         {
             var entry = Take(16);
             var name = BinaryPrimitives.ReadUInt16LittleEndian(entry[2..]);
-            Require(name <= SnapshotFile.NameBytesMax && entry[1] == 0 && BinaryPrimitives.ReadUInt32LittleEndian(entry[4..]) == 0, "a file's entry cannot be read");
+            Require(name <= SnapshotFile.NameBytesMax && entry[1] == 0 && BinaryPrimitives.ReadUInt32LittleEndian(entry[4..]) == 0,
+                "a file entry is malformed");
             var file = new SnapshotFile((SnapshotFileKind)entry[0], Encoding.UTF8.GetString(Take(name)), BinaryPrimitives.ReadInt64LittleEndian(entry[8..]));
-            Require(file.IsValid, "it names a file that no snapshot has");
+            Require(file.IsValid, "it lists a file that is not allowed in a snapshot");
             bytes = file.Length <= long.MaxValue - bytes ? bytes + file.Length : throw Damage("its files are too long");
             if (file.Kind == SnapshotFileKind.Segment)
             {
                 var segment = file.Segment;
-                Require(through.IsNone || segment.First == through.Next, "its segments do not follow each other");
+                Require(through.IsNone || segment.First == through.Next, "its segments are not contiguous");
                 through = segment.Last;
             }
 
@@ -106,7 +107,8 @@ internal ref struct SnapshotManifestParser(ReadOnlySpan<byte> bytes, string path
                 BinaryPrimitives.ReadInt64LittleEndian(entry[24..]),
                 Take(length).ToArray());
             Require(entry[1..4].IndexOfAnyExcept((byte)0) < 0 && record.Lsn.Value > 0 && record.Lsn <= last && record.Term.Value > 0, "a control record cannot be read");
-            Require(kind == RecordKind.Configuration ? configuration is null && topology is null : kind == RecordKind.Topology && topology is null, "its control records are not one of each");
+            Require(kind == RecordKind.Configuration ? configuration is null && topology is null : kind == RecordKind.Topology && topology is null,
+                "a control record is duplicated, out of order or of the wrong kind");
             if (kind == RecordKind.Configuration)
                 configuration = record;
             else
@@ -123,7 +125,7 @@ internal ref struct SnapshotManifestParser(ReadOnlySpan<byte> bytes, string path
         {
             var entry = Take(8);
             var id = BinaryPrimitives.ReadUInt32LittleEndian(entry);
-            Require(i == 0 || id > sections[^1].Id, "its sections do not ascend");
+            Require(i == 0 || id > sections[^1].Id, "its sections are out of order");
             sections.Add(new SnapshotSection(id, Take(BinaryPrimitives.ReadInt32LittleEndian(entry[4..])).ToArray()));
         }
 
@@ -133,13 +135,13 @@ internal ref struct SnapshotManifestParser(ReadOnlySpan<byte> bytes, string path
     /// <summary>Rejects a count that the content is too short to hold, which bounds allocation.</summary>
     private readonly int Count(int count, int entryBytes)
     {
-        Require(count >= 0 && count <= (_bytes.Length - _at) / entryBytes, "a count goes beyond its end");
+        Require(count >= 0 && count <= (_bytes.Length - _at) / entryBytes, "a count exceeds the size of the manifest");
         return count;
     }
 
     private ReadOnlySpan<byte> Take(int length)
     {
-        Require(length >= 0 && length <= _bytes.Length - _at, "a field goes beyond its end");
+        Require(length >= 0 && length <= _bytes.Length - _at, "a field extends beyond the end of the manifest");
         var field = _bytes.Slice(_at, length);
         _at += length;
         return field;

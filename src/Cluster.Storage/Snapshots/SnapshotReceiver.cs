@@ -66,7 +66,7 @@ public sealed class SnapshotReceiver : IDisposable
     /// </summary>
     public SnapshotAcceptance Accept(ReadOnlySpan<byte> chunk)
     {
-        Invariant.Check(!_failed, "a receiver that failed takes nothing more");
+        Invariant.Check(!_failed, "a failed receiver accepts no more chunks");
         if (!SnapshotChunk.TryRead(chunk, out var parsed))
             return SnapshotAcceptance.Damaged;
         _failed = true;
@@ -151,7 +151,7 @@ public sealed class SnapshotReceiver : IDisposable
             return Advance(content.Length);
         var length = SnapshotManifestCodec.LengthOf(_manifestBytes);
         if (length == 0 || have > length)
-            throw new SnapshotException(SnapshotProblem.Damaged, SnapshotFolder.ManifestName, 0, "it is no manifest");
+            throw new SnapshotException(SnapshotProblem.Damaged, SnapshotFolder.ManifestName, 0, "not a snapshot manifest");
         return have < length ? Advance(content.Length) : Begin(length);
     }
 
@@ -164,7 +164,8 @@ public sealed class SnapshotReceiver : IDisposable
         Refuse(manifest);
         var free = _files.FreeBytes(_options.Parent);
         if (free - _options.FreeBytesMin < manifest.FileBytes)
-            throw new SnapshotException(SnapshotProblem.NoSpace, _options.Parent, 0, $"it needs {manifest.FileBytes} bytes, {free} are free, of which {_options.FreeBytesMin} must stay so");
+            throw new SnapshotException(SnapshotProblem.NoSpace, _options.Parent, 0,
+                $"it needs {manifest.FileBytes} bytes, but only {free} are free and {_options.FreeBytesMin} must remain free");
 
         _files.CreateFolder(_incoming);
         _files.SyncFolder(_options.Parent);
@@ -180,9 +181,11 @@ public sealed class SnapshotReceiver : IDisposable
     private void Refuse(SnapshotManifest manifest)
     {
         if (manifest.ClusterId != _options.ClusterId || manifest.Shard != _options.Shard || manifest.RecoveryGeneration != _options.RecoveryGeneration)
-            throw new SnapshotException(SnapshotProblem.Foreign, SnapshotFolder.ManifestName, 20, $"it is of shard {manifest.Shard}, cluster {manifest.ClusterId}, recovery generation {manifest.RecoveryGeneration}");
+            throw new SnapshotException(SnapshotProblem.Foreign, SnapshotFolder.ManifestName, 20,
+                $"it belongs to shard {manifest.Shard}, cluster {manifest.ClusterId}, recovery generation {manifest.RecoveryGeneration}");
         if (manifest.Last <= _options.OwnCommit)
-            throw new SnapshotException(SnapshotProblem.NotNewer, SnapshotFolder.ManifestName, 64, $"it ends with LSN {manifest.Last}, and {_options.OwnCommit} is committed here"); // N7
+            throw new SnapshotException(SnapshotProblem.NotNewer, SnapshotFolder.ManifestName, 64,
+                $"it ends at LSN {manifest.Last}, but this replica has already committed {_options.OwnCommit}"); // N7
     }
 
     private SnapshotAcceptance TakeContent(ReadOnlySpan<byte> content)

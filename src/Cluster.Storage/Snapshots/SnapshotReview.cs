@@ -18,7 +18,8 @@ public static class SnapshotReview
         if (files.FolderExists(SnapshotFolder.Incoming(shardFolder)))
             found.Add((Path.GetFileName(SnapshotFolder.Incoming(shardFolder)), Incoming(files, SnapshotFolder.Incoming(shardFolder)), true));
         if (files.FolderExists(SnapshotFolder.Replaced(shardFolder)))
-            found.Add((Path.GetFileName(SnapshotFolder.Replaced(shardFolder)), "the replica that a snapshot took the place of; deleted when the new one has opened", true));
+            found.Add((Path.GetFileName(SnapshotFolder.Replaced(shardFolder)),
+                "the replica that a snapshot replaced; it is deleted once the new one has opened", true));
         return found;
     }
 
@@ -28,7 +29,8 @@ public static class SnapshotReview
         try
         {
             var intent = InstallIntent.Load(files, shardFolder)!;
-            return (name, $"a snapshot that ends with LSN {intent.Last} is being installed; the next opening finishes that", true);
+            return (name,
+                $"a snapshot that ends with LSN {intent.Last} is being installed; the next start completes the installation", true);
         }
         catch (StateFileException error)
         {
@@ -41,7 +43,7 @@ public static class SnapshotReview
         try
         {
             if (ReceiveState.LoadManifest(files, incoming, out _) is not { } manifest)
-                return "a snapshot whose manifest had not arrived; it will be begun anew";
+                return "a snapshot whose manifest has not arrived; the transfer will restart";
             var position = ReceiveState.LoadPosition(files, incoming, manifest);
             var bytes = position.Offset;
             for (var i = 0; i < position.File - 1; i++)
@@ -49,11 +51,11 @@ public static class SnapshotReview
             var text = $"snapshot {manifest.Id} that ends with LSN {manifest.Last}, made {DateTimeOffset.UnixEpoch.AddTicks(manifest.CreatedAt * TimeSpan.TicksPerMicrosecond):u}";
             return bytes == manifest.FileBytes
                 ? $"{text}: received, not yet verified and installed"
-                : $"{text}: {bytes} of {manifest.FileBytes} bytes are here, the rest can be asked for";
+                : $"{text}: {bytes} of {manifest.FileBytes} bytes received; the transfer can resume";
         }
         catch (StorageException error) when (error is StateFileException or SnapshotException)
         {
-            return $"a snapshot that cannot be resumed and will be begun anew: {error.Message}";
+            return $"a snapshot transfer that cannot be resumed and will restart: {error.Message}";
         }
     }
 }

@@ -122,7 +122,7 @@ public sealed class SnapshotStart : IDisposable
             _segments.RemoveAt(0);
         }
 
-        Invariant.Check(_segments[0].First <= merged.Next, "what is not merged is in the log");
+        Invariant.Check(_segments[0].First <= merged.Next, "all unmerged records are in the log");
         var files = new List<PinnedFile>(1 + _dataFiles.Count + _segments.Count);
         if (_merged is not null)
             files.Add(new PinnedBytes(SnapshotFileKind.ShardManifest, ShardManifestFile.FileName, ShardManifestFile.Encode(_merged)));
@@ -195,7 +195,7 @@ public sealed class SnapshotStart : IDisposable
         {
             if (segment.File!.Read(length, bytes) < bytes.Length || !BatchHeader.TryRead(bytes, out var header)
                 || header.SegmentId != segment.Header.SegmentId || header.First != end.Next)
-                throw new WalCorruptException(segment.Path, length, end.Next, "no batch of this segment begins here");
+                throw new WalCorruptException(segment.Path, length, end.Next, "invalid batch header");
             if (header.Last > _horizon)
                 break;
             start = length;
@@ -222,7 +222,7 @@ public sealed class SnapshotStart : IDisposable
         {
             var batch = bytes.AsSpan(0, (int)(end - start));
             if (segment.File!.Read(start, batch) < batch.Length || !BatchHeader.HasValidChecksum(batch))
-                throw new WalCorruptException(segment.Path, start, last, "the checksum of the batch does not hold");
+                throw new WalCorruptException(segment.Path, start, last, "batch checksum mismatch");
         }
         finally
         {

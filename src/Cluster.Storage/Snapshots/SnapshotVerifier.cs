@@ -40,10 +40,11 @@ public sealed class SnapshotVerifier
         if (!files.FolderExists(folder) || ReceiveState.LoadManifest(files, folder, out _) is not { } manifest)
             throw new SnapshotException(SnapshotProblem.Incomplete, path, 0, "there is no snapshot");
         if (manifest.ClusterId != options.ClusterId || manifest.Shard != options.Shard || manifest.RecoveryGeneration != options.RecoveryGeneration)
-            throw new SnapshotException(SnapshotProblem.Foreign, path, 20, $"it is of shard {manifest.Shard}, cluster {manifest.ClusterId}, recovery generation {manifest.RecoveryGeneration}");
+            throw new SnapshotException(SnapshotProblem.Foreign, path, 20,
+                $"it belongs to shard {manifest.Shard}, cluster {manifest.ClusterId}, recovery generation {manifest.RecoveryGeneration}");
         var position = ReceiveState.LoadPosition(files, folder, manifest);
         if (position.File <= manifest.Files.Count)
-            throw new SnapshotException(SnapshotProblem.Incomplete, path, 0, $"it was received up to {position}");
+            throw new SnapshotException(SnapshotProblem.Incomplete, path, 0, $"it is incomplete: received only up to {position}");
         new SnapshotVerifier(files, folder, manifest, progress, cancellation).Run();
         return manifest;
     }
@@ -59,7 +60,8 @@ public sealed class SnapshotVerifier
         {
             using var file = _files.Open(Path.Combine(_folder, entry.Name), FileOpening.Read);
             if (file.Length != entry.Length)
-                throw new SnapshotException(SnapshotProblem.Damaged, file.Path, Math.Min(file.Length, entry.Length), $"its length is {file.Length}, and should be {entry.Length}");
+                throw new SnapshotException(SnapshotProblem.Damaged, file.Path, Math.Min(file.Length, entry.Length),
+                    $"its length is {file.Length}, expected {entry.Length}");
             if (entry.Kind == SnapshotFileKind.Segment)
                 check.Segment(entry, file, Report);
             else if (entry.Kind == SnapshotFileKind.Data)
@@ -77,14 +79,15 @@ public sealed class SnapshotVerifier
         foreach (var entry in _manifest.Files)
         {
             if (!expected.Add(entry.Name))
-                throw new SnapshotException(SnapshotProblem.Damaged, Path.Combine(_folder, entry.Name), 0, "the manifest names it twice");
+                throw new SnapshotException(SnapshotProblem.Damaged, Path.Combine(_folder, entry.Name), 0,
+                    "it is listed twice in the manifest");
         }
 
         foreach (var name in _files.ListFiles(_folder))
         {
             var isOwn = name is SnapshotFolder.ManifestName or SnapshotFolder.ReceiveStateName or ShardStateFile.FileName || name.EndsWith(StateFile.TemporarySuffix, StringComparison.Ordinal);
             if (!expected.Remove(name) && !isOwn)
-                throw new SnapshotException(SnapshotProblem.Damaged, Path.Combine(_folder, name), 0, "the manifest does not name it");
+                throw new SnapshotException(SnapshotProblem.Damaged, Path.Combine(_folder, name), 0, "it is not listed in the manifest");
         }
 
         foreach (var missing in expected)

@@ -61,7 +61,7 @@ internal sealed class NodeStateContent
         var result = new NodeStateContent { NodeId = MemoryMarshal.Read<Guid>(bytes), ClusterId = MemoryMarshal.Read<Guid>(bytes[16..]) };
         var count = BinaryPrimitives.ReadInt32LittleEndian(bytes[32..]);
         if (count < 0 || bytes.Length != HeadBytes + ((long)count * EntryBytes) || result.NodeId == Guid.Empty)
-            throw new StateFileException(path, "its fields do not fit together");
+            throw new StateFileException(path, "its fields are inconsistent");
         for (var at = bytes[HeadBytes..]; at.Length > 0; at = at[EntryBytes..])
         {
             var shard = BinaryPrimitives.ReadInt32LittleEndian(at);
@@ -73,7 +73,7 @@ internal sealed class NodeStateContent
                     (flags & VotedFlag) == 0 ? null : MemoryMarshal.Read<Guid>(at[24..]),
                     BinaryPrimitives.ReadInt64LittleEndian(at[16..]));
             if (flags > 7 || !result.Shards.TryAdd(shard, new StoredShard(state, (flags & PoisonedFlag) != 0)))
-                throw new StateFileException(path, $"its entry of shard {shard} is not valid");
+                throw new StateFileException(path, $"its entry for shard {shard} is not valid");
         }
 
         return result;

@@ -134,7 +134,8 @@ public sealed class NodeStateFile : IStorageParticipant
         lock (_gate)
         {
             if (clusterId == Guid.Empty || (_wanted.ClusterId != Guid.Empty && _wanted.ClusterId != clusterId))
-                throw new InvalidOperationException($"this node belongs to cluster {_wanted.ClusterId}, it cannot become one of {clusterId}");
+                throw new InvalidOperationException(
+                    $"this node belongs to cluster {_wanted.ClusterId} and cannot join cluster {clusterId}");
             _wanted.ClusterId = clusterId;
             _waiting.Add(done);
         }

@@ -69,7 +69,8 @@ public sealed record ShardManifest
             try
             {
                 var table = SessionTableCodec.Read(section.Content.Span);
-                return table.Through <= MergedThrough ? table : throw new StateFileException(path, $"its sessions are those of LSN {table.Through}");
+                return table.Through <= MergedThrough ? table : throw new StateFileException(path,
+                    $"its session table is at unexpected LSN {table.Through}");
             }
             catch (SessionTableFormatException error)
             {
@@ -93,7 +94,8 @@ public sealed record ShardManifest
             try
             {
                 var table = ReplicationSlotTableCodec.Decode(section.Content.Span);
-                return table.Through <= MergedThrough ? table : throw new StateFileException(path, $"its replication slots are those of LSN {table.Through}");
+                return table.Through <= MergedThrough ? table : throw new StateFileException(path,
+                    $"its replication slot table is at unexpected LSN {table.Through}");
             }
             catch (ReplicationSlotFormatException error)
             {

@@ -96,7 +96,7 @@ public static class ShardManifestCodec
         if (!at.IsEmpty || BinaryPrimitives.ReadInt32LittleEndian(content[4..]) != 0
             || BinaryPrimitives.ReadInt64LittleEndian(content[64..]) != 0 || BinaryPrimitives.ReadInt32LittleEndian(content[72..]) != 0
             || BinaryPrimitives.ReadInt32LittleEndian(content[92..]) != 0)
-            throw new StateFileException(path, "what must be zero or empty is not");
+            throw new StateFileException(path, "it has reserved bytes set or trailing bytes");
         Check(manifest, path);
         return manifest;
     }
@@ -121,14 +121,14 @@ public static class ShardManifestCodec
     {
         var count = BinaryPrimitives.ReadUInt32LittleEndian(content[offset..]);
         if (count > (uint)((content.Length - HeadBytes) / smallest))
-            throw new StateFileException(path, $"its content cannot hold {count} entries");
+            throw new StateFileException(path, $"it is too short for {count} entries");
         return (int)count;
     }
 
     private static ReadOnlySpan<byte> Take(ref ReadOnlySpan<byte> rest, uint count, string path)
     {
         if (count > (uint)rest.Length)
-            throw new StateFileException(path, "its content ends too early");
+            throw new StateFileException(path, "its content is truncated");
         var taken = rest[..(int)count];
         rest = rest[(int)count..];
         return taken;
@@ -149,7 +149,7 @@ public static class ShardManifestCodec
                 BinaryPrimitives.ReadInt64LittleEndian(at[40..]),
                 BinaryPrimitives.ReadUInt32LittleEndian(at[48..]));
             if (BinaryPrimitives.ReadInt32LittleEndian(at[52..]) != 0)
-                throw new StateFileException(path, "what must be zero is not");
+                throw new StateFileException(path, "reserved bytes are set");
         }
 
         return files;
@@ -175,7 +175,7 @@ public static class ShardManifestCodec
         {
             var head = Take(ref rest, ControlHeadBytes, path);
             if (head[1] != 0 || head[2] != 0 || head[3] != 0)
-                throw new StateFileException(path, "what must be zero is not");
+                throw new StateFileException(path, "reserved bytes are set");
             controls[i] = new ControlRecord(
                 (RecordKind)head[0],
                 new Lsn(BinaryPrimitives.ReadInt64LittleEndian(head[8..])),
@@ -195,9 +195,11 @@ public static class ShardManifestCodec
             var head = Take(ref rest, SectionHeadBytes, path);
             var kind = (ManifestSectionKind)BinaryPrimitives.ReadUInt16LittleEndian(head);
             if (!Enum.IsDefined(kind))
-                throw new StateFileException(path, $"section kind {(ushort)kind} is of a newer version than this program, which knows version {ShardManifestFile.Version}");
+                throw new StateFileException(path,
+                    $"section kind {(ushort)kind} needs a newer version of the program; "
+                    + $"this one supports manifest version {ShardManifestFile.Version}");
             if (BinaryPrimitives.ReadUInt16LittleEndian(head[2..]) != 0)
-                throw new StateFileException(path, "what must be zero is not");
+                throw new StateFileException(path, "reserved bytes are set");
             sections[i] = new ManifestSection(kind, Take(ref rest, BinaryPrimitives.ReadUInt32LittleEndian(head[4..]), path).ToArray());
         }
 
@@ -208,13 +210,14 @@ public static class ShardManifestCodec
     {
         var merged = manifest.MergedThrough;
         if (merged.Value < 0 || manifest.RegardedCommit < merged)
-            throw new StateFileException(path, $"it says merged through {merged}, committed through {manifest.RegardedCommit}");
+            throw new StateFileException(path,
+                $"its LSNs are inconsistent: merged through {merged}, committed through {manifest.RegardedCommit}");
         var end = Lsn.None;
         foreach (var file in manifest.Files)
         {
             if (file.First <= end || file.Last < file.First || file.Last > merged || file.CleanThrough.Value < 0 || file.CleanThrough > manifest.RegardedCommit
                 || file.Bytes <= 0 || file.Entries < 0)
-                throw new StateFileException(path, $"{file.Name} is out of place");
+                throw new StateFileException(path, $"its entry for {file.Name} is invalid or out of order");
             end = file.Last;
         }
 
@@ -222,7 +225,7 @@ public static class ShardManifestCodec
         foreach (var start in manifest.Terms)
         {
             if (start.Term <= last.Term || start.First.Value < (last.Term.IsNone ? 0 : last.First.Value + 1) || start.First > merged)
-                throw new StateFileException(path, $"term {start.Term} is out of place");
+                throw new StateFileException(path, $"term {start.Term} is out of order");
             last = start;
         }
 
@@ -239,7 +242,7 @@ public static class ShardManifestCodec
                 _ => throw new StateFileException(path, $"it holds a record of kind {(byte)control.Kind}"),
             };
             if ((kinds & bit) != 0 || control.Lsn.Value < 1 || control.Lsn > merged || control.Term.Value < 1 || control.Term > manifest.LastTerm)
-                throw new StateFileException(path, $"its record of kind {(byte)control.Kind} is out of place");
+                throw new StateFileException(path, $"its record of kind {(byte)control.Kind} is duplicated or out of range");
             kinds |= bit;
         }
     }

@@ -67,18 +67,18 @@ public static class StateFile
         using var file = files.Open(path, FileOpening.Read);
         var length = file.Length;
         if (length < HeaderBytes || length > HeaderBytes + ContentBytesMax)
-            throw new StateFileException(path, $"its length is {length}");
+            throw new StateFileException(path, $"its length of {length} bytes is invalid");
         var bytes = new byte[length];
         if (file.Read(0, bytes) != length || BinaryPrimitives.ReadUInt64LittleEndian(bytes) != magic)
-            throw new StateFileException(path, "it is no such file");
+            throw new StateFileException(path, "wrong file type (magic number mismatch)");
         version = BinaryPrimitives.ReadUInt16LittleEndian(bytes.AsSpan(8));
         if (BinaryPrimitives.ReadInt32LittleEndian(bytes.AsSpan(12)) != length - HeaderBytes
             || BinaryPrimitives.ReadUInt32LittleEndian(bytes.AsSpan(16)) != Checksum(bytes)
             || BinaryPrimitives.ReadUInt16LittleEndian(bytes.AsSpan(10)) != 0
             || BinaryPrimitives.ReadUInt32LittleEndian(bytes.AsSpan(20)) != 0)
-            throw new StateFileException(path, "its checksum does not hold");
+            throw new StateFileException(path, "checksum mismatch");
         if (version == 0 || version > newestVersion)
-            throw new StateFileException(path, $"version {version} is newer than this program");
+            throw new StateFileException(path, $"version {version} is newer than this program supports");
         return bytes[HeaderBytes..];
     }
 

@@ -53,7 +53,7 @@ public sealed class CommittedRecordReader : IDisposable
         _position = _position.Next;
         var rest = _slice.Range(_range)[_offset..];
         _length = BinaryPrimitives.ReadInt32LittleEndian(rest);
-        Invariant.Check(Current.Lsn == _position, "records of a log follow each other");
+        Invariant.Check(Current.Lsn == _position, "LSNs are consecutive");
         return true;
     }
 

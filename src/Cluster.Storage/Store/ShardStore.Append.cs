@@ -146,7 +146,7 @@ public sealed partial class ShardStore
         {
             // Unparsable bytes have no LSN, so report the position at the end of the log.
             if (!RecordView.TryParse(rest, out var record))
-                throw new InvalidRecordException(LastLsn.Next, "the bytes are not a whole record");
+                throw new InvalidRecordException(LastLsn.Next, "it is incomplete or malformed");
             var changes = RecordRules.Check(record);
             operations += changes;
             bytes += changes > 0 ? record.Length : 0;
@@ -167,7 +167,7 @@ public sealed partial class ShardStore
     public AppendResult AppendPrepared(PreparedRecord prepared, ulong? expectedDigest)
     {
         if (!RecordView.TryParse(prepared.Bytes, out var record))
-            throw new InvalidRecordException(LastLsn.Next, "the bytes are not a whole record");
+            throw new InvalidRecordException(LastLsn.Next, "it is incomplete or malformed");
         var operations = RecordRules.Check(record);
         var refusal = LogRefusal();
         if (refusal == AppendRefusal.None && !_state.Overlay.HasRoom(operations, operations > 0 ? record.Length : 0, FollowerShare))
@@ -179,7 +179,7 @@ public sealed partial class ShardStore
 
     private Lsn AppendControl(RecordKind kind, Term term, long timestamp, ReadOnlySpan<byte> payload, out long written)
     {
-        Invariant.Check(!_truncating, "nothing is appended during a cut");
+        Invariant.Check(!_truncating, "nothing is appended during a truncation");
         payload.CopyTo(Log.Append(kind, term, timestamp, SessionStamp.None, payload.Length));
         var lsn = Log.Commit(out _);
         written = Log.LastTimestamp;
@@ -227,7 +227,7 @@ public sealed partial class ShardStore
 
     private AppendRefusal LogRefusal()
     {
-        Invariant.Check(!_truncating, "nothing is appended during a cut");
+        Invariant.Check(!_truncating, "nothing is appended during a truncation");
         if (Log.Failure != null)
             return AppendRefusal.Failed;
         if (Log.Stall != null)

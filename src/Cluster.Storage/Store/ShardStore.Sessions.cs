@@ -39,7 +39,7 @@ public sealed partial class ShardStore
     /// <summary>Records the reply to a write that changed nothing, as a stamped no-op, so that its sequence number is in the log.</summary>
     public AppendResult AppendAnswer(Term term, long timestamp, scoped in SessionWrite write)
     {
-        Invariant.Check(write.IsPresent, "only a session's answer is kept");
+        Invariant.Check(write.IsPresent, "only a session's reply is stored");
         var refusal = Judge(operations: 1, 0);
         // These records change no keys, so the overlay does not count them.
         if (refusal == AppendRefusal.None && _state.Sessions.PendingCount >= _options.PendingOperationsMax)

@@ -13,7 +13,7 @@ public sealed partial class ShardStore
     /// </summary>
     public SnapshotStart BeginSnapshot(SnapshotOptions? options = null)
     {
-        Invariant.Check(!_truncating, "no snapshot begins during a cut");
+        Invariant.Check(!_truncating, "no snapshot begins during a truncation");
         return new SnapshotStart(_options.Log, Log, _state, options ?? new SnapshotOptions());
     }
 

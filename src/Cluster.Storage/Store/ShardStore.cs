@@ -273,8 +273,8 @@ public sealed partial class ShardStore : IDisposable
     /// </summary>
     public void CutAfter(Lsn keep, Action<Exception?> done)
     {
-        Invariant.Check(!_truncating, "one cut at a time");
-        Invariant.Check(keep >= CommitLsn, "I2: no cut below the commit LSN");
+        Invariant.Check(!_truncating, "one truncation at a time");
+        Invariant.Check(keep >= CommitLsn, "I2: no truncation below the commit LSN");
         _keep = keep;
         _truncating = true;
         _state.CutAfter(keep);

@@ -21,7 +21,7 @@ public sealed class TornTailOrCorruptionTests
         Assert.Equal(bench.PathOf(Active), error.Path);
         Assert.Equal(offset, error.Offset);
         Assert.Equal(new Lsn(1), error.Lsn);
-        Assert.Contains("written after it was synced", error.Reason, StringComparison.Ordinal);
+        Assert.Contains("shows that this record was synced", error.Reason, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -67,7 +67,7 @@ public sealed class ShardManifestTests
     {
         var newer = Sample with { Sections = [new ManifestSection((ManifestSectionKind)9999, new byte[] { 1 })] };
         var error = Assert.Throws<StateFileException>(() => ShardManifestCodec.Decode(ShardManifestCodec.Encode(newer), "m"));
-        Assert.Contains("9999 is of a newer version than this program, which knows version 1", error.Message, StringComparison.Ordinal);
+        Assert.Contains("9999 needs a newer version of the program; this one supports manifest version 1", error.Message, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -23,7 +23,7 @@ internal sealed class AgeHeaderParser(Func<int> nextByte)
     public void Parse()
     {
         if (!Line().SequenceEqual(Encoding.ASCII.GetBytes(AgeHeader.VersionLine)))
-            throw Error("it does not begin as one of version 1 does");
+            throw Error("not an age file of version 1");
         while (true)
         {
             var line = Line();
@@ -32,21 +32,21 @@ internal sealed class AgeHeaderParser(Func<int> nextByte)
             else if (line.StartsWith("---"u8))
                 break;
             else
-                throw Error("a line of the header is neither a stanza nor the end");
+                throw Error("a header line is neither a stanza nor the MAC");
         }
 
         var end = Ascii(_lineStart);
         Span<byte> mac = stackalloc byte[AgeHeader.MacBytes + 1];
         if (end.Length != AgeHeader.End.Length + 1 + AgeBase64.EncodedChars(AgeHeader.MacBytes) || end[AgeHeader.End.Length] != ' '
             || AgeBase64.Decode(end[(AgeHeader.End.Length + 1)..], mac) != AgeHeader.MacBytes)
-            throw Error("the header's last line is no MAC");
+            throw Error("the header's MAC is malformed");
         mac[..AgeHeader.MacBytes].CopyTo(Mac);
         if (Stanzas.Count == 0)
-            throw Error("a header without a stanza");
+            throw Error("the header has no recipient stanza");
         foreach (var stanza in Stanzas)
         {
             if (stanza.Arguments[0] == AgeStanza.ScryptType && Stanzas.Count > 1)
-                throw Error("a passphrase beside other recipients");
+                throw Error("a passphrase cannot be combined with other recipients");
         }
     }
 
@@ -56,7 +56,7 @@ internal sealed class AgeHeaderParser(Func<int> nextByte)
         foreach (var part in Encoding.Latin1.GetString(line).Split(' '))
         {
             if (part.Length == 0 || part.AsSpan().ContainsAnyExceptInRange('\x21', '\x7E'))
-                throw Error("an argument of a stanza");
+                throw Error("a stanza has an invalid argument");
             arguments.Add(part);
         }
 
@@ -67,7 +67,7 @@ internal sealed class AgeHeaderParser(Func<int> nextByte)
             var text = Line();
             var count = text.Length <= AgeHeader.BodyColumns ? AgeBase64.Decode(text, decoded) : -1;
             if (count < 0)
-                throw Error("the body of a stanza");
+                throw Error("a stanza has an invalid body");
             body.Write(decoded[..count]);
             if (text.Length < AgeHeader.BodyColumns)
                 break;
@@ -84,7 +84,7 @@ internal sealed class AgeHeaderParser(Func<int> nextByte)
         {
             var next = nextByte();
             if (next < 0)
-                throw Error("it ends within the header");
+                throw Error("the header is truncated");
             if (_text.Length >= BytesMax)
                 throw Error("the header is too long");
             _text.WriteByte((byte)next);

@@ -28,7 +28,7 @@ public sealed class AgeIdentity
         var secret = new byte[X25519Wrap.KeyBytes];
         return Bech32.TryDecode(text.AsSpan().Trim(), Prefix, secret)
             ? new AgeIdentity(secret)
-            : throw new AgeException(AgeProblem.Key, "a text is no identity (AGE-SECRET-KEY-1…, 74 characters)");
+            : throw new AgeException(AgeProblem.Key, "not a valid identity (expected AGE-SECRET-KEY-1…, 74 characters)");
     }
 
     public string ToSecretText() => Bech32.Encode(Prefix, _secret).ToUpperInvariant();

@@ -26,10 +26,10 @@ public static class AgeKeyFile
             }
             catch (AgeException)
             {
-                throw new AgeException(AgeProblem.Key, FormattableString.Invariant($"line {number} of a file of keys is no {what}"));
+                throw new AgeException(AgeProblem.Key, FormattableString.Invariant($"line {number} of the key file is not a valid {what}"));
             }
         }
 
-        return keys.Count > 0 ? keys : throw new AgeException(AgeProblem.Key, $"a file of keys holds no {what}");
+        return keys.Count > 0 ? keys : throw new AgeException(AgeProblem.Key, $"the key file contains no {what}");
     }
 }

@@ -44,12 +44,12 @@ public sealed class AgeReader : ForwardStream
             header.Parse();
             var fileKey = FindKey(header, identities);
             if (!CryptographicOperations.FixedTimeEquals(AgeHeader.Mac(fileKey, header.Text), header.Mac))
-                throw new AgeException(AgeProblem.Authentication, "the header's MAC does not hold: it was changed");
+                throw new AgeException(AgeProblem.Authentication, "MAC mismatch: the header was modified");
             var nonce = new byte[AgePayload.NonceBytes];
             for (var i = 0; i < nonce.Length; i++)
             {
                 var next = Next();
-                nonce[i] = next >= 0 ? (byte)next : throw new AgeException(AgeProblem.Header, "it ends before the content");
+                nonce[i] = next >= 0 ? (byte)next : throw new AgeException(AgeProblem.Header, "the file is truncated after its header");
             }
 
             var cipher = AgeHeader.PayloadCipher(fileKey, nonce);
@@ -111,7 +111,8 @@ public sealed class AgeReader : ForwardStream
             }
         }
 
-        throw new AgeException(AgeProblem.NoMatch, FormattableString.Invariant($"none of {identities.Count} identities is one that it was encrypted to"));
+        throw new AgeException(AgeProblem.NoMatch, FormattableString.Invariant(
+            $"none of the {identities.Count} identities can decrypt the file"));
     }
 
     /// <summary>Reads one byte ahead to determine whether a full chunk is the last.</summary>
@@ -128,7 +129,8 @@ public sealed class AgeReader : ForwardStream
         if (length < X25519Wrap.TagBytes)
             throw Damaged("the content ends before its last chunk");
         if (!AgePayload.TryOpen(_cipher, _number, last, _input.AsSpan(0, length), _plain))
-            throw Damaged(last ? "the last chunk cannot be opened: it was changed, or what followed was cut off" : FormattableString.Invariant($"chunk {_number} cannot be opened: it was changed, or something was added"));
+            throw Damaged(last ? "cannot decrypt the last chunk: the file was modified or truncated" : FormattableString.Invariant(
+                $"cannot decrypt chunk {_number}: the file was modified or has trailing data"));
         if (length == X25519Wrap.TagBytes && _number > 0)
             throw Damaged("the last chunk is empty");
         _number++;

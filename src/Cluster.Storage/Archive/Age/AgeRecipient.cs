@@ -20,7 +20,7 @@ public sealed class AgeRecipient : IEquatable<AgeRecipient>
         var key = new byte[X25519Wrap.KeyBytes];
         return Bech32.TryDecode(text.AsSpan().Trim(), Prefix, key)
             ? new AgeRecipient(key)
-            : throw new AgeException(AgeProblem.Key, $"'{text}' is no recipient (age1…, 62 characters)");
+            : throw new AgeException(AgeProblem.Key, $"'{text}' is not a valid recipient (expected age1…, 62 characters)");
     }
 
     /// <summary>Identifies a set of recipients without revealing them. Null for an empty set.</summary>

@@ -22,7 +22,7 @@ public sealed class AgeWriter : ForwardStream
     public AgeWriter(Stream target, IReadOnlyList<AgeRecipient> recipients)
     {
         if (recipients.Count == 0)
-            throw new AgeException(AgeProblem.Key, "nothing can be encrypted to nobody");
+            throw new AgeException(AgeProblem.Key, "encryption needs at least one recipient");
         _target = target;
         var fileKey = RandomNumberGenerator.GetBytes(X25519Wrap.FileKeyBytes);
         var stanzas = new AgeStanza[recipients.Count];

@@ -49,7 +49,7 @@ internal static class X25519Wrap
             || stanza.Arguments[1].Length != AgeBase64.EncodedChars(KeyBytes)
             || AgeBase64.Decode(Encoding.ASCII.GetBytes(stanza.Arguments[1]), share) != KeyBytes
             || stanza.Body.Length != FileKeyBytes + TagBytes)
-            throw new AgeException(AgeProblem.Header, "a stanza for an X25519 recipient breaks the format");
+            throw new AgeException(AgeProblem.Header, "an X25519 stanza is malformed");
         var key = WrapKey(secret, share, share, recipient) ?? throw new AgeException(AgeProblem.Header, "a stanza's share is a point of low order");
         var fileKey = new byte[FileKeyBytes];
         try

@@ -58,10 +58,11 @@ public sealed record ArchiveInfo
     {
         var slots = new List<ArchivedHashSlots>();
         foreach (var entry in root.GetProperty("hashSlots").EnumerateArray())
-            slots.Add(entry.GetArrayLength() == 3 ? new ArchivedHashSlots(entry[0].GetInt32(), entry[1].GetInt32(), entry[2].GetInt32()) : throw new FormatException("a range of hash slots has three values"));
+            slots.Add(entry.GetArrayLength() == 3 ? new ArchivedHashSlots(entry[0].GetInt32(), entry[1].GetInt32(), entry[2].GetInt32()) : throw new FormatException(
+                "a hash slot range must have three values"));
         var settings = new Dictionary<string, string>(StringComparer.Ordinal);
         foreach (var setting in root.GetProperty("settings").EnumerateObject())
-            settings[setting.Name] = setting.Value.GetString() ?? throw new FormatException("a setting is a text");
+            settings[setting.Name] = setting.Value.GetString() ?? throw new FormatException("a setting must be a string");
         var info = new ArchiveInfo
         {
             Sequence = root.GetProperty("sequence").GetInt64(),
@@ -72,6 +73,7 @@ public sealed record ArchiveInfo
             HashSlots = slots,
             Settings = settings,
         };
-        return info.Name == name && info.ShardCount > 0 ? info : throw new ArchiveException(name, $"it says that it is {info.Name}: it was copied or renamed");
+        return info.Name == name && info.ShardCount > 0 ? info : throw new ArchiveException(name,
+            $"it was written as {info.Name} and then copied or renamed");
     });
 }

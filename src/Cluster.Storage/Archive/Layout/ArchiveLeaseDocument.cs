@@ -56,7 +56,8 @@ public sealed record ArchiveLeaseDocument
     {
         var heads = new List<ArchiveHead>();
         foreach (var entry in root.GetProperty("heads").EnumerateArray())
-            heads.Add(entry.GetArrayLength() == 3 ? new ArchiveHead(entry[0].GetInt32(), new Lsn(entry[1].GetInt64()), SealedJson.ReadDigest(entry[2])) : throw new FormatException("a head has three values"));
+            heads.Add(entry.GetArrayLength() == 3 ? new ArchiveHead(entry[0].GetInt32(), new Lsn(entry[1].GetInt64()), SealedJson.ReadDigest(entry[2])) : throw new FormatException(
+                "a head must have three values"));
         var lease = new ArchiveLeaseDocument
         {
             Node = root.GetProperty("node").GetGuid(),
@@ -66,6 +67,6 @@ public sealed record ArchiveLeaseDocument
             RenewedAt = root.GetProperty("renewedAt").GetInt64(),
             Heads = heads,
         };
-        return lease.Name == name ? lease : throw new ArchiveException(name, $"it says that it is {lease.Name}: it was copied or renamed");
+        return lease.Name == name ? lease : throw new ArchiveException(name, $"it was written as {lease.Name} and then copied or renamed");
     });
 }

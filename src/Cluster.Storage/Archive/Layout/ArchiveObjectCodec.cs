@@ -64,11 +64,12 @@ public static class ArchiveObjectCodec
             Recipients = root.TryGetProperty("recipients", out var recipients) ? recipients.GetString() : null,
             Reason = root.TryGetProperty("reason", out var reason) ? reason.GetString() : null,
             Files = ReadAll(root.GetProperty("files"), static file => new ArchiveFile(
-                file.GetProperty("name").GetString()!, file.GetProperty("bytes").GetInt64(), file.GetProperty("sha256").GetString() ?? throw new FormatException("a file has a hash"))),
+                file.GetProperty("name").GetString()!, file.GetProperty("bytes").GetInt64(), file.GetProperty("sha256").GetString() ?? throw new FormatException(
+                    "a file must have a hash"))),
             Ranges = ReadAll(root.GetProperty("ranges"), ReadRange),
         };
         if (value.SideName != sideName)
-            throw new ArchiveException(sideName, $"it says that it is {value.SideName}: it was copied or renamed");
+            throw new ArchiveException(sideName, $"it was written as {value.SideName} and then copied or renamed");
         return Flaw(value) is { } flaw ? throw new ArchiveException(sideName, flaw) : value;
     });
 
@@ -165,7 +166,7 @@ public static class ArchiveObjectCodec
         foreach (var element in array.EnumerateArray())
         {
             if (element.ValueKind == JsonValueKind.Array && element.GetArrayLength() != 2)
-                throw new FormatException("a pair has two values");
+                throw new FormatException("a pair must have two values");
             items.Add(read(element));
         }
 
@@ -176,11 +177,11 @@ public static class ArchiveObjectCodec
     private static string? Flaw(ArchiveObject value)
     {
         if (!ObjectName.IsValid(value.Name) || value.PlainBytes < 0 || value.Generation < 0)
-            return "a field is out of its range";
+            return "a field is out of range";
         foreach (var file in value.Files)
         {
             if (!ObjectName.IsValid(file.Name) || file.Bytes < 0 || file.Sha256.Length != 64 || !(file.Name == value.Name || file.Name.StartsWith(value.Name + "/", StringComparison.Ordinal)))
-                return $"its file {file.Name} cannot be";
+                return $"its entry for file {file.Name} is invalid";
         }
 
         var counts = value.Kind switch
@@ -191,25 +192,25 @@ public static class ArchiveObjectCodec
             _ => value.Files.Count == 0 && value.Ranges.Count == 1 && value.Reason is not null,
         };
         if (!counts)
-            return "it has not the files and ranges of its kind";
+            return "it has the wrong number of files or ranges for its kind";
         long offset = 0;
         var shards = new HashSet<int>();
         foreach (var range in value.Ranges)
         {
             if (range.Shard < -1 || !shards.Add(range.Shard) || range.Offset != offset || range.Bytes < 0)
-                return $"the range of shard {range.Shard} is not where it belongs";
+                return $"the range of shard {range.Shard} is misplaced or duplicated";
             offset += range.Bytes;
             if (RangeFlaw(value.Kind, range) is { } flaw)
                 return $"the range of shard {range.Shard}: {flaw}";
         }
 
-        return value.Kind == ArchiveObjectKind.Gap || offset == value.PlainBytes ? null : "its ranges do not fill its content";
+        return value.Kind == ArchiveObjectKind.Gap || offset == value.PlainBytes ? null : "its ranges do not cover its content";
     }
 
     private static string? RangeFlaw(ArchiveObjectKind kind, ArchiveRange range)
     {
         if (range.First < Lsn.First || range.Last < range.First || range.TermBefore < Term.None)
-            return "its ends are out of order";
+            return "its first or last LSN is invalid";
         var jumps = range.Jumps ?? [];
         if ((range.FirstTime > range.LastTime && jumps.Count == 0) || jumps.Any(jump => jump.Lsn <= range.First || jump.Lsn > range.Last))
             return "its times are out of order";
@@ -223,13 +224,13 @@ public static class ArchiveObjectCodec
         }
 
         if (kind == ArchiveObjectKind.Gap)
-            return range.Marks.Count == 0 && range.Terms.Count == 0 ? null : "a gap has neither digests nor terms";
+            return range.Marks.Count == 0 && range.Terms.Count == 0 ? null : "a gap must not have digests or terms";
         if (range.Terms.Count == 0 || (kind != ArchiveObjectKind.Snapshot && range.Terms[0].First != range.First))
             return "the term of its first record is missing";
         if (kind == ArchiveObjectKind.Snapshot)
-            return range.Marks.Count == 1 && range.Marks[0].Lsn == range.Last ? null : "a snapshot has the digest of its end alone";
+            return range.Marks.Count == 1 && range.Marks[0].Lsn == range.Last ? null : "a snapshot must list only its final digest";
         if (range.Marks.Count < 2 || range.Marks[0].Lsn != range.First - 1 || range.Marks[^1].Lsn != range.Last || (range.First == Lsn.First && range.Marks[0].Digest != 0))
-            return "the digests of its ends are missing";
+            return "its first or last digest is missing";
         for (var i = 1; i < range.Marks.Count; i++)
         {
             if (range.Marks[i].Lsn <= range.Marks[i - 1].Lsn)

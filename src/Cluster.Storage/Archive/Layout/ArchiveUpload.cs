@@ -36,7 +36,8 @@ public static class ArchiveUpload
         for (var i = 0; i < contents.Count; i++)
         {
             var file = value.Files[i];
-            Invariant.Check(contents[i].Length == file.Bytes && Convert.ToHexStringLower(contents[i].Sha256.Span) == file.Sha256, "a side object tells of its files");
+            Invariant.Check(contents[i].Length == file.Bytes && Convert.ToHexStringLower(contents[i].Sha256.Span) == file.Sha256,
+                "a side object matches its files");
             await PutOneAsync(store, root, file.Name, contents[i], retries, cancellation).ConfigureAwait(false);
         }
 
@@ -74,6 +75,8 @@ public static class ArchiveUpload
     {
         var hash = await ObjectTransfer.HashAsync(store, full, retries, cancellation).ConfigureAwait(false);
         if (!hash.AsSpan().SequenceEqual(content.Sha256.Span))
-            throw new ArchiveException(name, $"another content lies under this name (SHA-256 {Convert.ToHexStringLower(hash)}): it was not overwritten; find out who wrote it");
+            throw new ArchiveException(name,
+                $"it already exists with different content (SHA-256 {Convert.ToHexStringLower(hash)}) and was not overwritten; find "
+                + "out which process wrote it");
     }
 }

@@ -28,11 +28,11 @@ public static class RangeScan
         using var file = new StreamDataFile(plain, bytes, name);
         Span<byte> head = stackalloc byte[SegmentHeader.Bytes];
         if (file.Read(0, head) < head.Length || !SegmentHeader.TryRead(head, out var header))
-            throw new ArchiveException(name, FormattableString.Invariant($"no segment begins at offset {offset}"));
+            throw new ArchiveException(name, FormattableString.Invariant($"no valid segment header at offset {offset}"));
         if (header.ClusterId != cluster)
-            throw new ArchiveException(name, $"it is of cluster {header.ClusterId}");
+            throw new ArchiveException(name, $"it belongs to cluster {header.ClusterId}");
         if (last < header.First)
-            throw new ArchiveException(name, FormattableString.Invariant($"it begins with LSN {header.First}, behind its end {last}"));
+            throw new ArchiveException(name, FormattableString.Invariant($"its first LSN {header.First} is after its last LSN {last}"));
 
         var scan = new Progress(header, last, also ?? [], visitor);
         using var scanner = new BatchScanner(file, header);

@@ -46,7 +46,7 @@ public sealed class RecordFileWriter : IDisposable
 
     public void Append(in RecordView record)
     {
-        Invariant.Check(record.Lsn == Last.Next && record.Term >= Term, "records follow each other");
+        Invariant.Check(record.Lsn == Last.Next && record.Term >= Term, "LSNs are consecutive");
         if (_count > 0 && _length + record.Length > BatchBytes)
             WriteBatch();
         if (_batch.Length < _length + record.Length)

@@ -42,24 +42,24 @@ internal static class SealedJson
     public static T Open<T>(ReadOnlySpan<byte> bytes, string format, string name, Func<JsonElement, T> read)
     {
         if (bytes.Length <= SealBytes || bytes[^1] != '\n' || bytes[^(SealBytes + 1)] != '\n')
-            throw new ArchiveException(name, "it is no whole document");
+            throw new ArchiveException(name, "the document is truncated or malformed");
         var text = bytes[..^SealBytes];
         if (!Encoding.ASCII.GetString(bytes[^SealBytes..^1]).Equals(Convert.ToHexStringLower(SHA256.HashData(text)), StringComparison.Ordinal))
-            throw new ArchiveException(name, "its SHA-256 does not hold: it was changed");
+            throw new ArchiveException(name, "SHA-256 mismatch: the document was modified");
         try
         {
             var reader = new Utf8JsonReader(text, Strict);
             using var document = JsonDocument.ParseValue(ref reader);
             var root = document.RootElement;
             if (root.GetProperty("format").GetString() != format)
-                throw new ArchiveException(name, $"it is no {format}");
+                throw new ArchiveException(name, $"its format is not {format}");
             if (root.GetProperty("version").GetInt32() != Version)
-                throw new ArchiveException(name, "this program does not know its version");
+                throw new ArchiveException(name, "this program does not support its format version");
             return read(root);
         }
         catch (Exception error) when (error is JsonException or KeyNotFoundException or FormatException or InvalidOperationException or OverflowException)
         {
-            throw new ArchiveException(name, $"its fields are not those of a {format}: {error.Message}", error);
+            throw new ArchiveException(name, $"invalid {format} document: {error.Message}", error);
         }
     }
 
@@ -68,6 +68,7 @@ internal static class SealedJson
     public static ulong ReadDigest(JsonElement element)
     {
         var text = element.GetString();
-        return text is { Length: 16 } ? ulong.Parse(text, System.Globalization.NumberStyles.AllowHexSpecifier, System.Globalization.CultureInfo.InvariantCulture) : throw new FormatException("a digest has 16 digits");
+        return text is { Length: 16 } ? ulong.Parse(text, System.Globalization.NumberStyles.AllowHexSpecifier, System.Globalization.CultureInfo.InvariantCulture) : throw new FormatException(
+            "a digest must have 16 digits");
     }
 }

@@ -71,7 +71,9 @@ public static class ArchiveRestore
     {
         var count = catalog.ShardCount;
         if (catalog.Info is { HashSlots.Count: > 0 } info && options.HashSlots?.Invoke(count) is { } own && !own.SequenceEqual(info.HashSlots))
-            throw new RestoreFolderException($"{info.Name} maps hash slots to its {count} shards otherwise than this program does: restore with the version that has archived it");
+            throw new RestoreFolderException(
+                $"{info.Name} maps hash slots to its {count} shards differently from this version: "
+                + "restore with the version that wrote the archive");
         return new RestoredCluster(Guid.NewGuid(), Guid.NewGuid(), count, catalog.Info?.Settings ?? new Dictionary<string, string>());
     }
 
@@ -82,10 +84,13 @@ public static class ArchiveRestore
         if (!plan.IsPossible || plan.Shards.Count == 0)
             throw new RestoreRefusedException(plan.Problems, planning.Damage);
         if (plan.Lacking.Count > 0 && !options.AcceptGap)
-            throw new RestoreRefusedException([], plan.Lacking, "Bring back what is missing or damaged from wherever there is a copy (`cluster archive verify --from URL` names all of it), or go on without it: `cluster archive restore … --accept-gap`.");
+            throw new RestoreRefusedException([], plan.Lacking,
+                "Replace the missing or damaged objects from a copy (`cluster archive verify --from URL` lists them), "
+                + "or accept the loss: `cluster archive restore … --accept-gap`.");
         var free = options.Environment.Files.FreeBytes(options.Folder);
         if (plan.PlainBytes > free)
-            throw new RestoreFolderException($"{options.Folder} has {free >> 20} MiB free, and the restore needs about {plan.PlainBytes >> 20} MiB");
+            throw new RestoreFolderException(
+                $"{options.Folder} has {free >> 20} MiB free, but the restore needs about {plan.PlainBytes >> 20} MiB");
         return new RestoreMark
         {
             Root = options.Root,

@@ -37,7 +37,9 @@ public sealed class ArchiveStandby : IDisposable
             folder.CheckSame(options.Root, Request, keepExpired: false);
             return folder.Mark?.Phase != RestorePhase.Settling
                 ? new ArchiveStandby(options, folder)
-                : throw new RestoreFolderException($"{options.Folder} was about to become a cluster of its own: finish that with `cluster archive open --data {options.Folder}`");
+                : throw new RestoreFolderException(
+                    $"the promotion of {options.Folder} to a cluster was interrupted: "
+                    + $"finish it with `cluster archive open --data {options.Folder}`");
         }
         catch
         {
@@ -119,11 +121,14 @@ public sealed class ArchiveStandby : IDisposable
     public static RestoredCluster OpenAsCluster(RestoredFolderOptions options, CancellationToken cancellation = default)
     {
         if (!options.Environment.Files.FolderExists(options.Folder) || RestoreMark.Read(options.Environment.Files, options.Folder) is not { Phase: RestorePhase.Following or RestorePhase.Settling })
-            throw new RestoreFolderException($"{options.Folder} is no standby: `cluster archive follow --from URL --to DIR` makes one");
+            throw new RestoreFolderException(
+                $"{options.Folder} is not a standby: create one with `cluster archive follow --from URL --to DIR`");
         using var folder = RestoreFolder.Open(options);
         var mark = folder.Mark!;
         if (mark.Shards.Count == 0)
-            throw new RestoreFolderException($"{options.Folder} never had all shards: let `cluster archive follow` go on until it says up to when it is complete");
+            throw new RestoreFolderException(
+                $"{options.Folder} has not received all shards yet: "
+                + "run `cluster archive follow` until it reports that the standby is complete");
         var feeds = mark.Shards.Keys.ToDictionary(static shard => shard, shard => folder.Feed(shard, [], isLasting: false));
         try
         {

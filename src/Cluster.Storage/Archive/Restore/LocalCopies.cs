@@ -110,12 +110,12 @@ internal sealed class LocalCopies(IObjectStore store, ArchiveRoot root, string f
                 if (hash == file.Sha256)
                     return path;
                 if (attempt == 2)
-                    throw new ArchiveException(file.Name, $"its SHA-256 is {hash}, and should be {file.Sha256}");
+                    throw new ArchiveException(file.Name, $"its SHA-256 is {hash}, expected {file.Sha256}");
             }
         }
         catch (ObjectStoreException error) when (error.Problem == ObjectStoreProblem.NotFound)
         {
-            throw new ArchiveException(file.Name, "it is not there", error);
+            throw new ArchiveException(file.Name, "it does not exist", error);
         }
         finally
         {
@@ -150,7 +150,7 @@ internal sealed class LocalCopies(IObjectStore store, ArchiveRoot root, string f
         }
         catch (Exception error) when (error is FileNotFoundException or DirectoryNotFoundException)
         {
-            throw new ObjectStoreException(ObjectStoreProblem.NotFound, "read", path, "it is not there", error);
+            throw new ObjectStoreException(ObjectStoreProblem.NotFound, "read", path, "it does not exist", error);
         }
         catch (IOException error)
         {
@@ -183,7 +183,8 @@ internal sealed class LocalCopies(IObjectStore store, ArchiveRoot root, string f
             catch (FileNotFoundException error)
             {
                 // The file belongs to the archive itself and was deleted after it was verified.
-                throw new ArchiveException(entry.File.Name, "it is not there", new ObjectStoreException(ObjectStoreProblem.NotFound, "open", entry.File.Name, "it was deleted", error));
+                throw new ArchiveException(entry.File.Name,
+                    "it does not exist", new ObjectStoreException(ObjectStoreProblem.NotFound, "open", entry.File.Name, "it was deleted", error));
             }
         }
 

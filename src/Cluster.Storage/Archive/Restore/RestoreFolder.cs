@@ -43,7 +43,8 @@ internal sealed class RestoreFolder : IDisposable
         try
         {
             if (folder.Mark is null && Directory.EnumerateFileSystemEntries(options.Folder).Select(Path.GetFileName).FirstOrDefault(static name => !Harmless.Contains(name!)) is { } other)
-                throw new RestoreFolderException($"{options.Folder} is not empty (there is {other}): a restore never writes over anything, name a new folder"); // D2
+                throw new RestoreFolderException(
+                    $"{options.Folder} is not empty (it contains {other}). A restore never overwrites data: choose a new folder"); // D2
             return folder;
         }
         catch
@@ -57,7 +58,9 @@ internal sealed class RestoreFolder : IDisposable
     public void CheckSame(ArchiveRoot root, string request, bool keepExpired)
     {
         if (Mark is { } mark && (mark.Root != root || mark.Request != request || mark.KeepExpired != keepExpired))
-            throw new RestoreFolderException($"{_options.Folder} holds an unfinished restore of cluster {mark.Root.Cluster} to {mark.Request}{(mark.KeepExpired ? " with expired keys" : "")}: ask for the same again to go on with it, or name a new folder");
+            throw new RestoreFolderException(
+                $"{_options.Folder} holds an unfinished restore of cluster {mark.Root.Cluster} to {mark.Request}{(mark.KeepExpired ? " with expired keys" : "")}: "
+                + "repeat that restore to resume it, or choose a new folder");
     }
 
     public void Write(RestoreMark mark)

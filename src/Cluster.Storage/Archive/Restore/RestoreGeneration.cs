@@ -44,9 +44,9 @@ public static class RestoreGeneration
                 return generations[i];
             var (then, newest) = (generations[i].Generation, generations[^1].Generation);
             throw new RestoreFolderException(
-                $"the time of day has leapt by {leap / 1_000_000} s since generation {then} ended, so its dates are in doubt. "
-                + $"--generation {newest} knows the leap, and lacks the writes that the unsafe recovery lost. "
-                + $"--generation {then} --if-uncertain stamped has them, and goes by the clock of that time");
+                $"the time of day has jumped by {leap / 1_000_000} s since generation {then} ended, so its timestamps may be wrong. "
+                + $"--generation {newest} accounts for the jump, but lacks the writes that the unsafe recovery lost. "
+                + $"--generation {then} --if-uncertain stamped has those writes, and uses the timestamps as recorded");
         }
 
         // If timestamps freeze without an earlier leap, the clock was ahead from the first record on, by an unknown amount.

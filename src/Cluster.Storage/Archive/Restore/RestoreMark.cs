@@ -80,8 +80,9 @@ public sealed record RestoreMark
         if (Read(files, folder) is not { } mark)
             return;
         throw new UnfinishedRestoreException(mark.Phase == RestorePhase.Following
-            ? $"{folder} is a standby that follows an archive: make it a cluster of its own with `cluster archive open --data {folder}`"
-            : $"{folder} is not whole, a restore to it ({mark.Request}) has not ended: run the same `cluster archive restore` again, it goes on where it was; or delete the folder");
+            ? $"{folder} is a standby that follows an archive: promote it to a cluster with `cluster archive open --data {folder}`"
+            : $"{folder} holds an unfinished restore ({mark.Request}): run the same `cluster archive restore` again to resume it, "
+                + "or delete the folder");
     }
 
     public void Write(IFileLayer files, string folder, Log.ICrashPoints? crashPoints = null) =>
@@ -163,7 +164,8 @@ public sealed record RestoreMark
     private static ArchiveFinding ParseFinding(JsonElement item) =>
         new(Enum.Parse<ArchiveFindingKind>(Text(item, "kind")), Text(item, "name"), Text(item, "text"));
 
-    private static string Text(JsonElement root, string name) => root.GetProperty(name).GetString() ?? throw new FormatException($"{name} is no text");
+    private static string Text(JsonElement root, string name) => root.GetProperty(name).GetString() ?? throw new FormatException(
+        $"{name} must be a string");
 }
 
 /// <summary>A data folder holds an unfinished restore. The message says what to do.</summary>

@@ -91,11 +91,13 @@ public static class RestorePlanner
         var (from, through) = (shard.Chains.Min(static item => item.StartMark.Lsn), shard.Chains.Max(static item => item.End));
         var range = $"{name} can be restored to records {from} to {through}";
         if (lsn < from)
-            return (null, new(RestoreObstacle.TooEarly, shard.Shard, $"Record {lsn} is before what is archived: {range}."));
+            return (null, new(RestoreObstacle.TooEarly, shard.Shard, $"Record {lsn} is before the archived range: {range}."));
         if (lsn > through)
-            return (null, new(RestoreObstacle.TooLate, shard.Shard, $"Record {lsn} is behind what is archived: {range}."));
+            return (null, new(RestoreObstacle.TooLate, shard.Shard, $"Record {lsn} is after the archived range: {range}."));
         var hole = HoleAt(shard, lsn);
-        return (null, new(RestoreObstacle.InHole, shard.Shard, $"Record {lsn} of {name} is in or behind {Named(hole)}: it is possible up to {hole?.First - 1}, or from the next snapshot on.", hole));
+        return (null, new(RestoreObstacle.InHole, shard.Shard,
+            $"Record {lsn} of {name} is in or after {Named(hole)}: restore up to {hole?.First - 1}, "
+            + "or from the next snapshot on.", hole));
     }
 
     private static (ShardRestorePlan? Plan, RestoreProblem? Problem) PlanTime(
@@ -118,7 +120,7 @@ public static class RestorePlanner
         else if ((target.TimeMax ?? time) < possible?.From)
             return OutOfRange(RestoreObstacle.TooEarly, "before");
         else if (time > times.CompleteThrough(newest.End))
-            return OutOfRange(RestoreObstacle.TooLate, "behind");
+            return OutOfRange(RestoreObstacle.TooLate, "after");
 
         // Stamps can lead to before the cluster's first record.
         if (shard.Shard < 0 && target.IfUncertain == IfUncertain.Stamped && upper.Through.IsNone)
@@ -138,21 +140,20 @@ public static class RestorePlanner
         if (Last(shard, item => item.StartMark.Lsn <= first.After) is not { } before)
             return OutOfRange(RestoreObstacle.TooEarly, "before");
         var hole = HoleAt(shard, before.End.Next);
-        var text = $"{Moment(time)} is in or behind {Named(hole)} of {name}: "
-            + $"it is possible up to {Moment(times.CompleteThrough(before.End))}, or from the next snapshot on.";
+        var text = $"{Moment(time)} is in or after {Named(hole)} of {name}: restore up to {Moment(times.CompleteThrough(before.End))}, or from the next snapshot on.";
         return (null, new(RestoreObstacle.InHole, shard.Shard, text, hole));
 
         (ShardRestorePlan?, RestoreProblem?) OutOfRange(RestoreObstacle obstacle, string side)
         {
             var range = possible is { IsEmpty: false } all
                 ? $"all shards can be restored to {Moment(all.From)} through {Moment(all.Through)}"
-                : "there is no moment that all shards can be restored to";
+                : "there is no point in time to which all shards can be restored";
             var advice = obstacle == RestoreObstacle.TooLate
-                ? " A running cluster archives every moment within some ten seconds. --latest restores all that is archived."
+                ? " The archive of a running cluster lags by about ten seconds. --latest restores everything that is archived."
                 : "";
             if (times.Uncertain().Any())
                 advice += " The cluster's clock was set back; if it was right before that, add --if-uncertain stamped.";
-            return (null, new(obstacle, shard.Shard, $"{Moment(time)} is {side} what is archived of {name}: {range}.{advice}"));
+            return (null, new(obstacle, shard.Shard, $"{Moment(time)} is {side} the archived range of {name}: {range}.{advice}"));
         }
     }
 
@@ -199,7 +200,9 @@ public static class RestorePlanner
         foreach (var fork in shard.Forks)
         {
             if (fork.Lsn <= through && fork.Lsn > plan.Start.StartMark.Lsn)
-                return new(RestoreObstacle.Forked, plan.Shard, $"{fork.One.Name} and {fork.Other.Name} tell different things of record {fork.Lsn} of {ArchiveNames.Shard(plan.Shard)}: move the one that is wrong away.");
+                return new(RestoreObstacle.Forked, plan.Shard,
+                    $"{fork.One.Name} and {fork.Other.Name} disagree about record {fork.Lsn} of {ArchiveNames.Shard(plan.Shard)}: "
+                    + "move the wrong object out of the archive.");
         }
 
         return null;

@@ -53,7 +53,10 @@ public sealed class RestorePlanning(IObjectStore store, ArchiveCatalog catalog, 
             if (age < TimeSpan.Zero || age >= patience)
                 return plan;
             if (!told)
-                waiting?.Invoke($"{RestorePlanner.Moment(time)} is not archived by all shards yet; a running cluster does that within some ten seconds: waiting for up to {Math.Ceiling((patience - age).TotalSeconds)} s");
+                waiting?.Invoke(
+                    $"{RestorePlanner.Moment(time)} is not archived by all shards yet, "
+                    + "which takes a running cluster about ten seconds: "
+                    + $"waiting for up to {Math.Ceiling((patience - age).TotalSeconds)} s");
             told = true;
             await Task.Delay(LookInterval, retries.Time, cancellation).ConfigureAwait(false);
             await RefreshAsync(cancellation).ConfigureAwait(false);

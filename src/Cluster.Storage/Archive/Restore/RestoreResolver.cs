@@ -24,7 +24,7 @@ public sealed class RestoreResolver(IObjectStore store, ArchiveRoot root, IReadO
             var isLater = shard.IfUncertain == IfUncertain.Later;
             if (lower < upper && shard.IfUncertain != IfUncertain.Refuse)
             {
-                var text = $"records {lower.Next} to {upper} may lie before or after the moment, and are {(isLater ? "in" : "ex")}cluded";
+                var text = $"records {lower.Next} to {upper} may be before or after the target time, and are {(isLater ? "in" : "ex")}cluded";
                 approximations.Add(new(ArchiveFindingKind.UncertainTime, ArchiveNames.Shard(shard.Shard), text));
             }
             else if (await ChangesKeysAsync(shard, lower, upper, cancellation).ConfigureAwait(false))
@@ -97,8 +97,9 @@ public sealed class RestoreResolver(IObjectStore store, ArchiveRoot root, IReadO
     private static RestoreProblem Uncertain(int shard, Lsn lower, Lsn upper) => new(
         RestoreObstacle.UncertainTime,
         shard,
-        $"A clock was wrong: records {lower.Next} to {upper} of {ArchiveNames.Shard(shard)} may lie before or after the moment. "
-        + "Add --if-uncertain earlier to exclude them, --if-uncertain later to include them, or --if-uncertain stamped to go by stamps.");
+        $"A clock was wrong: records {lower.Next} to {upper} of {ArchiveNames.Shard(shard)} may be before or after the target time. "
+        + "Add --if-uncertain earlier to exclude them, --if-uncertain later to include them, "
+        + "or --if-uncertain stamped to trust their timestamps.");
 
     private async Task<(Lsn Lower, Lsn Upper)> BoundsAsync(ShardRestorePlan shard, CancellationToken cancellation)
     {

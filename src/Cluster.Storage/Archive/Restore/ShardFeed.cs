@@ -67,7 +67,7 @@ internal sealed class ShardFeed(StorageEnvironment environment, IReadOnlyList<Ag
         }
 
         if (open.Last < through)
-            throw new ArchiveException(ArchiveNames.Shard(shard), $"its records end with {open.Last}, and {through} was to be the last");
+            throw new ArchiveException(ArchiveNames.Shard(shard), $"its records end at LSN {open.Last}, expected {through}");
     }
 
     /// <summary>Waits until all records are durable.</summary>
@@ -143,7 +143,7 @@ internal sealed class ShardFeed(StorageEnvironment environment, IReadOnlyList<Ag
             }
 
             if (record.Lsn == _last.Next && _digest != open.Store.Digest)
-                throw new ArchiveException(step.Object.Name, $"it has another history up to record {_last} than what was restored before it");
+                throw new ArchiveException(step.Object.Name, $"its history up to record {_last} differs from the records already restored");
             if (record.Lsn <= through)
                 open.Add(record);
         }

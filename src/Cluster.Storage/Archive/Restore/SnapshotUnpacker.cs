@@ -42,7 +42,7 @@ internal sealed class SnapshotUnpacker(StorageEnvironment environment, string fo
                 else if (infos.TryGetValue(file.Name, out var info))
                     infos[file.Name] = info with { Checksum = CopyData(content, file, value, info.Checksum) };
                 else
-                    throw new ArchiveException(value.Name, $"its file {file.Name} is not named by its manifest");
+                    throw new ArchiveException(value.Name, $"its file {file.Name} is not listed in its manifest");
             }
 
             if (merged is not null)
@@ -69,7 +69,7 @@ internal sealed class SnapshotUnpacker(StorageEnvironment environment, string fo
         var range = value.Ranges[0];
         return manifest.ClusterId == value.ClusterId && manifest.Shard == range.Shard && manifest.Last == range.Last && manifest.Digest == range.Marks[0].Digest && manifest.Files.All(static file => file.IsValid)
             ? manifest
-            : throw new ArchiveException(value.Name, "its manifest is not that of the snapshot that its side object tells of");
+            : throw new ArchiveException(value.Name, "its manifest does not match its side object");
     }
 
     private ShardManifest ReadMerged(Stream content, SnapshotFile file, ArchiveObject value)
@@ -90,7 +90,7 @@ internal sealed class SnapshotUnpacker(StorageEnvironment environment, string fo
         var header = new byte[SegmentHeader.Bytes];
         Fill(content, header, value);
         if (!SegmentHeader.TryRead(header, out var found))
-            throw new ArchiveException(value.Name, "a segment in it has no valid header");
+            throw new ArchiveException(value.Name, "one of its segments has an invalid header");
         (found with { ClusterId = cluster }).Write(header);
         return header;
     }
@@ -102,11 +102,12 @@ internal sealed class SnapshotUnpacker(StorageEnvironment environment, string fo
         Fill(content, header, value);
         var before = Crc32C.Update(~0u, header);
         if (!DataFileHeader.TryRead(header, out var found))
-            throw new ArchiveException(value.Name, $"{file.Name} in it has no valid header");
+            throw new ArchiveException(value.Name, $"its file {file.Name} has an invalid header");
         (found with { ClusterId = cluster }).Write(header);
         var after = Crc32C.Update(~0u, header);
         Copy(content, file, value, header, bytes => (before, after) = (Crc32C.Update(before, bytes), Crc32C.Update(after, bytes)));
-        return ~before == checksum ? ~after : throw new ArchiveException(value.Name, $"{file.Name} in it does not have the checksum that its manifest names");
+        return ~before == checksum ? ~after : throw new ArchiveException(value.Name,
+            $"its file {file.Name} does not match the checksum in the manifest");
     }
 
     private void Copy(Stream content, SnapshotFile file, ArchiveObject value, byte[] header, Action<ReadOnlySpan<byte>>? sees = null)
@@ -128,6 +129,6 @@ internal sealed class SnapshotUnpacker(StorageEnvironment environment, string fo
     private static void Fill(Stream content, Span<byte> target, ArchiveObject value)
     {
         if (content.ReadAtLeast(target, target.Length, throwOnEndOfStream: false) < target.Length)
-            throw new ArchiveException(value.Name, "its content ends early");
+            throw new ArchiveException(value.Name, "its content is truncated");
     }
 }

@@ -20,7 +20,7 @@ internal sealed class IdleLimitStream(Stream inner, RetryPolicy policy, Cancella
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested && !cancellation.IsCancellationRequested)
         {
-            throw new TimeoutException($"nothing came for {policy.AttemptTimeout.TotalSeconds} s");
+            throw new TimeoutException($"no data received for {policy.AttemptTimeout.TotalSeconds} s");
         }
     }
 

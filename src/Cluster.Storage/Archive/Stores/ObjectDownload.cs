@@ -82,12 +82,13 @@ internal sealed class ExactStream(string name, Stream inner, long length) : Forw
     private static bool IsBroken(Exception error) => error is IOException or HttpRequestException or TimeoutException;
 
     private ObjectStoreException Broken(Exception error) =>
-        new(ObjectStoreProblem.Unavailable, "read", name, $"the transfer broke off with {_left} bytes to come: {error.Message}", error);
+        new(ObjectStoreProblem.Unavailable, "read", name, $"the transfer failed with {_left} bytes remaining: {error.Message}", error);
 
     private int Count(int read)
     {
         if (read == 0)
-            throw new ObjectStoreException(ObjectStoreProblem.Unavailable, "read", name, $"the transfer ended with {_left} bytes to come");
+            throw new ObjectStoreException(ObjectStoreProblem.Unavailable, "read", name,
+                $"the transfer ended with {_left} bytes remaining");
         _left -= read;
         return read;
     }

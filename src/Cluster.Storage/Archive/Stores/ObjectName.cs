@@ -35,13 +35,13 @@ public static class ObjectName
     public static void Check(string operation, string name)
     {
         if (!IsValid(name))
-            throw new ObjectStoreException(ObjectStoreProblem.Invalid, operation, $"'{name}'", "this is no name of an object");
+            throw new ObjectStoreException(ObjectStoreProblem.Invalid, operation, $"'{name}'", "invalid object name");
     }
 
     /// <summary>A prefix may end anywhere within a name. An empty prefix matches everything.</summary>
     internal static void CheckPrefix(string prefix)
     {
         if (prefix.Length > 0 && !IsValid(prefix.EndsWith('/') ? prefix.AsSpan(0, prefix.Length - 1) : prefix))
-            throw new ObjectStoreException(ObjectStoreProblem.Invalid, "list", $"'{prefix}'", "this is no prefix of an object's name");
+            throw new ObjectStoreException(ObjectStoreProblem.Invalid, "list", $"'{prefix}'", "invalid object name prefix");
     }
 }

@@ -49,10 +49,11 @@ public static class ObjectTransfer
                     await using (download.ConfigureAwait(false))
                     {
                         if (copied > 0 && download.Tag != tag)
-                            throw new ObjectStoreException(ObjectStoreProblem.Invalid, "read", name, "it was replaced while it was read");
+                            throw new ObjectStoreException(ObjectStoreProblem.Invalid, "read", name, "it was replaced during the download");
                         tag = download.Tag;
                         if (copied + download.Length > bytesMax)
-                            throw new ObjectStoreException(ObjectStoreProblem.Invalid, "read", name, $"it has {copied + download.Length} bytes, more than the {bytesMax} that it may have");
+                            throw new ObjectStoreException(ObjectStoreProblem.Invalid, "read", name,
+                                $"it has {copied + download.Length} bytes; the limit is {bytesMax}");
                         while (true)
                         {
                             var count = await PartAsync(download.Content, buffer, name, policy, cancellation).ConfigureAwait(false);
@@ -90,7 +91,8 @@ public static class ObjectTransfer
         }
         catch (OperationCanceledException error) when (!cancellation.IsCancellationRequested)
         {
-            throw new ObjectStoreException(ObjectStoreProblem.Unavailable, "read", name, $"nothing came for {policy.AttemptTimeout.TotalSeconds} s", error);
+            throw new ObjectStoreException(ObjectStoreProblem.Unavailable, "read", name,
+                $"no data received for {policy.AttemptTimeout.TotalSeconds} s", error);
         }
     }
 }

@@ -115,7 +115,8 @@ public sealed class RetryingObjectStore(IObjectStore inner, RetryPolicy policy) 
             catch (OperationCanceledException error) when (!cancellation.IsCancellationRequested)
             {
                 if (attempt >= policy.Attempts)
-                    throw new ObjectStoreException(ObjectStoreProblem.Unavailable, operation, name, $"no answer within {policy.AttemptTimeout.TotalSeconds} s, {attempt} times", error);
+                    throw new ObjectStoreException(ObjectStoreProblem.Unavailable, operation, name,
+                        $"no response within {policy.AttemptTimeout.TotalSeconds} s in {attempt} attempts", error);
             }
 
             await Task.Delay(policy.DelayAfter(attempt), policy.Time, cancellation).ConfigureAwait(false);

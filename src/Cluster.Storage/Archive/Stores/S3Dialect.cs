@@ -15,9 +15,9 @@ internal readonly record struct S3Dialect(bool ComparesTags, bool BareTags, bool
     public string Confirm(string name, string? tag, ReadOnlySpan<byte> md5)
     {
         if (string.IsNullOrEmpty(tag))
-            throw new ObjectStoreException(ObjectStoreProblem.Unavailable, "put", name, "the answer has no ETag");
+            throw new ObjectStoreException(ObjectStoreProblem.Unavailable, "put", name, "the response has no ETag");
         if (ComparesTags && !TagIsMd5(tag, md5))
-            throw new ObjectStoreException(ObjectStoreProblem.Mismatch, "put", name, "the server has received other bytes than were sent");
+            throw new ObjectStoreException(ObjectStoreProblem.Mismatch, "put", name, "the data was corrupted on its way to the server");
         return tag;
     }
 }

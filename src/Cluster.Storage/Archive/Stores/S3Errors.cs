@@ -48,11 +48,11 @@ internal static class S3Errors
                 ObjectStoreProblem.Invalid, $"{answer.Message} ({answer.ErrorCode}); add the bucket's region to the address: region=NAME"),
             AmazonS3Exception answer => (ProblemOf(answer), $"{answer.Message} ({answer.ErrorCode}, {(int)answer.StatusCode})"),
             TimeoutException => (ObjectStoreProblem.Unavailable, error.Message),
-            OperationCanceledException => (ObjectStoreProblem.Unavailable, "no answer in time"),
+            OperationCanceledException => (ObjectStoreProblem.Unavailable, "the request timed out"),
             AmazonClientException { InnerException: HttpRequestException or IOException } or HttpRequestException or IOException => (ObjectStoreProblem.Unavailable, error.Message),
 
             // The response was truncated, or came from a proxy.
-            System.Xml.XmlException => (ObjectStoreProblem.Unavailable, $"the answer cannot be read: {error.Message}"),
+            System.Xml.XmlException => (ObjectStoreProblem.Unavailable, $"the response cannot be parsed: {error.Message}"),
             AmazonServiceException => (ObjectStoreProblem.Unavailable, error.Message),
             AmazonClientException => (ObjectStoreProblem.Denied, error.Message),
             _ => (ObjectStoreProblem.Invalid, error.Message),

@@ -65,7 +65,7 @@ internal sealed class S3HttpHandler(HttpMessageHandler transport, RetryPolicy po
         catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
         {
             _patience.TimedOut(sent, wait);
-            throw new TimeoutException($"no answer and no progress for {wait.TotalSeconds:F0} s, after {sent} bytes were sent");
+            throw new TimeoutException($"no response and no progress for {wait.TotalSeconds:F0} s, after {sent} bytes were sent");
         }
     }
 }

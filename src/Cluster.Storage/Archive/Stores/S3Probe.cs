@@ -19,7 +19,8 @@ internal static class S3Probe
         try
         {
             if (!(await ObjectTransfer.ReadAsync(store, name, first.Length, new RetryPolicy(), cancellation).ConfigureAwait(false)).AsSpan().SequenceEqual(first))
-                throw new ObjectStoreException(ObjectStoreProblem.Mismatch, "open", name, "the server does not give back what was put");
+                throw new ObjectStoreException(ObjectStoreProblem.Mismatch, "open", name,
+                    "the server did not return the test object as it was uploaded");
             var listed = false;
             await foreach (var item in store.ListAsync(name, cancellation).ConfigureAwait(false))
                 listed |= item.Name == name;

@@ -30,12 +30,14 @@ public sealed record StoreAddress
         if (scheme < 0)
             return new StoreAddress(text) { Folder = Path.GetFullPath(text) };
         if (!Uri.TryCreate(text, UriKind.Absolute, out var uri))
-            throw Invalid(text, "it is no address");
+            throw Invalid(text, "not a valid address");
         return uri.Scheme switch
         {
             "file" => new StoreAddress(text) { Folder = Path.GetFullPath(uri.LocalPath) },
             "s3" => ParseBucket(text, uri),
-            _ => throw Invalid(text, $"expected a folder, file:// or s3://, not {uri.Scheme}://; a server that speaks S3 is named by s3://BUCKET/PREFIX?endpoint={uri.Scheme}://HOST:PORT"),
+            _ => throw Invalid(text,
+                $"expected a folder, file:// or s3://, not {uri.Scheme}://; "
+                + $"for an S3-compatible server use s3://BUCKET/PREFIX?endpoint={uri.Scheme}://HOST:PORT"),
         };
     }
 
@@ -64,7 +66,7 @@ public sealed record StoreAddress
                 "endpoint" when Uri.TryCreate(value, UriKind.Absolute, out var endpoint) && endpoint.Scheme is "http" or "https" => bucket with { Endpoint = endpoint },
                 "region" when value.Length > 0 => bucket with { Region = value },
                 "path-style" when value is "on" or "off" => bucket with { PathStyle = value == "on" },
-                _ => throw Invalid(text, $"'{part}' is none of endpoint=URL, region=NAME, path-style=on|off"),
+                _ => throw Invalid(text, $"invalid option '{part}': expected endpoint=URL, region=NAME or path-style=on|off"),
             };
         }
 

@@ -16,13 +16,14 @@ public sealed record StoreProtections(bool Creates, bool Replaces, bool ChecksUp
         {
             var lines = new List<string>();
             if (!Creates)
-                lines.Add("it cannot refuse to overwrite an object: a second writer under the same names is noticed only after the fact, by verify");
+                lines.Add("it cannot prevent overwrites: only `cluster archive verify` can detect a second writer, after the fact");
             if (!Replaces)
-                lines.Add("it has no conditional replacement, so no lease: nothing keeps a copy of this cluster from archiving to the same place");
+                lines.Add(
+                    "it has no conditional replacement, so no lease prevents a copy of this cluster from archiving to the same place");
             if (!ChecksUploads)
-                lines.Add("it does not tell what has arrived: every upload is read back before it counts");
+                lines.Add("it does not verify uploads, so every upload is read back");
             if (!ListsAfterWrites)
-                lines.Add("its listings lag behind: verify and restore may miss the newest objects and say so");
+                lines.Add("its listings lag behind writes: verify and restore may report the newest objects as missing");
             return lines;
         }
     }

@@ -99,7 +99,7 @@ internal sealed class ArchiveInspector(SideReader sides, TailKeeper keeper, Lock
     {
         var loss = new ArchiveLoss(led.Source.Shard, known.Next, once, isRepaired);
         if (!isRepaired)
-            led.Problem = $"records {loss.First} to {loss.Last} were archived and are not in the archive any more";
+            led.Problem = $"records {loss.First} to {loss.Last} were archived but have disappeared from the archive";
         _losses.Enqueue(loss);
     }
 }

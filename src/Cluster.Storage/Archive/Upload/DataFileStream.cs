@@ -16,7 +16,7 @@ internal sealed class DataFileStream(IDataFile file, long length) : ForwardStrea
             return 0;
         var count = file.Read(_offset, buffer[..wanted]);
         if (count == 0)
-            throw new WalCorruptException(file.Path, _offset, Lsn.None, "the file is shorter than what was written to it");
+            throw new WalCorruptException(file.Path, _offset, Lsn.None, "the file has been truncated");
         _offset += count;
         return count;
     }

@@ -284,7 +284,8 @@ public sealed class NodeArchiver : IAsyncDisposable
     private void GiveUpReleased()
     {
         foreach (var led in Select(static led => led.Progress is { } progress && led.Source.HasReleasedAfter(progress.Head.Lsn)))
-            GiveUp(led.Source.Shard, "the log has given up records before they were archived: its slot was dropped or made anew meanwhile");
+            GiveUp(led.Source.Shard,
+                "the log released records before they were archived, because the archive slot was dropped or re-created");
     }
 
     private List<ShardProgress> Archiving() => [.. Select(static led => led.Progress is not null).Select(static led => led.Progress!)];
@@ -362,7 +363,7 @@ public sealed class NodeArchiver : IAsyncDisposable
         {
             Encoding = ArchiveEncoding.Plain,
             Recipients = null,
-            Reason = led.Problem ?? "the log no longer had them when archiving went on",
+            Reason = led.Problem ?? "the records were no longer in the log when archiving resumed",
         };
         await ArchiveUpload.PutAsync(_context.Store, _context.Root.Path, gap, [], _context.Retries, cancellation).ConfigureAwait(false);
     }

@@ -20,7 +20,8 @@ internal sealed class PackedObject(ArchiveObject value, ObjectContent content, s
     {
         var hash = await ObjectTransfer.HashAsync(store, root + value.Name, retries, cancellation).ConfigureAwait(false);
         if (!hash.AsSpan().SequenceEqual(content.Sha256.Span))
-            throw new ArchiveException(value.Name, "what is stored is not what was put there: find out who changes the archive; the log is kept meanwhile");
+            throw new ArchiveException(value.Name,
+                "the stored object differs from the upload; find out what modifies the archive. The log is retained meanwhile");
     }
 
     public void Dispose()

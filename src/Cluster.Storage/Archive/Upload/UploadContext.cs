@@ -69,7 +69,8 @@ internal sealed class UploadContext
     public void CheckLease()
     {
         if (!MayUpload())
-            throw new ObjectStoreException(ObjectStoreProblem.Denied, "archive to", Store.Address, "the lease is not held: another process archives for this node, or the store has not answered for long");
+            throw new ObjectStoreException(ObjectStoreProblem.Denied, "archive to", Store.Address,
+                "the lease is not held: another process archives for this node, or the store has been unreachable for too long");
     }
 
     /// <summary>Deletes the side object first: orphaned content is harmless, but a side object without content is damage.</summary>

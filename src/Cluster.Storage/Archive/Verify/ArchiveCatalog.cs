@@ -144,9 +144,11 @@ public sealed class ArchiveCatalog
     {
         var findings = new List<ArchiveFinding>();
         if (Info is null)
-            findings.Add(new(ArchiveFindingKind.Unconfirmed, Root.Path, "no object says how many shards the cluster has: one that is missing cannot be seen"));
+            findings.Add(new(ArchiveFindingKind.Unconfirmed, Root.Path,
+                "no object records the number of shards, so a missing shard cannot be detected"));
         if (Heads.Count == 0 && Objects.Count > 0)
-            findings.Add(new(ArchiveFindingKind.Unconfirmed, Root.Path, "no lease says how far the shards were archived: a missing end cannot be seen"));
+            findings.Add(new(ArchiveFindingKind.Unconfirmed, Root.Path,
+                "no lease records how far the shards were archived, so a loss of the newest objects cannot be detected"));
         foreach (var shard in Shards)
             ShardFindings.Add(findings, Chains(shard), Heads);
         return findings;
@@ -170,7 +172,7 @@ public sealed class ArchiveCatalog
         }
         catch (ObjectStoreException error) when (error.Problem is ObjectStoreProblem.NotFound or ObjectStoreProblem.Invalid)
         {
-            return new ArchiveException(name, error.Problem == ObjectStoreProblem.NotFound ? "it was listed and is not there: run again if the archive is in use" : error.Message, error);
+            return new ArchiveException(name, error.Problem == ObjectStoreProblem.NotFound ? "it disappeared after it was listed: try again if the archive is in use" : error.Message, error);
         }
     }
 
@@ -182,7 +184,7 @@ public sealed class ArchiveCatalog
         foreach (var (name, bytes) in listed)
         {
             if (ArchiveNames.KindOf(name) == ArchiveNameKind.Unknown)
-                _findings.Add(new(ArchiveFindingKind.Foreign, name, "this is no name of an archive's object"));
+                _findings.Add(new(ArchiveFindingKind.Foreign, name, "not a valid name for an archive object"));
             if (!small.TryGetValue(name, out var read))
                 continue;
             switch (read)
@@ -195,7 +197,8 @@ public sealed class ArchiveCatalog
                     break;
                 case ArchiveInfo info:
                     if (info.ClusterId != Root.Cluster || info.Generation != Root.Generation)
-                        _findings.Add(new(ArchiveFindingKind.Misplaced, name, $"it is of cluster {info.ClusterId}, generation {info.Generation}"));
+                        _findings.Add(new(ArchiveFindingKind.Misplaced, name,
+                            $"it belongs to cluster {info.ClusterId}, generation {info.Generation}"));
                     else if (Info is null || info.Sequence > Info.Sequence)
                         Info = info;
                     break;
@@ -209,7 +212,8 @@ public sealed class ArchiveCatalog
         foreach (var name in listed.Keys)
         {
             if (ArchiveNames.KindOf(name) == ArchiveNameKind.Data && !told.Contains(name))
-                _findings.Add(new(ArchiveFindingKind.WithoutSide, name, "no side object that can be read tells of it: its upload is under way or was interrupted, or the side object is lost"));
+                _findings.Add(new(ArchiveFindingKind.WithoutSide, name,
+                    "no readable side object refers to it: its upload is in progress or was interrupted, or the side object is lost"));
         }
 
         Objects = objects;
@@ -219,14 +223,15 @@ public sealed class ArchiveCatalog
     private void CompareFiles(ArchiveObject value, SortedDictionary<string, long> listed, HashSet<string> told)
     {
         if (value.ClusterId != Root.Cluster || value.Generation != Root.Generation)
-            Report(new(ArchiveFindingKind.Misplaced, value.SideName, $"it is of cluster {value.ClusterId}, generation {value.Generation}"), value);
+            Report(new(ArchiveFindingKind.Misplaced, value.SideName,
+                $"it belongs to cluster {value.ClusterId}, generation {value.Generation}"), value);
         foreach (var file in value.Files)
         {
             told.Add(file.Name);
             if (!listed.TryGetValue(file.Name, out var bytes))
-                Report(new(ArchiveFindingKind.Missing, file.Name, $"{value.SideName} tells of it, and it is not there"), value);
+                Report(new(ArchiveFindingKind.Missing, file.Name, $"it is missing, although {value.SideName} refers to it"), value);
             else if (bytes != file.Bytes)
-                Report(new(ArchiveFindingKind.Changed, file.Name, $"it has {bytes} bytes, and should have {file.Bytes}"), value);
+                Report(new(ArchiveFindingKind.Changed, file.Name, $"it has {bytes} bytes, expected {file.Bytes}"), value);
         }
     }
 }

@@ -30,13 +30,15 @@ public static class ArchiveRoots
         var fitting = roots.Where(root => (cluster is null || root.Cluster == cluster) && (generation is null || root.Generation == generation)).ToList();
         if (fitting.Count == 0)
         {
-            var there = roots.Count == 0 ? "nothing is archived there" : $"there are {string.Join(", ", roots.Select(Name))}";
-            throw new ObjectStoreException(ObjectStoreProblem.NotFound, "open", address, cluster is null && generation is null ? there : $"the archive that was named is not there; {there}");
+            var there = roots.Count == 0 ? "nothing is archived there" : $"found {string.Join(", ", roots.Select(Name))}";
+            throw new ObjectStoreException(ObjectStoreProblem.NotFound, "open", address, cluster is null && generation is null ? there : $"the requested archive does not exist; {there}");
         }
 
         return fitting.All(root => root.Cluster == fitting[0].Cluster)
             ? fitting[^1]
-            : throw new ObjectStoreException(ObjectStoreProblem.Invalid, "open", address, $"several clusters are archived there, name one with --cluster: {string.Join(", ", fitting.Select(static root => root.Cluster).Distinct())}");
+            : throw new ObjectStoreException(ObjectStoreProblem.Invalid, "open", address,
+                "several clusters are archived there; select one with --cluster: "
+                + $"{string.Join(", ", fitting.Select(static root => root.Cluster).Distinct())}");
     }
 
     private static string Name(ArchiveRoot root) => string.Create(CultureInfo.InvariantCulture, $"cluster {root.Cluster} generation {root.Generation}");

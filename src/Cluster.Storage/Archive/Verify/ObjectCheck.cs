@@ -36,7 +36,7 @@ internal sealed class ObjectCheck(IObjectStore store, ArchiveRoot root, ArchiveV
             {
                 var (hash, bytes, flaw, isLocked) = await ReadAsync(value, file, decode ? stream => Content(value, index, stream) : null, cancellation).ConfigureAwait(false);
                 if (hash != file.Sha256)
-                    findings.Add(new(ArchiveFindingKind.Changed, file.Name, $"its SHA-256 is {hash}, and should be {file.Sha256}"));
+                    findings.Add(new(ArchiveFindingKind.Changed, file.Name, $"its SHA-256 is {hash}, expected {file.Sha256}"));
                 else if (isLocked)
                     locked = file.Name;
                 else if (flaw is not null)
@@ -45,18 +45,19 @@ internal sealed class ObjectCheck(IObjectStore store, ArchiveRoot root, ArchiveV
             }
             catch (ObjectStoreException error) when (error.Problem is ObjectStoreProblem.NotFound)
             {
-                findings.Add(new(ArchiveFindingKind.Missing, file.Name, $"{value.SideName} tells of it, and it is not there"));
+                findings.Add(new(ArchiveFindingKind.Missing, file.Name, $"it is missing, although {value.SideName} refers to it"));
             }
         }
 
         if (locked is not null)
         {
             Interlocked.Increment(ref _hashesOnly);
-            return findings.Count > 0 ? findings : [new(ArchiveFindingKind.Locked, locked, "none of the identities opens it: its hash is right, its content was not compared")];
+            return findings.Count > 0 ? findings : [new(ArchiveFindingKind.Locked, locked,
+                "no identity can decrypt it: its hash is correct, but its content was not checked")];
         }
 
         if (decode && findings.Count == 0 && value.Files.Count > 0 && plain != value.PlainBytes)
-            findings.Add(new(ArchiveFindingKind.Contradicted, value.Name, $"it has {plain} bytes decoded, and should have {value.PlainBytes}"));
+            findings.Add(new(ArchiveFindingKind.Contradicted, value.Name, $"it decodes to {plain} bytes, expected {value.PlainBytes}"));
         return findings;
     }
 
@@ -117,11 +118,11 @@ internal sealed class ObjectCheck(IObjectStore store, ArchiveRoot root, ArchiveV
         {
             var found = RangeScan.Read(plain, range.Bytes, range.Last, value.ClusterId, range.Offset, value.Name, range.Marks.Select(static mark => mark.Lsn));
             if (!RangeScan.IsSame(found, range))
-                return (read, $"its records of {ArchiveNames.Shard(range.Shard)} are not those that its side object tells of");
+                return (read, $"its records of {ArchiveNames.Shard(range.Shard)} do not match its side object");
             read += range.Bytes;
         }
 
-        return plain.ReadByte() < 0 ? (read, null) : (read, "there are bytes behind its last record");
+        return plain.ReadByte() < 0 ? (read, null) : (read, "it has trailing bytes after its last record");
     }
 
     /// <summary>Checks the manifest at the start of the first part. The snapshot's files are verified during a restore.</summary>
@@ -140,7 +141,7 @@ internal sealed class ObjectCheck(IObjectStore store, ArchiveRoot root, ArchiveV
             var manifest = SnapshotManifest.Decode(bytes, value.Name);
             var range = value.Ranges[0];
             if (manifest.ClusterId != value.ClusterId || manifest.Shard != range.Shard || manifest.Last != range.Last || manifest.Digest != range.Marks[0].Digest || bytes.Length + manifest.FileBytes != value.PlainBytes)
-                flaw = "its manifest is not that of the snapshot that its side object tells of";
+                flaw = "its manifest does not match its side object";
         }
 
         var buffer = new byte[64 << 10];

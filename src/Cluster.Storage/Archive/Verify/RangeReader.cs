@@ -37,7 +37,7 @@ public static class RangeReader
             }
             catch (ObjectStoreException error) when (error.Problem == ObjectStoreProblem.NotFound)
             {
-                throw new ArchiveException(value.Files[0].Name, "it is not there", error);
+                throw new ArchiveException(value.Files[0].Name, "it does not exist", error);
             }
             catch (ObjectStoreException error) when (error.MayPass && attempt < retries.Attempts)
             {
@@ -78,6 +78,6 @@ public static class RangeReader
             visitor(record);
         });
         if (!RangeScan.IsSame(found, range))
-            throw new ArchiveException(value.Name, $"its records of {ArchiveNames.Shard(range.Shard)} are not those that its side object tells of");
+            throw new ArchiveException(value.Name, $"its records of {ArchiveNames.Shard(range.Shard)} do not match its side object");
     }
 }

@@ -10,39 +10,43 @@ internal static class ShardFindings
     {
         var name = ArchiveNames.Shard(chains.Shard);
         if (chains.Chains.Count == 0)
-            findings.Add(new(ArchiveFindingKind.NoStart, name, "neither a snapshot nor the first record is there: nothing of the shard can be restored"));
+            findings.Add(new(ArchiveFindingKind.NoStart, name,
+                "the shard cannot be restored: the archive has neither a snapshot nor its first record"));
         foreach (var hole in chains.Holes)
             findings.Add(Hole(chains, hole, name));
         foreach (var fork in chains.Forks)
-            findings.Add(new(ArchiveFindingKind.Fork, fork.One.Name, $"it and {fork.Other.Name} tell different things of record {fork.Lsn} of {name}"));
+            findings.Add(new(ArchiveFindingKind.Fork, fork.One.Name,
+                $"it disagrees with {fork.Other.Name} about record {fork.Lsn} of {name}"));
         foreach (var value in chains.Unreached)
-            findings.Add(new(ArchiveFindingKind.Unreached, value.Name, $"no restore uses it: it lies before a snapshot of {name} or behind a hole"));
+            findings.Add(new(ArchiveFindingKind.Unreached, value.Name,
+                $"no restore uses it: it precedes a snapshot of {name} or follows a hole"));
         foreach (var span in chains.Times.Uncertain())
         {
-            var text = $"a wrong clock may have stamped records {span.First} to {span.Last}: "
-                + "a restore to a moment among them may need --if-uncertain";
+            var text = $"records {span.First} to {span.Last} may have timestamps from a wrong clock: a restore to a time in that range may need --if-uncertain";
             findings.Add(new(ArchiveFindingKind.UncertainTime, name, text));
         }
 
         foreach (var head in heads)
         {
             if (head.Shard == chains.Shard && Contradicts(chains, head))
-                findings.Add(new(ArchiveFindingKind.Fork, name, $"a lease, or the cluster, tells another digest of record {head.Lsn} than the objects do"));
+                findings.Add(new(ArchiveFindingKind.Fork, name,
+                    $"the archived digest of record {head.Lsn} differs from the one that a lease or the cluster reports"));
         }
     }
 
     private static ArchiveFinding Hole(ShardChains chains, ArchiveHole hole, string name)
     {
         var records = hole.First == hole.Last ? $"record {hole.First}" : $"records {hole.First} to {hole.Last}";
-        var before = hole.Before is null ? "nothing is before them" : $"{hole.Before.Name} is before them";
-        var behind = hole.Behind is null ? "a lease, or the cluster, says that they were archived" : $"{hole.Behind.Name} behind them";
+        var before = hole.Before is null ? "no object precedes them" : $"{hole.Before.Name} precedes them";
+        var behind = hole.Behind is null ? "a lease or the cluster reports them as archived" : $"{hole.Behind.Name} follows them";
         if (hole.Gap is not { } gap)
             return new(ArchiveFindingKind.Hole, name, $"{records} of {name} are missing; {before}, {behind}");
 
         // A gap is always followed by a snapshot. Without it, nothing after the gap can be restored.
         return chains.Chains.Any(chain => chain.StartMark.Lsn >= hole.First)
             ? new(ArchiveFindingKind.RecordedGap, gap.Name, $"{records} of {name} were never archived: {gap.Reason}")
-            : new(ArchiveFindingKind.Hole, name, $"{records} of {name} were never archived ({gap.Name}: {gap.Reason}), and no snapshot behind them is there");
+            : new(ArchiveFindingKind.Hole, name,
+                $"{records} of {name} were never archived ({gap.Name}: {gap.Reason}), and no snapshot follows them");
     }
 
     private static bool Contradicts(ShardChains chains, ArchiveHead head)

@@ -50,17 +50,17 @@ internal sealed class DataFileReader : IDisposable
         Span<byte> bytes = stackalloc byte[DataFileHeader.Bytes];
         var length = file.Length;
         if (length != info.Bytes)
-            throw Damage(file, length, info.First, $"it is {length} bytes long where the manifest says {info.Bytes}");
+            throw Damage(file, length, info.First, $"it has {length} bytes, but the manifest says {info.Bytes}");
         if (file.Read(0, bytes) < bytes.Length || !DataFileHeader.TryRead(bytes, out var header))
             throw Damage(file, 0, info.First, "its header is not valid");
         if (header != new DataFileHeader(shard, info.Id, info.First, clusterId))
-            throw Damage(file, 0, info.First, "its header is that of another file");
+            throw Damage(file, 0, info.First, "its header belongs to another file");
         var footerAt = length - DataFileFooter.Bytes;
         bytes = bytes[..DataFileFooter.Bytes];
         if (footerAt < DataFileHeader.Bytes || file.Read(footerAt, bytes) < bytes.Length || !DataFileFooter.TryRead(bytes, out var footer))
             throw Damage(file, footerAt, info.Last, "its footer is not valid");
         if (footer.Id != info.Id || footer.Last != info.Last || footer.Entries != info.Entries || footer.FileBytes != length || footer.Sections < 0)
-            throw Damage(file, footerAt, info.Last, "its footer is not what the manifest says");
+            throw Damage(file, footerAt, info.Last, "its footer does not match the manifest");
         return new DataFileReader(file, info, footer, values);
     }
 
@@ -84,7 +84,7 @@ internal sealed class DataFileReader : IDisposable
         if (_next == end)
         {
             if (_section != Footer.Sections || _entries != Footer.Entries)
-                throw Damage(_file, _next, _info.Last, "its sections are not what its footer says");
+                throw Damage(_file, _next, _info.Last, "its sections do not match its footer");
             return false;
         }
 
@@ -93,14 +93,14 @@ internal sealed class DataFileReader : IDisposable
             || !DataSection.TryRead(_buffer.AsSpan(0, DataSection.Bytes), out _current)
             || _current.Length > end - _next || _current.Number != _section
             || _current.First < _info.First || _current.Last > _info.Last)
-            throw Damage(_file, _next, _info.First, "no section begins here");
+            throw Damage(_file, _next, _info.First, "invalid section header");
         var length = _values ? _current.Length : _current.ValuesStart;
         Rent(length, keep: DataSection.Bytes);
         if (_file.Read(_next + DataSection.Bytes, _buffer.AsSpan(DataSection.Bytes, length - DataSection.Bytes)) < length - DataSection.Bytes
             || BinaryPrimitives.ReadUInt32LittleEndian(_buffer.AsSpan(4)) != Crc32C.Compute(_buffer.AsSpan(8, _current.ValuesStart - 8)))
-            throw Damage(_file, _next, _current.First, "the checksum of a section's index does not hold");
+            throw Damage(_file, _next, _current.First, "checksum mismatch in a section's index");
         if (_values && Crc32C.Compute(Values) != _current.ValueChecksum)
-            throw Damage(_file, _next + _current.ValuesStart, _current.First, "the checksum of a section's values does not hold");
+            throw Damage(_file, _next + _current.ValuesStart, _current.First, "checksum mismatch in a section's values");
         ValuesOffset = _next + _current.ValuesStart;
         _next += _current.Length;
         _section++;
@@ -112,7 +112,7 @@ internal sealed class DataFileReader : IDisposable
     public DataEntry Take(ref ReadOnlySpan<byte> index)
     {
         if (!DataEntry.TryRead(index, _current, out var entry))
-            throw Damage(_file, _next - _current.Length, _current.First, "an entry of a section's index cannot be read");
+            throw Damage(_file, _next - _current.Length, _current.First, "invalid entry in a section's index");
         index = index[entry.Length..];
         return entry;
     }
@@ -123,7 +123,7 @@ internal sealed class DataFileReader : IDisposable
         bytes = Values.Slice(entry.Offset, entry.OperationLength);
         if (!KeyOperationView.TryParse(bytes, out var operation) || operation.Length != bytes.Length || operation.Kind != KeyOperationKind.Put
             || operation.HasExpiry != entry.HasExpiry || operation.ExpiresAt != entry.ExpiresAt || !operation.Key.SequenceEqual(entry.Key))
-            throw Damage(_file, ValuesOffset + entry.Offset, entry.Lsn, "a value is not what its index entry says");
+            throw Damage(_file, ValuesOffset + entry.Offset, entry.Lsn, "a value does not match its index entry");
         return operation;
     }
 

@@ -60,7 +60,7 @@ internal static class DataFileRestore
     {
         var path = Path.Combine(folder, info.Name);
         if (!files.FileExists(path))
-            throw new WalCorruptException(path, 0, info.First, $"it is missing, although {ShardManifestFile.FileName} names it");
+            throw new WalCorruptException(path, 0, info.First, $"it is missing, although {ShardManifestFile.FileName} lists it");
         var file = files.Open(path, FileOpening.Read);
         try
         {

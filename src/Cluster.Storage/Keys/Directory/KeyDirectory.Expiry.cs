@@ -29,7 +29,7 @@ public sealed unsafe partial class KeyDirectory
             var page = (KeyPage*)KeyTable.Slot(table, LinearAddress.Bucket(time.HashBits, KeyTable.Buckets(table)));
             var before = found.Count;
             KeyPage.CollectExpiring(page, time.HashBits, time.At, found);
-            Invariant.Check(found.Count > before, "the index of times knows only keys of the directory");
+            Invariant.Check(found.Count > before, "the expiry index holds only keys of the directory");
             if (!time.TryNext(out from))
             {
                 cursor = default;

@@ -91,7 +91,7 @@ internal sealed class HintReader : IDisposable
     {
         if (ReadBlock(out entries))
             return true;
-        Invariant.Check(_index == Header.Blocks, "a hint that was whole stays whole while it is applied");
+        Invariant.Check(_index == Header.Blocks, "a validated hint stays valid while it is applied");
         return false;
     }
 

@@ -40,7 +40,7 @@ internal static class HintRestore
             while (!entries.IsEmpty)
             {
                 var parsed = HintEntry.TryRead(entries, reader.Header, out var entry);
-                Invariant.Check(parsed, "a hint that was whole stays whole while it is applied");
+                Invariant.Check(parsed, "a validated hint stays valid while it is applied");
                 rest.Add(entry, state.Hasher, keys);
                 entries = entries[entry.Length..];
             }

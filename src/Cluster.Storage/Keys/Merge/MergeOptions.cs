@@ -28,7 +28,7 @@ public sealed record MergeOptions
     public MergeOptions Validated()
     {
         if (!(Ratio is > 0 and < 1))
-            throw new ArgumentOutOfRangeException(nameof(Ratio), Ratio, "between 0 and 1");
+            throw new ArgumentOutOfRangeException(nameof(Ratio), Ratio, "must be between 0 and 1");
         ArgumentOutOfRangeException.ThrowIfNegative(MinBytes);
         ArgumentOutOfRangeException.ThrowIfLessThan(BytesPerSecond, 1);
         ArgumentOutOfRangeException.ThrowIfLessThan(FileBytes, 1);

@@ -17,7 +17,7 @@ internal static class RecordRules
                 return CountOperations(record);
             case RecordKind.NoOp or RecordKind.Time or RecordKind.FlushKeys:
                 if (!record.Payload.IsEmpty)
-                    throw new InvalidRecordException(record.Lsn, $"a {record.Kind} record has no payload");
+                    throw new InvalidRecordException(record.Lsn, $"a {record.Kind} record must not have a payload");
                 return record.Kind == RecordKind.FlushKeys ? 1 : 0;
             case RecordKind.Configuration or RecordKind.Topology:
                 return 0;
@@ -29,7 +29,7 @@ internal static class RecordRules
                     throw new InvalidRecordException(record.Lsn, "its payload is not a clock record of this version");
                 return 0;
             default:
-                throw new InvalidRecordException(record.Lsn, $"this version does not know record kind {(byte)record.Kind}");
+                throw new InvalidRecordException(record.Lsn, $"this version does not support record kind {(byte)record.Kind}");
         }
     }
 
@@ -56,7 +56,7 @@ internal static class RecordRules
         }
 
         if (count == 0)
-            throw new InvalidRecordException(record.Lsn, "a record of key operations has none");
+            throw new InvalidRecordException(record.Lsn, "a Keys record must have at least one operation");
         return count;
     }
 }

@@ -13,14 +13,18 @@ internal static class ShardFolder
         if (files.FolderExists(folder))
         {
             if (!files.FileExists(Path.Combine(folder, ShardStateFile.FileName)))
-                throw new ShardFolderException(ShardFolderProblem.HalfCreated, folder, $"{folder} has no {ShardStateFile.FileName}: it is no shard folder, or was not created to the end. Set it aside.");
+                throw new ShardFolderException(ShardFolderProblem.HalfCreated, folder,
+                    $"{folder} has no {ShardStateFile.FileName}: it is not a shard folder, or its creation did not finish. "
+                    + "Move it away.");
             // Its creator may have died before the name was durable. Losing the name would lose even the synced files inside.
             files.SyncFolder(Path.GetDirectoryName(folder)!);
             return false;
         }
 
         if (!options.CreateIfMissing)
-            throw new ShardFolderException(ShardFolderProblem.Missing, folder, $"{folder} is missing, although shard {options.Shard} had its data there. Bring it back, or let this replica start empty under a new incarnation.");
+            throw new ShardFolderException(ShardFolderProblem.Missing, folder,
+                $"{folder} is missing, although shard {options.Shard} had its data there. Restore the folder, "
+                + "or let this replica start empty under a new incarnation.");
 
         // Build it under a temporary name, so that an incomplete folder never has the shard's name.
         var unfinished = folder + ".new";

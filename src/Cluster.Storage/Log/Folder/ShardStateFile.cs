@@ -151,6 +151,6 @@ internal sealed class ShardStateFile : IDisposable
         }
 
         if (!found)
-            throw new StateFileException(_file.Path, "neither of its two places is valid");
+            throw new StateFileException(_file.Path, "both copies of the state are invalid");
     }
 }

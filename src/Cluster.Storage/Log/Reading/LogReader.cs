@@ -101,7 +101,7 @@ internal sealed class LogReader(SegmentTable segments, WalBuffer buffer)
         while (true)
         {
             if (offset >= end || segment.File!.Read(offset, start) < start.Length || !BatchHeader.TryRead(start, out header) || header.SegmentId != segment.Header.SegmentId || header.First != next)
-                throw new WalCorruptException(segment.Path, offset, wanted, "no batch of this segment begins here");
+                throw new WalCorruptException(segment.Path, offset, wanted, "invalid batch header");
             if (header.Last >= wanted)
                 break;
             offset += header.Length;
@@ -119,7 +119,7 @@ internal sealed class LogReader(SegmentTable segments, WalBuffer buffer)
                 segment.File.Prefetch(offset + window.Length, Math.Min(end - offset - window.Length, PrefetchWindows * (long)length));
             Take(segment, offset, window, slice, wanted, maxBytes, digest);
             if (slice.Length == 0)
-                throw new WalCorruptException(segment.Path, offset, wanted, "the checksum of the batch does not hold");
+                throw new WalCorruptException(segment.Path, offset, wanted, "batch checksum mismatch");
             return slice;
         }
         catch
@@ -139,7 +139,7 @@ internal sealed class LogReader(SegmentTable segments, WalBuffer buffer)
         {
             var batch = window.Slice(at, header.Length);
             if (header.SegmentId != segment.Header.SegmentId || !BatchHeader.HasValidChecksum(batch) || !RecordsFit(header, batch))
-                throw new WalCorruptException(segment.Path, fileOffset + at, header.First, "the checksum of the batch does not hold");
+                throw new WalCorruptException(segment.Path, fileOffset + at, header.First, "batch checksum mismatch");
             var batchEnd = at + header.Length;
             goOn = walk.Continue(0, window[..batchEnd], at, header.First);
 

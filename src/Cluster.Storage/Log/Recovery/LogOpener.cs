@@ -148,7 +148,8 @@ internal sealed class LogOpener(ShardLogOptions options) : IDisposable
     private void BeginWith(in SegmentHeader header, string path)
     {
         if (_floor is not null && header.First > _floor.Through.Next)
-            throw Corrupt(path, 0, _floor.Through.Next, $"the log begins with LSN {header.First}", $"only what lies up to LSN {_floor.Through} was merged");
+            throw Corrupt(path, 0, _floor.Through.Next, $"the log begins with LSN {header.First}",
+                $"only records up to LSN {_floor.Through} were merged");
         Last = header.First - 1;
         LastTerm = header.TermBefore;
         Digest = header.DigestBefore;
@@ -161,7 +162,8 @@ internal sealed class LogOpener(ShardLogOptions options) : IDisposable
     private void CheckFloor(string path)
     {
         if (_floor is not null && Last == _floor.Through && (Digest != _floor.Digest || LastTerm != _floor.LastTerm))
-            throw Corrupt(path, 0, Last, "the log's digest or term is another one", $"what was merged ends there with digest {_floor.Digest:x16}, term {_floor.LastTerm}");
+            throw Corrupt(path, 0, Last, "the log's digest or term does not match the manifest",
+                $"the merged data ends there with digest {_floor.Digest:x16}, term {_floor.LastTerm}");
     }
 
     /// <summary>
@@ -208,8 +210,8 @@ internal sealed class LogOpener(ShardLogOptions options) : IDisposable
             return $"the segment's header says that it begins with LSN {header.First}";
         if (isFirst)
             return null;
-        return header.First != Last.Next ? $"the segment begins with LSN {header.First} where {Last.Next} belongs"
-            : header.DigestBefore != Digest || header.TermBefore != LastTerm ? "the segment does not continue the one before"
+        return header.First != Last.Next ? $"the segment begins with LSN {header.First}, expected {Last.Next}"
+            : header.DigestBefore != Digest || header.TermBefore != LastTerm ? "the segment does not continue the previous one"
             : null;
     }
 
@@ -240,7 +242,8 @@ internal sealed class LogOpener(ShardLogOptions options) : IDisposable
             {
                 var record = RecordView.FromTrusted(batch.Slice(at, System.Buffers.Binary.BinaryPrimitives.ReadInt32LittleEndian(batch[at..])));
                 if (!RecordFormat.IsKnown(record.Kind))
-                    throw new InvalidRecordException(record.Lsn, $"kind {(byte)record.Kind} in {segment.Path} is not known to this version");
+                    throw new InvalidRecordException(record.Lsn,
+                        $"kind {(byte)record.Kind} in {segment.Path} is not supported by this version");
                 if (!IsBelowFloor(record.Lsn))
                 {
                     Terms.Append(record.Term, record.Lsn);

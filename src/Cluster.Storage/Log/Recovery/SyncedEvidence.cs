@@ -15,7 +15,7 @@ internal static class SyncedEvidence
             return Stored(storedSynced);
         if (file is not null && segment is not null
             && BatchSearch.First(file, offset + 1, segment.Value.SegmentId, header => header.SyncedThrough >= damaged) is { } proof)
-            return $"the batch at offset {proof} was written after it was synced";
+            return $"the batch at offset {proof} shows that this record was synced";
         foreach (var name in later)
         {
             if (HasValidFirstBatch(files, Path.Combine(folder, name.ToString()), name))

@@ -40,20 +40,20 @@ internal sealed class BatchScanner(IDataFile file, SegmentHeader segment) : IDis
         var start = Window(BatchHeader.Bytes);
         if (!BatchHeader.TryRead(start, out header))
         {
-            Damage = start.Length == 0 || IsZeroToEnd() ? null : "no batch begins here";
+            Damage = start.Length == 0 || IsZeroToEnd() ? null : "invalid batch header";
             return false;
         }
 
         if (header.SegmentId != segment.SegmentId)
-            return Stop("a batch of another segment");
+            return Stop("the batch belongs to another segment");
         if (header.First != NextLsn)
-            return Stop($"a batch that begins with LSN {header.First}");
+            return Stop($"the batch begins with unexpected LSN {header.First}");
         var bytes = Window(header.Length);
         if (bytes.Length < header.Length)
-            return Stop("a batch that goes beyond the end of the file");
+            return Stop("the batch extends beyond the end of the file");
         bytes = bytes[..header.Length];
         if (!BatchHeader.HasValidChecksum(bytes))
-            return Stop("a batch whose checksum does not hold");
+            return Stop("batch checksum mismatch");
         if (Check(header, bytes) is { } reason)
             return Stop(reason);
         Offset += header.Length;
@@ -86,11 +86,11 @@ internal sealed class BatchScanner(IDataFile file, SegmentHeader segment) : IDis
         for (var i = 0; i < header.Count; i++)
         {
             if (!RecordView.TryParse(rest, out var record))
-                return "a batch whose records cannot be read";
+                return "the batch contains a malformed record";
             if (record.Lsn != lsn)
-                return $"a record with LSN {record.Lsn} where {lsn} belongs";
+                return $"a record has LSN {record.Lsn}, expected {lsn}";
             if (record.Term < term)
-                return $"a record of term {record.Term} after one of term {term}";
+                return $"a record of term {record.Term} follows one of term {term}";
             digest = XxHash64.Compute(record.Bytes, digest);
             lsn = lsn.Next;
             term = record.Term;
@@ -99,9 +99,9 @@ internal sealed class BatchScanner(IDataFile file, SegmentHeader segment) : IDis
         }
 
         if (rest.Length > 0)
-            return "a batch with bytes behind its last record";
+            return "the batch has trailing bytes after its last record";
         if (digest != header.Digest)
-            return "a batch whose rolling digest does not hold";
+            return "rolling digest mismatch";
         NextLsn = lsn;
         Digest = digest;
         Term = term;

@@ -13,7 +13,8 @@ internal static class SegmentListing
             if (SegmentName.TryParse(file, out var name))
                 names.Add(name);
             else if (file.StartsWith(SegmentName.Prefix, StringComparison.Ordinal))
-                throw new ShardFolderException(ShardFolderProblem.Foreign, folder, $"{Path.Combine(folder, file)} is no name of a segment.");
+                throw new ShardFolderException(ShardFolderProblem.Foreign, folder,
+                    $"{Path.Combine(folder, file)} is not a valid segment name.");
         }
 
         names.Sort(static (left, right) => left.First.CompareTo(right.First));

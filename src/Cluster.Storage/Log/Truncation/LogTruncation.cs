@@ -93,7 +93,7 @@ internal sealed class LogTruncation(ShardLogOptions options, SegmentTable segmen
         }
 
         using var slice = reader.ReadDisk(keep, 1);
-        Invariant.Check(slice is not null && slice.Last == keep, "the record before a cut is readable");
+        Invariant.Check(slice is not null && slice.Last == keep, "the last kept record is readable");
         term = slice.LastTerm;
         Timestamp = BinaryPrimitives.ReadInt64LittleEndian(slice.Range(0)[RecordFormat.TimestampOffset..]);
         return slice.Digest;
@@ -111,7 +111,7 @@ internal sealed class LogTruncation(ShardLogOptions options, SegmentTable segmen
         for (var next = keep.Next; next <= last;)
         {
             using var slice = reader.ReadDisk(next, TailBatchBytes);
-            Invariant.Check(slice is not null, "the records of a cut are readable");
+            Invariant.Check(slice is not null, "the records to truncate are readable");
             var batch = new byte[BatchHeader.Bytes + slice.Length];
             slice.CopyTo(batch.AsSpan(BatchHeader.Bytes));
             new BatchHeader
@@ -162,7 +162,7 @@ internal sealed class LogTruncation(ShardLogOptions options, SegmentTable segmen
         while (true)
         {
             segment.File!.Read(offset, start);
-            Invariant.Check(BatchHeader.TryRead(start, out var header), "the batch of a cut is readable");
+            Invariant.Check(BatchHeader.TryRead(start, out var header), "the batch to truncate is readable");
             if (header.Last < keep)
             {
                 offset += header.Length;
@@ -178,7 +178,7 @@ internal sealed class LogTruncation(ShardLogOptions options, SegmentTable segmen
     {
         var batch = new byte[header.Length];
         segment.File!.Read(offset, batch);
-        Invariant.Check(BatchHeader.HasValidChecksum(batch), "the batch of a cut is valid");
+        Invariant.Check(BatchHeader.HasValidChecksum(batch), "the batch to truncate is valid");
         var length = BatchHeader.Bytes;
         for (var lsn = header.First; lsn <= keep; lsn = lsn.Next)
             length += BinaryPrimitives.ReadInt32LittleEndian(batch.AsSpan(length));

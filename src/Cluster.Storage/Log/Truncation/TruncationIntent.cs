@@ -90,7 +90,7 @@ internal sealed record TruncationIntent
         var header = BinaryPrimitives.ReadInt32LittleEndian(content.AsSpan(32));
         var replacement = BinaryPrimitives.ReadInt32LittleEndian(content.AsSpan(36));
         if (header is not (0 or BatchHeader.Bytes) || replacement < 0 || content.Length != 40 + header + replacement)
-            throw new StateFileException(path, "its fields do not fit together");
+            throw new StateFileException(path, "its fields are inconsistent");
         return new TruncationIntent
         {
             Keep = new Lsn(BinaryPrimitives.ReadInt64LittleEndian(content)),

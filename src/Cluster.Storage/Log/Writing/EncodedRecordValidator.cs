@@ -28,15 +28,15 @@ internal ref struct EncodedRecordValidator(Lsn last, Term term, long timestamp, 
     {
         var expected = Last.Next;
         if (!RecordView.TryParse(records, out var record))
-            throw new InvalidRecordException(expected, "its bytes are no whole record");
+            throw new InvalidRecordException(expected, "it is incomplete or malformed");
         if (record.Lsn != expected)
-            throw new InvalidRecordException(expected, $"it says LSN {record.Lsn}");
+            throw new InvalidRecordException(expected, $"it has LSN {record.Lsn}");
         if (!RecordFormat.IsKnown(record.Kind))
-            throw new InvalidRecordException(expected, $"kind {(byte)record.Kind} is not known to this version");
+            throw new InvalidRecordException(expected, $"kind {(byte)record.Kind} is not supported by this version");
         if (record.Term < term)
             throw new InvalidRecordException(expected, $"its term {record.Term} is below {term}");
         if (record.Timestamp < timestamp && record.Kind != RecordKind.Clock)
-            throw new InvalidRecordException(expected, "its time is before that of its predecessor");
+            throw new InvalidRecordException(expected, "its timestamp is older than the previous record's");
         term = record.Term;
         timestamp = record.Timestamp;
         Last = expected;

@@ -84,9 +84,10 @@ internal sealed unsafe class LogAppender(ShardLogOptions options, SegmentTable s
     private Span<byte> Begin(RecordKind kind, Term term, long timestamp, int length, int payloadLength)
     {
         Invariant.Check(_recordStart < 0, "one record at a time");
-        Invariant.Check(term >= LastTerm && term > Term.None, "terms never go back");
+        Invariant.Check(term >= LastTerm && term > Term.None, "terms never decrease");
         if (payloadLength < 0 || length > RecordFormat.RecordBytesMax)
-            throw new InvalidRecordException(LastLsn.Next, $"a record of {length} bytes is longer than {RecordFormat.RecordBytesMax}");
+            throw new InvalidRecordException(LastLsn.Next,
+                $"its size of {length} bytes exceeds the limit of {RecordFormat.RecordBytesMax}");
 
         var record = Reserve(length);
         BinaryPrimitives.WriteInt32LittleEndian(record, length);

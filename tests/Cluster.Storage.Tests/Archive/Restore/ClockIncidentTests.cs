@@ -110,7 +110,7 @@ public sealed class ClockIncidentTests
         var request = RestoreRequest.AtTime(life.Archive.Now - 1_000_000) with { IfUncertain = IfUncertain.Stamped };
         life.Run(2);
         var refusal = await Assert.ThrowsAsync<RestoreRefusedException>(() => ArchiveRestore.RunAsync(life.Archive.Options("to"), request));
-        Assert.Contains("before what is archived", refusal.Message, StringComparison.Ordinal);
+        Assert.Contains("before the archived range", refusal.Message, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -134,7 +134,7 @@ public sealed class RetainedHistoryTests
         Live(newer, periods: 1);
         var refusal = await Assert.ThrowsAsync<RestoreFolderException>(() =>
             RestoreGeneration.AtAsync(store, [older.Place, newer.Place], older.TrueNow, [], ArchiveBench.Retries, default));
-        Assert.Contains($"has leapt by {-error} s", refusal.Message, StringComparison.Ordinal);
+        Assert.Contains($"has jumped by {-error} s", refusal.Message, StringComparison.Ordinal);
     }
 
     /// <summary>Without clock records. The older generation has the same leap at its end, so it seems to cover the moment.</summary>

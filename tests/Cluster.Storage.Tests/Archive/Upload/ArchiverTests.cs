@@ -148,7 +148,7 @@ public sealed class ArchiverTests
         await archiver.UploadSegmentsAsync(CancellationToken.None);
         var status = archiver.Describe()[0];
         Assert.Equal(Lsn.None, status.Segments);
-        Assert.Contains("another content lies under this name", status.Problem, StringComparison.Ordinal);
+        Assert.Contains("already exists with different content", status.Problem, StringComparison.Ordinal);
     }
 
     [Fact]

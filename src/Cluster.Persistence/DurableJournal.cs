@@ -28,7 +28,8 @@ public class DurableJournal : AsyncWriteJournal
     }
 
     public override Task ReplayMessagesAsync(
-        IActorContext context, string persistenceId, long fromSequenceNr, long toSequenceNr, long max, Action<IPersistentRepresentation> recoveryCallback) =>
+        IActorContext context, string persistenceId, long fromSequenceNr, long toSequenceNr, long max,
+        Action<IPersistentRepresentation> recoveryCallback) =>
         _log.Query(log =>
         {
             foreach (LogEntry entry in log.Find(persistenceId, fromSequenceNr, toSequenceNr, max))

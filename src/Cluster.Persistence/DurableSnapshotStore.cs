@@ -27,7 +27,8 @@ public class DurableSnapshotStore : SnapshotStore
     {
         LogEntry? newest = null;
         foreach (LogEntry entry in log.Find(persistenceId, criteria.MinSequenceNr, criteria.MaxSequenceNr, long.MaxValue))
-            if (IsInTime(criteria, entry.Ticks) && (newest is null || entry.SequenceNr > newest.SequenceNr || entry.Ticks >= newest.Ticks)) newest = entry;
+            if (IsInTime(criteria, entry.Ticks) && (newest is null || entry.SequenceNr > newest.SequenceNr || entry.Ticks >= newest.Ticks))
+                newest = entry;
         if (newest is null || log.Read(newest) is not { } content) return null!;
         SnapshotMetadata metadata = new(persistenceId, content.SequenceNr, new DateTime(content.Ticks, DateTimeKind.Utc));
         return new SelectedSnapshot(metadata, _codec.Read(content.Serializer, content.PayloadManifest, content.Payload));
@@ -46,7 +47,8 @@ public class DurableSnapshotStore : SnapshotStore
 
     protected override Task DeleteAsync(SnapshotMetadata metadata, CancellationToken cancellationToken) => _log.Remove(
         metadata.PersistenceId,
-        (sequenceNr, ticks) => sequenceNr == metadata.SequenceNr && (metadata.Timestamp == DateTime.MinValue || ticks == metadata.Timestamp.Ticks));
+        (sequenceNr, ticks) =>
+            sequenceNr == metadata.SequenceNr && (metadata.Timestamp == DateTime.MinValue || ticks == metadata.Timestamp.Ticks));
 
     protected override Task DeleteAsync(
         string persistenceId, SnapshotSelectionCriteria criteria, CancellationToken cancellationToken) => _log.Remove(

@@ -37,7 +37,8 @@ internal sealed class PluginLogs : IExtension, IDisposable
         lock (_gate)
         {
             if (_logs.TryGetValue(settings.Folder, out PluginLog? log) && log.Kind == kind) return log;
-            if (log is not null) throw new InvalidOperationException($"{settings.Folder} is used by two persistence plugins of different kinds.");
+            if (log is not null)
+                throw new InvalidOperationException($"{settings.Folder} is used by two persistence plugins of different kinds.");
             log = new PluginLog(kind, () => Open(settings, kind, _writers, _readers, _log), _readers);
             _logs.Add(settings.Folder, log);
             return log;
@@ -77,7 +78,9 @@ internal sealed class PluginLogs : IExtension, IDisposable
                 CompactionFailed = error => log.Error(error, "The log in {0} cannot be compacted; it keeps growing.", settings.Folder),
             });
             if (opened.Recovery.MayHaveLostAcknowledged)
-                log.Warning("The log in {0} was written with a weak fsync mode and not closed cleanly: acknowledged writes may be missing.", settings.Folder);
+                log.Warning(
+                    "The log in {0} was written with a weak fsync mode and not closed cleanly: acknowledged writes may be missing.",
+                    settings.Folder);
             return new OpenLog(opened, folderLock);
         }
         catch (Exception error)

@@ -9,7 +9,8 @@ internal sealed class PluginStorageEvents(ILoggingAdapter log) : IStorageEvents
 {
     public void TornTailCut(int shard, string path, long offset, Lsn firstLost, string reason) =>
         log.Warning(
-            "Truncated the torn tail of {0} at offset {1}, LSN {2} ({3}). The tail was never fully synced.", path, offset, firstLost.Value, reason);
+            "Truncated the torn tail of {0} at offset {1}, LSN {2} ({3}). The tail was never fully synced.", path, offset, firstLost.Value,
+            reason);
 
     public void SuffixCut(int shard, Lsn keep, Lsn last, string tailPath) =>
         log.Warning("Records {0} to {1} were removed; saved in {2}.", keep.Value + 1, last.Value, tailPath);

@@ -52,7 +52,8 @@ public sealed class GoldenFileTests
 
         static string Describe(string name)
         {
-            Assert.True(RecordView.TryParse(File.ReadAllBytes(Path.Combine(AppContext.BaseDirectory, "fixtures", "record-v2", name)), out var record));
+            Assert.True(RecordView.TryParse(File.ReadAllBytes(Path.Combine(AppContext.BaseDirectory, "fixtures", "record-v2", name)),
+                out var record));
             Assert.True(record.HasStamp);
             var stamp = record.Stamp;
             var session = stamp.Opens ? $"opens {stamp.Id}" : $"of {stamp.Opening}";

@@ -32,7 +32,8 @@ internal sealed class EntryReplay(LogIndex index) : IRecordReplay
                 break;
             case PersistenceRecordType.Floor when payload.Length == at + 16:
                 index.ApplyFloor(
-                    history, BinaryPrimitives.ReadInt64LittleEndian(payload[at..]), BinaryPrimitives.ReadInt64LittleEndian(payload[(at + 8)..]), record.Lsn);
+                    history, BinaryPrimitives.ReadInt64LittleEndian(payload[at..]),
+                    BinaryPrimitives.ReadInt64LittleEndian(payload[(at + 8)..]), record.Lsn);
                 break;
             case PersistenceRecordType.Removal when payload.Length == at + ((long)count * 20):
                 for (int i = 0; i < count; i++) RemoveAt(payload[(at + (i * 20))..], history);

@@ -31,7 +31,8 @@ internal sealed class LogIndex
 
     public History HistoryOf(string persistenceId)
     {
-        if (!_histories.TryGetValue(persistenceId, out History? history)) _histories.Add(persistenceId, history = new History(persistenceId));
+        if (!_histories.TryGetValue(persistenceId, out History? history))
+            _histories.Add(persistenceId, history = new History(persistenceId));
         return history;
     }
 
@@ -54,7 +55,8 @@ internal sealed class LogIndex
     }
 
     /// <summary>Adds a new entry, or moves an existing one to its copy.</summary>
-    public void Place(History history, long sequenceNr, long ticks, EntryOrigin origin, Lsn lsn, RecordLocation record, int offset, int length)
+    public void Place(
+        History history, long sequenceNr, long ticks, EntryOrigin origin, Lsn lsn, RecordLocation record, int offset, int length)
     {
         LogEntry? entry = origin.Lsn == lsn.Value ? null : history.Find(sequenceNr, origin);
         if (entry is null)

@@ -74,7 +74,8 @@ internal sealed partial class PersistenceLog
             bytes.CopyTo(rest[12..]);
             Lsn lsn = _log.Commit(out RecordLocation location);
             _index.CountRecord(lsn, location);
-            _index.Place(history, entry.SequenceNr, entry.Ticks, entry.Origin, lsn, location, RecordFormat.HeaderBytes + head + 12, bytes.Length);
+            _index.Place(
+                history, entry.SequenceNr, entry.Ticks, entry.Origin, lsn, location, RecordFormat.HeaderBytes + head + 12, bytes.Length);
         }
 
         return bytes.Length;

@@ -85,7 +85,8 @@ internal sealed partial class PersistenceLog : ILogListener
         lock (_gate)
         {
             ThrowIfFailed();
-            if (_index.Find(persistenceId) is not { } history || history.Entries.Count == 0 || history.Entries[0].SequenceNr > sequenceNr) return Flush();
+            if (_index.Find(persistenceId) is not { } history || history.Entries.Count == 0 || history.Entries[0].SequenceNr > sequenceNr)
+                return Flush();
             AppendFloor(history, sequenceNr);
             Task done = Flush();
             CompactIfWorthwhile();

@@ -60,7 +60,8 @@ public static class XxHash64
             hash = (BitOperations.RotateLeft(hash ^ Round(0, Word(ref at, 0)), 27) * Prime1) + Prime4;
         if (left >= 4)
         {
-            hash = (BitOperations.RotateLeft(hash ^ (BinaryPrimitives.ReadUInt32LittleEndian(data[^left..]) * Prime1), 23) * Prime2) + Prime3;
+            hash = (BitOperations.RotateLeft(hash ^ (BinaryPrimitives.ReadUInt32LittleEndian(data[^left..]) * Prime1),
+                23) * Prime2) + Prime3;
             left -= 4;
         }
 
@@ -110,7 +111,8 @@ public static class XxHash64
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static ulong Join(ulong a, ulong b, ulong c, ulong d)
     {
-        var hash = BitOperations.RotateLeft(a, 1) + BitOperations.RotateLeft(b, 7) + BitOperations.RotateLeft(c, 12) + BitOperations.RotateLeft(d, 18);
+        var hash = BitOperations.RotateLeft(a, 1) + BitOperations.RotateLeft(b, 7) + BitOperations.RotateLeft(c,
+            12) + BitOperations.RotateLeft(d, 18);
         return Merge(Merge(Merge(Merge(hash, a), b), c), d);
     }
 

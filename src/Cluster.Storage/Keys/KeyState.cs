@@ -77,7 +77,9 @@ internal sealed class KeyState(ShardStoreOptions options) : IRecordReplay, IDisp
         var hash = Hash(key);
         if (Overlay.TryFind(hash, out var pending))
             return pending;
-        return Directory.TryFindAsWriter(hash, out var location, out var expiresAt) ? new KeyLookup(true, Lsn.None, location, expiresAt) : default;
+        return Directory.TryFindAsWriter(hash, out var location, out var expiresAt)
+            ? new KeyLookup(true, Lsn.None, location, expiresAt)
+            : default;
     }
 
     public KeyLookup FindCommitted(ReadOnlySpan<byte> key) =>
@@ -102,7 +104,8 @@ internal sealed class KeyState(ShardStoreOptions options) : IRecordReplay, IDisp
         if (record.HasStamp)
             Sessions.Appended(record.Lsn, record.Timestamp + ExpiryOffset, record.Stamp);
         // Earlier pending operations must reach the directory first.
-        if (Feeder is { } feeder && record.Lsn <= _promised && Overlay.Operations == 0 && (record.Kind is RecordKind.Keys or RecordKind.FlushKeys))
+        if (Feeder is { } feeder && record.Lsn <= _promised && Overlay.Operations == 0
+            && (record.Kind is RecordKind.Keys or RecordKind.FlushKeys))
         {
             Feed(feeder, record, location);
             return;
@@ -199,7 +202,8 @@ internal sealed class KeyState(ShardStoreOptions options) : IRecordReplay, IDisp
 
         Feeder?.Flush();
         source.KeysAfter = merged;
-        var summary = HintRestore.Run(this, source, options.Log.Environment.Files, options.Log.Folder, segment, keys: segment.Name.Last > merged);
+        var summary =
+            HintRestore.Run(this, source, options.Log.Environment.Files, options.Log.Folder, segment, keys: segment.Name.Last > merged);
         if (summary is null)
             _hintMissing = true;
         else if (!_hintMissing)

@@ -364,11 +364,13 @@ public sealed class ShardLog
     /// Calls <paramref name="done"/> on a writer thread. Any thread.
     /// </summary>
     internal void Sync(Action<Exception?> done) =>
-        _writer.Enqueue(new LogCommand(CommandTime.AtOnce, AfterAllAppended(), refusal => Finish(refusal, done, mayWait: false, _writer.SyncAll)));
+        _writer.Enqueue(
+            new LogCommand(CommandTime.AtOnce, AfterAllAppended(), refusal => Finish(refusal, done, mayWait: false, _writer.SyncAll)));
 
     /// <summary>Clears <see cref="LogRecoveryResult.MayHaveLostAcknowledged"/> durably, once a new incarnation was given. Any thread.</summary>
     public void ClearDoubt(Action<Exception?> done) =>
-        _writer.Enqueue(new LogCommand(CommandTime.AtOnce, AfterAllAppended(), refusal => Finish(refusal, done, mayWait: false, () => _writer.SaveState(doubtful: false))));
+        _writer.Enqueue(new LogCommand(CommandTime.AtOnce, AfterAllAppended(),
+            refusal => Finish(refusal, done, mayWait: false, () => _writer.SaveState(doubtful: false))));
 
     /// <summary>
     /// Flushes, writes the clean-close mark and closes the files, then calls <paramref name="done"/> on a writer thread. A failed or

@@ -41,7 +41,8 @@ public sealed record StorageEnvironment
                 write();
                 return;
             }
-            catch (StorageFailedException error) when (error is { MayPass: true, Failure: StorageFailure.NoSpace } && Space?.TryRelease(forState) == true)
+            catch (StorageFailedException error)
+                when (error is { MayPass: true, Failure: StorageFailure.NoSpace } && Space?.TryRelease(forState) == true)
             {
                 // Retry with the freed space.
             }

@@ -27,7 +27,8 @@ public static class LogRepair
     /// <param name="progress">Receives the bytes verified so far and the total.</param>
     /// <param name="cancellation">Observed only until the folder is first changed.</param>
     public static LogRepairReport Run(
-        StorageEnvironment environment, string folder, bool acceptLoss, Action<long, long>? progress = null, CancellationToken cancellation = default)
+        StorageEnvironment environment, string folder, bool acceptLoss, Action<long, long>? progress = null,
+        CancellationToken cancellation = default)
     {
         var files = environment.Files;
         var before = LogVerifier.Verify(files, folder, progress, cancellation);
@@ -35,7 +36,8 @@ public static class LogRepair
             before = LogVerifier.Verify(files, folder, progress, cancellation);
 
         var damage = before.Damage is { IsTornTail: false } found ? found : null;
-        if (damage is not null && (before.Segments.Count == 0 || damage.Lsn <= before.Segments[0].First || damage.Lsn <= before.Manifest?.MergedThrough))
+        if (damage is not null
+            && (before.Segments.Count == 0 || damage.Lsn <= before.Segments[0].First || damage.Lsn <= before.Manifest?.MergedThrough))
             throw new LogRepairException($"{folder}: {damage.Path} is damaged at offset {damage.Offset}, LSN {damage.Lsn}, before the first record that could be kept. Move the folder away: the replica then starts empty under a new incarnation.");
         if (before.ManifestDamage is { } manifest)
             throw new LogRepairException(
@@ -51,7 +53,8 @@ public static class LogRepair
         var copy = Copy(environment, folder, damage);
         if (rebuild)
         {
-            ShardStateFile.Create(files, folder, new ShardFolderState(before.Shard, before.ClusterId, environment.BootId, FsyncMode.Always, ClosedCleanly: false, Doubtful: true, Lsn.None, Lsn.None));
+            ShardStateFile.Create(files, folder, new ShardFolderState(before.Shard, before.ClusterId, environment.BootId, FsyncMode.Always,
+                ClosedCleanly: false, Doubtful: true, Lsn.None, Lsn.None));
             files.Delete(Path.Combine(folder, TruncationIntent.FileName));
             files.SyncFolder(folder);
             environment.CrashPoints.Reached("repair.state-rebuilt");
@@ -69,7 +72,8 @@ public static class LogRepair
         environment.CrashPoints.Reached("repair.done");
         var kept = damage is null ? before.Last : damage.Lsn - 1;
         var lost = damage is null ? Lsn.None : damage.Lsn;
-        return new LogRepairReport(kept, lost, damage is null ? Lsn.None : Lsn.Max(damage.LastKnown, damage.Lsn), copy, rebuild, acceptLoss);
+        return new LogRepairReport(
+            kept, lost, damage is null ? Lsn.None : Lsn.Max(damage.LastKnown, damage.Lsn), copy, rebuild, acceptLoss);
     }
 
     /// <summary>

@@ -37,7 +37,8 @@ public sealed class LogVerifier
     }
 
     /// <param name="progress">Periodically receives the bytes read and the total.</param>
-    public static LogVerification Verify(IFileLayer files, string folder, Action<long, long>? progress = null, CancellationToken cancellation = default) =>
+    public static LogVerification Verify(
+        IFileLayer files, string folder, Action<long, long>? progress = null, CancellationToken cancellation = default) =>
         new LogVerifier(files, folder, progress, cancellation).Run();
 
     /// <summary>Verifies the log of a persistence plugin, whose records a shard would reject.</summary>
@@ -123,7 +124,9 @@ public sealed class LogVerifier
     {
         var first = _segments is [var oldest, ..] ? oldest.First : _last.Next;
         if (_manifest is null)
-            return first > Lsn.First && _files.ListFiles(_folder).Any(DataFileInfo.IsName) ? $"{ShardManifestFile.FileName} is missing, although the log begins with LSN {first}" : null;
+            return first > Lsn.First && _files.ListFiles(_folder).Any(DataFileInfo.IsName)
+                ? $"{ShardManifestFile.FileName} is missing, although the log begins with LSN {first}"
+                : null;
         if (first > _manifest.MergedThrough.Next)
             return $"the log begins with LSN {first}, although only records up to LSN {_manifest.MergedThrough} were merged";
         return _joins ? null : $"at LSN {_manifest.MergedThrough} the log's digest or term does not match {ShardManifestFile.FileName}";
@@ -134,7 +137,8 @@ public sealed class LogVerifier
         var names = new List<string>();
         foreach (var name in _files.ListFiles(_folder))
         {
-            var isLive = name is ShardStateFile.FileName or ShardManifestFile.FileName or DivergenceMark.FileName || _manifest?.Files.Any(file => file.Name == name) == true;
+            var isLive = name is ShardStateFile.FileName or ShardManifestFile.FileName or DivergenceMark.FileName
+                || _manifest?.Files.Any(file => file.Name == name) == true;
             if (!isLive && !SegmentName.TryParse(name, out _) && !name.EndsWith(SegmentName.HintSuffix, StringComparison.Ordinal))
                 names.Add(name);
         }
@@ -230,7 +234,8 @@ public sealed class LogVerifier
             _joins = false;
     }
 
-    private LogDamage Damaged(List<SegmentName> names, int index, IDataFile file, SegmentHeader? header, Lsn lsn, long offset, string reason, Lsn synced)
+    private LogDamage Damaged(
+        List<SegmentName> names, int index, IDataFile file, SegmentHeader? header, Lsn lsn, long offset, string reason, Lsn synced)
     {
         // A gap lies before this segment; any other damage lies inside it.
         var later = names.Skip(header is null && names[index].First != lsn ? index : index + 1);

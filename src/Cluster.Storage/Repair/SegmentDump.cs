@@ -44,7 +44,9 @@ public static class SegmentDump
         for (var at = BatchHeader.Bytes; at < content.Length;)
         {
             var record = RecordView.FromTrusted(content[at..][..RecordView.LengthAt(content[at..])]);
-            var session = record.HasSession ? FormattableString.Invariant($", session id {record.Session.Id}, session sequence {record.Session.Sequence}") : Stamp(record);
+            var session = record.HasSession
+                ? FormattableString.Invariant($", session id {record.Session.Id}, session sequence {record.Session.Sequence}")
+                : Stamp(record);
             Line(output, $"  record: offset {offset + at}, length {record.Length}, kind {record.Kind}, LSN {record.Lsn}, term {record.Term}, timestamp {record.Timestamp}{session}, payload {record.Payload.Length} bytes");
             at += record.Length;
         }

@@ -26,7 +26,8 @@ public static class StorageDump
         ShardManifest manifest;
         try
         {
-            manifest = ShardManifestFile.Read(files, Path.GetDirectoryName(Path.GetFullPath(path))!) ?? throw new StateFileException(path, "it is missing");
+            manifest = ShardManifestFile.Read(files, Path.GetDirectoryName(Path.GetFullPath(path))!)
+                ?? throw new StateFileException(path, "it is missing");
         }
         catch (StateFileException error)
         {

@@ -99,7 +99,8 @@ public readonly ref struct RecordStamp
             opening = lsn - back;
         }
 
-        if (!TryReadVarint(ref bytes, out var sequence) || sequence <= 0 || bytes.Length > SessionLimits.ReplyBytesMax || (!kept && !bytes.IsEmpty))
+        if (!TryReadVarint(ref bytes, out var sequence) || sequence <= 0 || bytes.Length > SessionLimits.ReplyBytesMax
+            || (!kept && !bytes.IsEmpty))
             return false;
         stamp = new RecordStamp { Id = id, Opening = opening, Sequence = sequence, IsKept = kept, Reply = bytes };
         return true;

@@ -177,7 +177,9 @@ public sealed class ShardSessions(SessionTable committed)
             if (pending.Opening.IsNone)
                 opened[pending.Lsn.Value] = pending.Id;
             else if (pending.Id == Guid.Empty)
-                pending.Id = opened.TryGetValue(pending.Opening.Value, out Guid id) ? id : Committed.FindOpening(pending.Opening)?.Id ?? Guid.Empty;
+                pending.Id = opened.TryGetValue(pending.Opening.Value, out Guid id)
+                    ? id
+                    : Committed.FindOpening(pending.Opening)?.Id ?? Guid.Empty;
             if (pending.Id != Guid.Empty)
                 Index(pending.Id, pending.Lsn, pending.Opening, pending.Sequence);
         }
@@ -185,12 +187,14 @@ public sealed class ShardSessions(SessionTable committed)
 
     private ref Pending At(int index) => ref _pending[(_head + index) % _pending.Length];
 
-    private ReadOnlySpan<byte> ReplyOf(in Pending pending) => pending.Length > 0 ? _replies.AsSpan(pending.Offset, pending.Length) : default;
+    private ReadOnlySpan<byte> ReplyOf(in Pending pending) =>
+        pending.Length > 0 ? _replies.AsSpan(pending.Offset, pending.Length) : default;
 
     /// <summary>
     /// Appends a write's pending replies to its committed ones, as the table will. Scans all pending entries, since retries are rare.
     /// </summary>
-    private bool CollectPending(SessionStamp stamp, bool isCommitted, ReadOnlySpan<byte> reply, ref Lsn lsn, ref bool isKept, out int length)
+    private bool CollectPending(
+        SessionStamp stamp, bool isCommitted, ReadOnlySpan<byte> reply, ref Lsn lsn, ref bool isKept, out int length)
     {
         length = 0;
         bool found = false;

@@ -97,7 +97,8 @@ public sealed class ReplicationSlotTable
     private static void Check(ReplicationSlot slot, Lsn through)
     {
         var confirmed = slot.Confirmed;
-        if (!ReplicationSlotName.IsValid(slot.Name) || !Enum.IsDefined(slot.Kind) || !Enum.IsDefined(slot.Invalidation) || !slot.Limits.AreValid
+        if (!ReplicationSlotName.IsValid(slot.Name) || !Enum.IsDefined(slot.Kind) || !Enum.IsDefined(slot.Invalidation)
+            || !slot.Limits.AreValid
             || slot.Created < Lsn.First || slot.Created > through || slot.Incarnation < 0
             || slot.Restart < Lsn.First || slot.Restart > through.Next || slot.Restart > confirmed.Restart
             || confirmed.Flushed > confirmed.Written || confirmed.Applied > confirmed.Written || confirmed.Written > through

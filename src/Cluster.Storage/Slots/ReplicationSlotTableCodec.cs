@@ -68,7 +68,8 @@ public static class ReplicationSlotTableCodec
         slot.Node.TryWriteBytes(at[2..], bigEndian: true, out _);
         ReadOnlySpan<long> numbers =
         [
-            slot.Created.Value, slot.Incarnation, slot.Restart.Value, slot.Confirmed.Written.Value, slot.Confirmed.Flushed.Value, slot.Confirmed.Applied.Value,
+            slot.Created.Value, slot.Incarnation, slot.Restart.Value, slot.Confirmed.Written.Value, slot.Confirmed.Flushed.Value,
+                slot.Confirmed.Applied.Value,
             slot.LastSeen, slot.Limits.Records, slot.Limits.Bytes, slot.Limits.IdleMicros, slot.InvalidatedBy.Value, slot.InvalidatedAt,
         ];
         at = at[18..];

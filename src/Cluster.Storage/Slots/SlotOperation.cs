@@ -42,7 +42,8 @@ public readonly record struct SlotOperation
     /// <summary>Set for an invalidation.</summary>
     public SlotInvalidation Reason { get; init; }
 
-    public static SlotOperation Create(string name, ReplicationSlotKind kind, Lsn restart = default, ReplicationSlotLimits limits = default) =>
+    public static SlotOperation Create(
+        string name, ReplicationSlotKind kind, Lsn restart = default, ReplicationSlotLimits limits = default) =>
         new() { Kind = SlotOperationKind.Create, Name = name, SlotKind = kind, Restart = restart, Limits = limits };
 
     public static SlotOperation CreateReplica(Guid node, long incarnation, Lsn restart = default) => new()
@@ -55,7 +56,8 @@ public readonly record struct SlotOperation
         Restart = restart,
     };
 
-    public static SlotOperation Drop(ReplicationSlot slot) => new() { Kind = SlotOperationKind.Drop, Name = slot.Name, Created = slot.Created };
+    public static SlotOperation Drop(ReplicationSlot slot) =>
+        new() { Kind = SlotOperationKind.Drop, Name = slot.Name, Created = slot.Created };
 
     public static SlotOperation Invalidate(ReplicationSlot slot, SlotInvalidation reason) =>
         new() { Kind = SlotOperationKind.Invalidate, Name = slot.Name, Created = slot.Created, Reason = reason };

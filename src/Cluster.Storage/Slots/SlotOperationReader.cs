@@ -12,7 +12,8 @@ public ref struct SlotOperationReader
     public SlotOperationReader(ReadOnlySpan<byte> payload)
     {
         if (payload.IsEmpty || payload[0] != SlotRecordCodec.Version)
-            throw new ReplicationSlotFormatException(payload.IsEmpty ? "slot record: it is empty" : $"slot record: unknown version {payload[0]}");
+            throw new ReplicationSlotFormatException(
+                payload.IsEmpty ? "slot record: it is empty" : $"slot record: unknown version {payload[0]}");
         _rest = payload[1..];
     }
 
@@ -54,7 +55,9 @@ public ref struct SlotOperationReader
                 Created = new Lsn(Number(at, 0)),
                 Reason = kind == SlotOperationKind.Invalidate ? (SlotInvalidation)at[8] : SlotInvalidation.None,
                 Restart = kind == SlotOperationKind.Advance ? new Lsn(Number(at, 8)) : Lsn.None,
-                Confirmed = kind == SlotOperationKind.Advance ? new SlotProgress(new Lsn(Number(at, 16)), new Lsn(Number(at, 24)), new Lsn(Number(at, 32))) : default,
+                Confirmed = kind == SlotOperationKind.Advance
+                    ? new SlotProgress(new Lsn(Number(at, 16)), new Lsn(Number(at, 24)), new Lsn(Number(at, 32)))
+                    : default,
                 LastSeen = kind == SlotOperationKind.Advance ? Number(at, 40) : 0,
             };
         if (!IsValid(operation))
@@ -65,13 +68,15 @@ public ref struct SlotOperationReader
     private static bool IsValid(in SlotOperation operation)
     {
         var confirmed = operation.Confirmed;
-        return operation.Restart >= Lsn.None && confirmed.Written >= Lsn.None && confirmed.Flushed >= Lsn.None && confirmed.Applied >= Lsn.None
+        return operation.Restart >= Lsn.None && confirmed.Written >= Lsn.None && confirmed.Flushed >= Lsn.None
+            && confirmed.Applied >= Lsn.None
             && confirmed.Written < ReplicationSlotTable.Unheld && operation.LastSeen >= 0
             && operation.Kind switch
             {
                 SlotOperationKind.Create => Enum.IsDefined(operation.SlotKind) && operation.Incarnation >= 0 && operation.Limits.AreValid
                     && (operation.SlotKind == ReplicationSlotKind.Replica) == (operation.Name == ReplicationSlotName.OfReplica(operation.Node)),
-                SlotOperationKind.Invalidate => operation.Created >= Lsn.First && Enum.IsDefined(operation.Reason) && operation.Reason != SlotInvalidation.None,
+                SlotOperationKind.Invalidate =>
+                    operation.Created >= Lsn.First && Enum.IsDefined(operation.Reason) && operation.Reason != SlotInvalidation.None,
                 _ => operation.Created >= Lsn.First,
             };
     }

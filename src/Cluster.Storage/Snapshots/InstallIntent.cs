@@ -16,7 +16,8 @@ internal sealed record InstallIntent(Guid Snapshot, Lsn Last, ulong Evidence)
     private const int ContentBytes = 32;
 
     /// <summary>The new name of the old folder. It is deleted later unless it is kept as evidence.</summary>
-    public string SetAside(string shardFolder) => Evidence == 0 ? SnapshotFolder.Replaced(shardFolder) : SnapshotFolder.Evidence(shardFolder, Evidence);
+    public string SetAside(string shardFolder) =>
+        Evidence == 0 ? SnapshotFolder.Replaced(shardFolder) : SnapshotFolder.Evidence(shardFolder, Evidence);
 
     public void Save(IFileLayer files, string shardFolder)
     {

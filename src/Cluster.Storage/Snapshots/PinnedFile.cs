@@ -40,7 +40,8 @@ internal sealed class PinnedDataFile(DataFile file) : PinnedFile(new SnapshotFil
 }
 
 /// <summary>An in-memory copy of a small file that may be replaced on disk.</summary>
-internal sealed class PinnedBytes(SnapshotFileKind kind, string name, byte[] content) : PinnedFile(new SnapshotFile(kind, name, content.Length))
+internal sealed class PinnedBytes(SnapshotFileKind kind, string name, byte[] content)
+    : PinnedFile(new SnapshotFile(kind, name, content.Length))
 {
     public override void Read(long offset, Span<byte> destination) => content.AsSpan((int)offset, destination.Length).CopyTo(destination);
 

@@ -47,9 +47,11 @@ internal static class ReceiveState
             return new SnapshotPosition(1, 0);
         if (content.Length != PositionBytes || MemoryMarshal.Read<Guid>(content) != manifest.Id)
             throw new StateFileException(path, "it belongs to another snapshot");
-        var position = new SnapshotPosition(BinaryPrimitives.ReadInt32LittleEndian(content.AsSpan(16)), BinaryPrimitives.ReadInt64LittleEndian(content.AsSpan(24)));
+        var position = new SnapshotPosition(
+            BinaryPrimitives.ReadInt32LittleEndian(content.AsSpan(16)), BinaryPrimitives.ReadInt64LittleEndian(content.AsSpan(24)));
         var isEnd = position == new SnapshotPosition(manifest.Files.Count + 1, 0);
-        if (!isEnd && (position.File < 1 || position.File > manifest.Files.Count || position.Offset < 0 || position.Offset >= manifest.Files[position.File - 1].Length))
+        if (!isEnd && (position.File < 1 || position.File > manifest.Files.Count || position.Offset < 0
+            || position.Offset >= manifest.Files[position.File - 1].Length))
             throw new StateFileException(path, "its position is outside the snapshot");
         return position;
     }

@@ -54,7 +54,8 @@ public readonly ref struct SnapshotChunk
         var length = BinaryPrimitives.ReadInt32LittleEndian(bytes[28..]);
         var file = BinaryPrimitives.ReadInt32LittleEndian(bytes[24..]);
         var offset = BinaryPrimitives.ReadInt64LittleEndian(bytes[32..]);
-        if (length != bytes.Length - HeaderBytes || length is <= 0 or > ContentBytesMax || file < 0 || offset < 0 || offset > long.MaxValue - length
+        if (length != bytes.Length - HeaderBytes || length is <= 0 or > ContentBytesMax || file < 0 || offset < 0
+            || offset > long.MaxValue - length
             || BinaryPrimitives.ReadUInt32LittleEndian(bytes[4..]) != Crc32C.Compute(bytes[8..]))
             return false;
         chunk = new SnapshotChunk(MemoryMarshal.Read<Guid>(bytes[8..]), new SnapshotPosition(file, offset), bytes[HeaderBytes..]);

@@ -105,7 +105,8 @@ internal sealed class SnapshotDataCheck(SnapshotManifest manifest, IFileLayer fi
         if (merged is null)
             throw new SnapshotException(SnapshotProblem.Damaged, path, 0, "it is missing");
         if (merged.ClusterId != manifest.ClusterId || merged.Shard != manifest.Shard)
-            throw new SnapshotException(SnapshotProblem.Foreign, path, 0, $"it belongs to shard {merged.Shard} of cluster {merged.ClusterId}");
+            throw new SnapshotException(
+                SnapshotProblem.Foreign, path, 0, $"it belongs to shard {merged.Shard} of cluster {merged.ClusterId}");
         if (merged.RegardedCommit > manifest.Last)
             throw new SnapshotException(SnapshotProblem.Damaged, path, 0,
                 $"its data files need the log up to LSN {merged.RegardedCommit}, beyond the end of the snapshot");

@@ -27,7 +27,8 @@ public sealed record SnapshotFile(SnapshotFileKind Kind, string Name, long Lengt
     /// <summary>Restricts the files that another node can have written into a shard folder.</summary>
     internal bool IsValid => Length > 0 && Kind switch
     {
-        SnapshotFileKind.Segment => SegmentName.TryParse(Name, out var name) && name.IsSealed && name.ToString() == Name && Length > SegmentHeader.Bytes,
+        SnapshotFileKind.Segment =>
+            SegmentName.TryParse(Name, out var name) && name.IsSealed && name.ToString() == Name && Length > SegmentHeader.Bytes,
         SnapshotFileKind.ShardManifest => Name == ShardManifestFile.FileName,
         SnapshotFileKind.Data => IsDataName(Name),
         _ => false,

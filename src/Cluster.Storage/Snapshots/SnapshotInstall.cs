@@ -37,7 +37,9 @@ public static class SnapshotInstall
     {
         if (manifest.Last <= store.CommitLsn)
             return SnapshotUse.NotNewer;
-        return manifest.Last <= store.LastLsn && store.Terms.TermAt(manifest.Last) == manifest.LastTerm ? SnapshotUse.InLog : SnapshotUse.Install;
+        return manifest.Last <= store.LastLsn && store.Terms.TermAt(manifest.Last) == manifest.LastTerm
+            ? SnapshotUse.InLog
+            : SnapshotUse.Install;
     }
 
     /// <summary>Verifies the snapshot that was received for that shard and installs it.</summary>
@@ -74,7 +76,9 @@ public static class SnapshotInstall
         if (!files.FolderExists(options.Incoming) || ReceiveState.LoadManifest(files, options.Incoming, out _)?.Id != manifest.Id)
             throw new SnapshotException(SnapshotProblem.Incomplete, options.Incoming, 0, "it is not the snapshot that was verified");
         var doubtful = old == OldReplica.Replace && MustDoubt(options, manifest);
-        var state = new ShardFolderState(options.Shard, options.ClusterId, environment.BootId, options.Fsync, ClosedCleanly: true, doubtful, manifest.Last, manifest.Last);
+        var state = new ShardFolderState(
+            options.Shard, options.ClusterId, environment.BootId, options.Fsync, ClosedCleanly: true, doubtful, manifest.Last,
+            manifest.Last);
         ShardStateFile.Create(files, options.Incoming, state);
         files.SyncFolder(options.Incoming);
         environment.CrashPoints.Reached("install.prepared");
@@ -129,7 +133,8 @@ public static class SnapshotInstall
         if (InstallIntent.Load(environment.Files, shardFolder) is not { } intent)
             return false;
         var incoming = SnapshotFolder.Incoming(shardFolder);
-        if (environment.Files.FolderExists(incoming) && ReceiveState.LoadManifest(environment.Files, incoming, out _)?.Id != intent.Snapshot)
+        if (environment.Files.FolderExists(incoming)
+            && ReceiveState.LoadManifest(environment.Files, incoming, out _)?.Id != intent.Snapshot)
             throw new SnapshotException(SnapshotProblem.InstallPending, incoming, 0,
                 "it is not the snapshot that was being installed; move it and the .install file away");
 
@@ -153,7 +158,8 @@ public static class SnapshotInstall
     private static void CheckNothingPending(SnapshotReceiveOptions options)
     {
         if (options.Environment.Files.FileExists(SnapshotFolder.Intent(options.Folder)))
-            throw new SnapshotException(SnapshotProblem.InstallPending, SnapshotFolder.Intent(options.Folder), 0, "an earlier snapshot is being installed");
+            throw new SnapshotException(
+                SnapshotProblem.InstallPending, SnapshotFolder.Intent(options.Folder), 0, "an earlier snapshot is being installed");
     }
 
     /// <summary>
@@ -186,7 +192,9 @@ public static class SnapshotInstall
                 + "or move the folder away.");
         var state = ShardStateFile.Peek(options.Environment.Files, options.Folder);
         if (state.ClusterId != options.ClusterId || state.Shard != options.Shard)
-            throw new ShardFolderException(ShardFolderProblem.Foreign, options.Folder, $"{options.Folder} belongs to shard {state.Shard} of cluster {state.ClusterId}.");
+            throw new ShardFolderException(
+                ShardFolderProblem.Foreign, options.Folder,
+                $"{options.Folder} belongs to shard {state.Shard} of cluster {state.ClusterId}.");
         return state;
     }
 

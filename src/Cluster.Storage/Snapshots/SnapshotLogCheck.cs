@@ -70,7 +70,8 @@ internal sealed class SnapshotLogCheck(SnapshotManifest manifest, ShardManifest?
         if (file.Read(0, bytes) < bytes.Length || !SegmentHeader.TryRead(bytes, out var header))
             throw Damaged(file, 0, "the segment's header is not valid");
         if (header.ClusterId != manifest.ClusterId || header.Shard != manifest.Shard)
-            throw new SnapshotException(SnapshotProblem.Foreign, file.Path, 12, $"it belongs to shard {header.Shard} of cluster {header.ClusterId}");
+            throw new SnapshotException(
+                SnapshotProblem.Foreign, file.Path, 12, $"it belongs to shard {header.Shard} of cluster {header.ClusterId}");
         if (header.First != entry.Segment.First)
             throw Damaged(file, 24, $"the segment's header says that it begins with LSN {header.First}");
         if (_first.IsNone)
@@ -103,7 +104,8 @@ internal sealed class SnapshotLogCheck(SnapshotManifest manifest, ShardManifest?
     private void Record(in RecordView record, IDataFile file, long offset)
     {
         if (!RecordFormat.IsKnown(record.Kind))
-            throw new SnapshotException(SnapshotProblem.Unsupported, file.Path, offset, $"record {record.Lsn} has kind {(byte)record.Kind}");
+            throw new SnapshotException(
+                SnapshotProblem.Unsupported, file.Path, offset, $"record {record.Lsn} has kind {(byte)record.Kind}");
         try
         {
             RecordRules.Check(record);
@@ -147,8 +149,10 @@ internal sealed class SnapshotLogCheck(SnapshotManifest manifest, ShardManifest?
     {
         if (seen is null || named is null)
             return seen is null && named is null;
-        return seen.Lsn == named.Lsn && seen.Term == named.Term && seen.Timestamp == named.Timestamp && seen.Payload.Span.SequenceEqual(named.Payload.Span);
+        return seen.Lsn == named.Lsn && seen.Term == named.Term && seen.Timestamp == named.Timestamp
+            && seen.Payload.Span.SequenceEqual(named.Payload.Span);
     }
 
-    private static SnapshotException Damaged(IDataFile file, long offset, string reason) => new(SnapshotProblem.Damaged, file.Path, offset, reason);
+    private static SnapshotException Damaged(IDataFile file, long offset, string reason) =>
+        new(SnapshotProblem.Damaged, file.Path, offset, reason);
 }

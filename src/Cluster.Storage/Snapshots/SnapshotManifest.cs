@@ -67,7 +67,8 @@ public sealed record SnapshotManifest
     /// Throws <see cref="SnapshotException"/> (Damaged, Unsupported) naming <paramref name="path"/> and the offset. Allocates no more than
     /// a small multiple of the bytes.
     /// </summary>
-    public static SnapshotManifest Decode(ReadOnlySpan<byte> bytes, string path = SnapshotFolder.ManifestName) => SnapshotManifestCodec.Decode(bytes, path);
+    public static SnapshotManifest Decode(ReadOnlySpan<byte> bytes, string path = SnapshotFolder.ManifestName) =>
+        SnapshotManifestCodec.Decode(bytes, path);
 }
 
 /// <summary>An opaque extension of a snapshot manifest.</summary>

@@ -34,7 +34,8 @@ internal static class SnapshotManifestCodec
         foreach (var section in manifest.Sections)
             length += SectionBytes + section.Content.Length;
         if (length > BytesMax)
-            throw new SnapshotException(SnapshotProblem.Unsupported, SnapshotFolder.ManifestName, 0, $"a manifest of {length} bytes is too long");
+            throw new SnapshotException(
+                SnapshotProblem.Unsupported, SnapshotFolder.ManifestName, 0, $"a manifest of {length} bytes is too long");
 
         var bytes = new byte[length];
         var at = bytes.AsSpan();

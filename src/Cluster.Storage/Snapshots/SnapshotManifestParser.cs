@@ -14,7 +14,9 @@ internal ref struct SnapshotManifestParser(ReadOnlySpan<byte> bytes, string path
     public SnapshotManifest Parse()
     {
         var header = Take(SnapshotManifestCodec.HeaderBytes);
-        Require(BinaryPrimitives.ReadUInt16LittleEndian(header[10..]) == 0 && header[112..].IndexOfAnyExcept((byte)0) < 0, "reserved bytes are set");
+        Require(
+            BinaryPrimitives.ReadUInt16LittleEndian(header[10..]) == 0 && header[112..].IndexOfAnyExcept((byte)0) < 0,
+            "reserved bytes are set");
         var terms = BinaryPrimitives.ReadInt32LittleEndian(header[96..]);
         var files = BinaryPrimitives.ReadInt32LittleEndian(header[100..]);
         var controls = BinaryPrimitives.ReadInt32LittleEndian(header[104..]);
@@ -51,9 +53,11 @@ internal ref struct SnapshotManifestParser(ReadOnlySpan<byte> bytes, string path
         for (var i = 0; i < count; i++)
         {
             var entry = Take(16);
-            var start = new TermStart(new Term(BinaryPrimitives.ReadInt64LittleEndian(entry)), new Lsn(BinaryPrimitives.ReadInt64LittleEndian(entry[8..])));
+            var start = new TermStart(
+                new Term(BinaryPrimitives.ReadInt64LittleEndian(entry)), new Lsn(BinaryPrimitives.ReadInt64LittleEndian(entry[8..])));
             Require(
-                start.Term.Value > 0 && start.First.Value >= 0 && start.First <= last && (i == 0 || (start.Term > timeline[^1].Term && start.First > timeline[^1].First)),
+                start.Term.Value > 0 && start.First.Value >= 0 && start.First <= last
+                    && (i == 0 || (start.Term > timeline[^1].Term && start.First > timeline[^1].First)),
                 "its timeline is out of order");
             timeline.Add(start);
         }
@@ -73,7 +77,8 @@ internal ref struct SnapshotManifestParser(ReadOnlySpan<byte> bytes, string path
             var name = BinaryPrimitives.ReadUInt16LittleEndian(entry[2..]);
             Require(name <= SnapshotFile.NameBytesMax && entry[1] == 0 && BinaryPrimitives.ReadUInt32LittleEndian(entry[4..]) == 0,
                 "a file entry is malformed");
-            var file = new SnapshotFile((SnapshotFileKind)entry[0], Encoding.UTF8.GetString(Take(name)), BinaryPrimitives.ReadInt64LittleEndian(entry[8..]));
+            var file = new SnapshotFile(
+                (SnapshotFileKind)entry[0], Encoding.UTF8.GetString(Take(name)), BinaryPrimitives.ReadInt64LittleEndian(entry[8..]));
             Require(file.IsValid, "it lists a file that is not allowed in a snapshot");
             bytes = file.Length <= long.MaxValue - bytes ? bytes + file.Length : throw Damage("its files are too long");
             if (file.Kind == SnapshotFileKind.Segment)
@@ -106,8 +111,12 @@ internal ref struct SnapshotManifestParser(ReadOnlySpan<byte> bytes, string path
                 new Term(BinaryPrimitives.ReadInt64LittleEndian(entry[16..])),
                 BinaryPrimitives.ReadInt64LittleEndian(entry[24..]),
                 Take(length).ToArray());
-            Require(entry[1..4].IndexOfAnyExcept((byte)0) < 0 && record.Lsn.Value > 0 && record.Lsn <= last && record.Term.Value > 0, "a control record cannot be read");
-            Require(kind == RecordKind.Configuration ? configuration is null && topology is null : kind == RecordKind.Topology && topology is null,
+            Require(
+                entry[1..4].IndexOfAnyExcept((byte)0) < 0 && record.Lsn.Value > 0 && record.Lsn <= last && record.Term.Value > 0,
+                "a control record cannot be read");
+            Require(kind == RecordKind.Configuration
+                ? configuration is null && topology is null
+                : kind == RecordKind.Topology && topology is null,
                 "a control record is duplicated, out of order or of the wrong kind");
             if (kind == RecordKind.Configuration)
                 configuration = record;

@@ -34,7 +34,8 @@ public sealed class SnapshotReader
     public bool TrySeek(SnapshotPosition position)
     {
         var isEnd = position == new SnapshotPosition(_lease.FileCount, 0);
-        if (!isEnd && (position.File < 0 || position.File >= _lease.FileCount || position.Offset < 0 || position.Offset > _lease.LengthOf(position.File)))
+        if (!isEnd && (position.File < 0 || position.File >= _lease.FileCount || position.Offset < 0
+            || position.Offset > _lease.LengthOf(position.File)))
             return false;
         _position = isEnd || position.Offset < _lease.LengthOf(position.File) ? position : new SnapshotPosition(position.File + 1, 0);
         return true;

@@ -52,7 +52,8 @@ public sealed class SnapshotReceiver : IDisposable
     public static SnapshotReceiver OpenOrBegin(SnapshotReceiveOptions options)
     {
         if (options.Environment.Files.FileExists(SnapshotFolder.Intent(options.Folder)))
-            throw new SnapshotException(SnapshotProblem.InstallPending, SnapshotFolder.Intent(options.Folder), 0, "an earlier snapshot is being installed"); // N8
+            throw new SnapshotException(SnapshotProblem.InstallPending, SnapshotFolder.Intent(options.Folder), 0,
+                "an earlier snapshot is being installed"); // N8
         var receiver = new SnapshotReceiver(options);
         if (!receiver.TryResume())
             receiver.Reset();
@@ -180,7 +181,8 @@ public sealed class SnapshotReceiver : IDisposable
 
     private void Refuse(SnapshotManifest manifest)
     {
-        if (manifest.ClusterId != _options.ClusterId || manifest.Shard != _options.Shard || manifest.RecoveryGeneration != _options.RecoveryGeneration)
+        if (manifest.ClusterId != _options.ClusterId || manifest.Shard != _options.Shard
+            || manifest.RecoveryGeneration != _options.RecoveryGeneration)
             throw new SnapshotException(SnapshotProblem.Foreign, SnapshotFolder.ManifestName, 20,
                 $"it belongs to shard {manifest.Shard}, cluster {manifest.ClusterId}, recovery generation {manifest.RecoveryGeneration}");
         if (manifest.Last <= _options.OwnCommit)

@@ -16,7 +16,8 @@ public static class SnapshotReview
         if (files.FileExists(SnapshotFolder.Intent(shardFolder)))
             found.Add(Intent(files, shardFolder));
         if (files.FolderExists(SnapshotFolder.Incoming(shardFolder)))
-            found.Add((Path.GetFileName(SnapshotFolder.Incoming(shardFolder)), Incoming(files, SnapshotFolder.Incoming(shardFolder)), true));
+            found.Add(
+                (Path.GetFileName(SnapshotFolder.Incoming(shardFolder)), Incoming(files, SnapshotFolder.Incoming(shardFolder)), true));
         if (files.FolderExists(SnapshotFolder.Replaced(shardFolder)))
             found.Add((Path.GetFileName(SnapshotFolder.Replaced(shardFolder)),
                 "the replica that a snapshot replaced; it is deleted once the new one has opened", true));

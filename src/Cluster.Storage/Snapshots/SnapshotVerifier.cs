@@ -17,7 +17,8 @@ public sealed class SnapshotVerifier
     private readonly CancellationToken _cancellation;
     private long _bytesDone;
 
-    private SnapshotVerifier(IFileLayer files, string folder, SnapshotManifest manifest, Action<long, long>? progress, CancellationToken cancellation)
+    private SnapshotVerifier(
+        IFileLayer files, string folder, SnapshotManifest manifest, Action<long, long>? progress, CancellationToken cancellation)
     {
         _files = files;
         _folder = folder;
@@ -32,14 +33,16 @@ public sealed class SnapshotVerifier
     /// <exception cref="SnapshotException">Damaged, Foreign, Unsupported or Incomplete; names file and offset.</exception>
     /// <exception cref="StateFileException">The manifest or the receiver's state cannot be read.</exception>
     /// <exception cref="StorageFailedException">The disk fails.</exception>
-    public static SnapshotManifest Verify(SnapshotReceiveOptions options, Action<long, long>? progress = null, CancellationToken cancellation = default)
+    public static SnapshotManifest Verify(
+        SnapshotReceiveOptions options, Action<long, long>? progress = null, CancellationToken cancellation = default)
     {
         var files = options.Environment.Files;
         var folder = options.Incoming;
         var path = Path.Combine(folder, SnapshotFolder.ManifestName);
         if (!files.FolderExists(folder) || ReceiveState.LoadManifest(files, folder, out _) is not { } manifest)
             throw new SnapshotException(SnapshotProblem.Incomplete, path, 0, "there is no snapshot");
-        if (manifest.ClusterId != options.ClusterId || manifest.Shard != options.Shard || manifest.RecoveryGeneration != options.RecoveryGeneration)
+        if (manifest.ClusterId != options.ClusterId || manifest.Shard != options.Shard
+            || manifest.RecoveryGeneration != options.RecoveryGeneration)
             throw new SnapshotException(SnapshotProblem.Foreign, path, 20,
                 $"it belongs to shard {manifest.Shard}, cluster {manifest.ClusterId}, recovery generation {manifest.RecoveryGeneration}");
         var position = ReceiveState.LoadPosition(files, folder, manifest);
@@ -85,7 +88,8 @@ public sealed class SnapshotVerifier
 
         foreach (var name in _files.ListFiles(_folder))
         {
-            var isOwn = name is SnapshotFolder.ManifestName or SnapshotFolder.ReceiveStateName or ShardStateFile.FileName || name.EndsWith(StateFile.TemporarySuffix, StringComparison.Ordinal);
+            var isOwn = name is SnapshotFolder.ManifestName or SnapshotFolder.ReceiveStateName or ShardStateFile.FileName
+                || name.EndsWith(StateFile.TemporarySuffix, StringComparison.Ordinal);
             if (!expected.Remove(name) && !isOwn)
                 throw new SnapshotException(SnapshotProblem.Damaged, Path.Combine(_folder, name), 0, "it is not listed in the manifest");
         }

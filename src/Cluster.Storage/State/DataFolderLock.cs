@@ -69,7 +69,8 @@ public sealed class DataFolderLock : IDisposable
             file.Write(0, Encoding.ASCII.GetBytes(Environment.ProcessId.ToString(CultureInfo.InvariantCulture) + "\n"));
             // The pid is not secret, and other users' scripts read it. The folder's mode still controls access.
             if (!OperatingSystem.IsWindows())
-                File.SetUnixFileMode(path, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead | UnixFileMode.OtherRead);
+                File.SetUnixFileMode(
+                    path, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead | UnixFileMode.OtherRead);
         }
         catch (UnauthorizedAccessException)
         {
@@ -85,7 +86,9 @@ public sealed class DataFolderLock : IDisposable
     {
         try
         {
-            return int.TryParse(File.ReadAllText(path).AsSpan().Trim(), NumberStyles.None, CultureInfo.InvariantCulture, out var id) ? id : 0;
+            return int.TryParse(File.ReadAllText(path).AsSpan().Trim(), NumberStyles.None, CultureInfo.InvariantCulture, out var id)
+                ? id
+                : 0;
         }
         catch (Exception error) when (error is IOException or UnauthorizedAccessException)
         {

@@ -44,7 +44,9 @@ internal sealed class NodeStateContent
         {
             var state = entry.State.GetValueOrDefault();
             BinaryPrimitives.WriteInt32LittleEndian(at, shard);
-            at[4] = (byte)((state.VotedFor is null ? 0 : VotedFlag) | (entry.Poisoned ? PoisonedFlag : 0) | (entry.State is null ? 0 : StateFlag));
+            at[4] = (byte)((state.VotedFor is null ? 0 : VotedFlag) | (entry.Poisoned ? PoisonedFlag : 0) | (entry.State is null
+                ? 0
+                : StateFlag));
             BinaryPrimitives.WriteInt64LittleEndian(at[8..], state.Term.Value);
             BinaryPrimitives.WriteInt64LittleEndian(at[16..], state.Incarnation);
             MemoryMarshal.Write(at[24..], state.VotedFor.GetValueOrDefault());

@@ -79,7 +79,8 @@ public sealed class NodeStateFile : IStorageParticipant
     /// <summary>
     /// Writes the file for a node whose shards were built elsewhere, replacing any earlier attempt. Blocks until it is durable.
     /// </summary>
-    public static void Create(StorageEnvironment environment, string folder, Guid nodeId, Guid clusterId, IReadOnlyDictionary<int, ShardReplicaState> shards)
+    public static void Create(
+        StorageEnvironment environment, string folder, Guid nodeId, Guid clusterId, IReadOnlyDictionary<int, ShardReplicaState> shards)
     {
         var content = new NodeStateContent { NodeId = nodeId, ClusterId = clusterId };
         foreach (var (shard, state) in shards)
@@ -198,7 +199,8 @@ public sealed class NodeStateFile : IStorageParticipant
                 StateFile.Write(_environment.Files, _path, Magic, Version, content, _environment.CrashPoints);
                 return;
             }
-            catch (StorageFailedException error) when (error.Failure == StorageFailure.NoSpace && _environment.Space?.TryRelease(forState: true) == true)
+            catch (StorageFailedException error)
+                when (error.Failure == StorageFailure.NoSpace && _environment.Space?.TryRelease(forState: true) == true)
             {
                 // Retry with the freed space. Each attempt consumes a step of the reserve, so the loop ends.
             }

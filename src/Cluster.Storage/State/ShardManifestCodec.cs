@@ -215,7 +215,8 @@ public static class ShardManifestCodec
         var end = Lsn.None;
         foreach (var file in manifest.Files)
         {
-            if (file.First <= end || file.Last < file.First || file.Last > merged || file.CleanThrough.Value < 0 || file.CleanThrough > manifest.RegardedCommit
+            if (file.First <= end || file.Last < file.First || file.Last > merged || file.CleanThrough.Value < 0
+                || file.CleanThrough > manifest.RegardedCommit
                 || file.Bytes <= 0 || file.Entries < 0)
                 throw new StateFileException(path, $"its entry for {file.Name} is invalid or out of order");
             end = file.Last;
@@ -241,7 +242,8 @@ public static class ShardManifestCodec
                 RecordKind.Clock when ClockRecord.IsValid(control.Payload.Span) => 4,
                 _ => throw new StateFileException(path, $"it holds a record of kind {(byte)control.Kind}"),
             };
-            if ((kinds & bit) != 0 || control.Lsn.Value < 1 || control.Lsn > merged || control.Term.Value < 1 || control.Term > manifest.LastTerm)
+            if ((kinds & bit) != 0 || control.Lsn.Value < 1 || control.Lsn > merged || control.Term.Value < 1
+                || control.Term > manifest.LastTerm)
                 throw new StateFileException(path, $"its record of kind {(byte)control.Kind} is duplicated or out of range");
             kinds |= bit;
         }

@@ -19,7 +19,8 @@ public static class StateFile
     /// <summary>Far above any real state file. A larger length field indicates corruption.</summary>
     public const int ContentBytesMax = 64 << 20;
 
-    public static void Write(IFileLayer files, string path, ulong magic, ushort version, ReadOnlySpan<byte> content, ICrashPoints? crashPoints = null) =>
+    public static void Write(
+        IFileLayer files, string path, ulong magic, ushort version, ReadOnlySpan<byte> content, ICrashPoints? crashPoints = null) =>
         Replace(files, path, Encode(magic, version, content), crashPoints);
 
     public static byte[] Encode(ulong magic, ushort version, ReadOnlySpan<byte> content)

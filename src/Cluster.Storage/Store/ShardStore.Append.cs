@@ -20,7 +20,8 @@ public sealed partial class ShardStore
         AppendPut(term, timestamp, session, default, key, value, expiresAt);
 
     private AppendResult AppendPut(
-        Term term, long timestamp, in SessionStamp session, scoped in SessionWrite write, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long expiresAt)
+        Term term, long timestamp, in SessionStamp session, scoped in SessionWrite write, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value,
+        long expiresAt)
     {
         var length = KeyOperationWriter.Length(key.Length, value.Length, expiresAt);
         var refusal = Judge(operations: 1, length);
@@ -40,7 +41,8 @@ public sealed partial class ShardStore
     public AppendResult AppendDelete(Term term, long timestamp, in SessionStamp session, ReadOnlySpan<byte> key) =>
         AppendDelete(term, timestamp, session, default, key);
 
-    private AppendResult AppendDelete(Term term, long timestamp, in SessionStamp session, scoped in SessionWrite write, ReadOnlySpan<byte> key)
+    private AppendResult AppendDelete(
+        Term term, long timestamp, in SessionStamp session, scoped in SessionWrite write, ReadOnlySpan<byte> key)
     {
         var length = KeyOperationWriter.Length(key.Length, 0, 0);
         var refusal = Judge(operations: 1, length);
@@ -62,7 +64,8 @@ public sealed partial class ShardStore
         AppendKeys(term, timestamp, session, default, source, operations);
 
     private AppendResult AppendKeys(
-        Term term, long timestamp, in SessionStamp session, scoped in SessionWrite write, ReadOnlySpan<byte> source, ReadOnlySpan<KeyOperation> operations)
+        Term term, long timestamp, in SessionStamp session, scoped in SessionWrite write,
+        ReadOnlySpan<byte> source, ReadOnlySpan<KeyOperation> operations)
     {
         ArgumentOutOfRangeException.ThrowIfZero(operations.Length);
         long length = 0;
@@ -96,7 +99,8 @@ public sealed partial class ShardStore
     }
 
     /// <summary>Empties the shard: one record, whatever the number of keys.</summary>
-    public AppendResult AppendFlushKeys(Term term, long timestamp, in SessionStamp session) => AppendFlushKeys(term, timestamp, session, default);
+    public AppendResult AppendFlushKeys(Term term, long timestamp, in SessionStamp session) =>
+        AppendFlushKeys(term, timestamp, session, default);
 
     private AppendResult AppendFlushKeys(Term term, long timestamp, in SessionStamp session, scoped in SessionWrite write)
     {
@@ -195,7 +199,8 @@ public sealed partial class ShardStore
             var hash = _state.Hash(source.Slice(operation.KeyOffset, operation.KeyLength));
             var length = (int)EncodedLength(operation);
             if (operation.Kind == KeyOperationKind.Put)
-                _state.Overlay.AddPut(hash, lsn, KeyState.Locate(record, offset, length, operation.ExpiresAt != 0), recordBytes, operation.ExpiresAt);
+                _state.Overlay.AddPut(
+                    hash, lsn, KeyState.Locate(record, offset, length, operation.ExpiresAt != 0), recordBytes, operation.ExpiresAt);
             else
                 _state.Overlay.AddDelete(hash, lsn, recordBytes);
             recordBytes = 0;

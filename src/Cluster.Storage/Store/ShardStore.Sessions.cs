@@ -51,7 +51,8 @@ public sealed partial class ShardStore
     }
 
     private Span<byte> Begin(
-        RecordKind kind, Term term, long timestamp, in SessionStamp session, scoped in SessionWrite write, int payloadLength, out Lsn opening)
+        RecordKind kind, Term term, long timestamp, in SessionStamp session, scoped in SessionWrite write, int payloadLength,
+        out Lsn opening)
     {
         opening = Lsn.None;
         if (!write.IsPresent)

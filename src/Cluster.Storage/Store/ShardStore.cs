@@ -59,7 +59,9 @@ public sealed partial class ShardStore : IDisposable
             if (options.Hints)
                 HintRestore.DeleteOrphans(files, options.Log.Folder);
             if (state.Manifest is null && log.FirstLsn > Lsn.First)
-                throw new StateFileException(Path.Combine(options.Log.Folder, ShardManifestFile.FileName), $"it is missing, although the log begins with LSN {log.FirstLsn}");
+                throw new StateFileException(
+                    Path.Combine(options.Log.Folder, ShardManifestFile.FileName),
+                    $"it is missing, although the log begins with LSN {log.FirstLsn}");
             DeleteReplaced(options.Log);
             DataFileRestore.DeleteLeftovers(files, options.Log.Folder, state.Manifest);
             var store = new ShardStore(options, log, state);
@@ -78,7 +80,9 @@ public sealed partial class ShardStore : IDisposable
     private static ShardLog OpenLog(ShardStoreOptions options, KeyState state)
     {
         var environment = options.Log.Environment;
-        using var source = options.Hints ? new HintSource(environment.Files, options.Log.Folder, options.Hasher, environment.Parallel) : null;
+        using var source = options.Hints
+            ? new HintSource(environment.Files, options.Log.Folder, options.Hasher, environment.Parallel)
+            : null;
         using var feeder = new DirectoryFeeder(state.Directory, environment.Parallel);
         state.HintSource = source;
         state.Feeder = feeder;
@@ -175,7 +179,8 @@ public sealed partial class ShardStore : IDisposable
     /// at the end. The leader appends a delete for each key that <see cref="Find"/> still reports as expired: the clock alone deletes
     /// nothing (S11). Owner only; no disk access.
     /// </summary>
-    public void NextExpired(long now, int max, ref ExpiryCursor cursor, List<ExpiredKey> found) => _state.NextExpired(now, max, ref cursor, found);
+    public void NextExpired(long now, int max, ref ExpiryCursor cursor, List<ExpiredKey> found) =>
+        _state.NextExpired(now, max, ref cursor, found);
 
     /// <summary>
     /// Copies as much of the value as fits in <paramref name="value"/>, if it is still in memory. Checks expiry if <paramref name="now"/>
@@ -188,7 +193,8 @@ public sealed partial class ShardStore : IDisposable
     /// Like <see cref="ReadFromMemory"/>, but falls back to the file. With a <paramref name="pin"/> the value is gone only if it was
     /// uncommitted and has been truncated. Blocks. Any thread.
     /// </summary>
-    public ValueReadOutcome ReadFromDisk(ValueLocation location, ReadOnlySpan<byte> key, Span<byte> value, long now = 0, ValuePin? pin = null) =>
+    public ValueReadOutcome ReadFromDisk(
+        ValueLocation location, ReadOnlySpan<byte> key, Span<byte> value, long now = 0, ValuePin? pin = null) =>
         ValueReader.Read(_files, location, key, value, now, mayBlock: true, pin);
 
     /// <summary>
@@ -201,13 +207,15 @@ public sealed partial class ShardStore : IDisposable
     /// Copies as much of the value as fits, starting at <paramref name="offset"/>, without reading the rest. The outcomes are those of
     /// <see cref="ReadFromMemory"/>. Never blocks. Any thread.
     /// </summary>
-    public ValueReadOutcome ReadRangeFromMemory(ValueLocation location, ReadOnlySpan<byte> key, int offset, Span<byte> part, out int copied, long now = 0) =>
+    public ValueReadOutcome ReadRangeFromMemory(
+        ValueLocation location, ReadOnlySpan<byte> key, int offset, Span<byte> part, out int copied, long now = 0) =>
         ValueReader.ReadRange(_files, location, key, offset, part, out copied, now, mayBlock: false);
 
     /// <summary>
     /// Like <see cref="ReadRangeFromMemory"/>, but falls back to the file as <see cref="ReadFromDisk"/> does. Blocks. Any thread.
     /// </summary>
-    public ValueReadOutcome ReadRangeFromDisk(ValueLocation location, ReadOnlySpan<byte> key, int offset, Span<byte> part, out int copied, long now = 0, ValuePin? pin = null) =>
+    public ValueReadOutcome ReadRangeFromDisk(
+        ValueLocation location, ReadOnlySpan<byte> key, int offset, Span<byte> part, out int copied, long now = 0, ValuePin? pin = null) =>
         ValueReader.ReadRange(_files, location, key, offset, part, out copied, now, mayBlock: true, pin);
 
     /// <summary>

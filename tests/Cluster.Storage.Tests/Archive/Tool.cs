@@ -37,7 +37,8 @@ internal static class Tool
     /// <summary>Returns the tool's standard output for this input. Fails unless its exit code is 0.</summary>
     public static byte[] Run(string program, byte[] input, params string[] arguments)
     {
-        using var process = Process.Start(new ProcessStartInfo(program, arguments) { RedirectStandardInput = true, RedirectStandardOutput = true, RedirectStandardError = true })!;
+        using var process = Process.Start(new ProcessStartInfo(program,
+            arguments) { RedirectStandardInput = true, RedirectStandardOutput = true, RedirectStandardError = true })!;
         var said = process.StandardError.ReadToEndAsync();
         var feeding = Task.Run(() =>
         {

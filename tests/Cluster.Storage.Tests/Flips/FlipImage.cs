@@ -53,7 +53,8 @@ internal sealed class FlipImage : ILogListener
 
         store.Dispose();
         Files = Files.AfterProcessDeath();
-        Paths = [.. Files.ListFiles(Folder).Select(static name => Path.Combine(Folder, name)).Append(Path.Combine(Root, NodeStateFile.FileName)).Order(StringComparer.Ordinal)];
+        Paths = [.. Files.ListFiles(Folder).Select(static name =>
+            Path.Combine(Folder, name)).Append(Path.Combine(Root, NodeStateFile.FileName)).Order(StringComparer.Ordinal)];
         Bits = [.. Paths.Select(path => Files.ReadAll(path).Length * 8L)];
     }
 
@@ -79,7 +80,8 @@ internal sealed class FlipImage : ILogListener
 
     public static byte[] Name(int key) => BitConverter.GetBytes(key);
 
-    public NodeStateFile OpenNode(SimulatedFileLayer files) => NodeStateFile.Open(Root, Environment(files, new ManualScheduler(_time), 2), ClusterId);
+    public NodeStateFile OpenNode(SimulatedFileLayer files) =>
+        NodeStateFile.Open(Root, Environment(files, new ManualScheduler(_time), 2), ClusterId);
 
     /// <summary>A later boot opens the shard.</summary>
     public ShardStore Open(SimulatedFileLayer files, ManualScheduler scheduler) => Open(files, scheduler, 2);
@@ -134,7 +136,8 @@ internal sealed class FlipImage : ILogListener
                 var key = random.Next(Keys);
                 var value = new byte[random.Next(4) == 0 ? random.Next(40) : random.Next(500, 1000)];
                 random.NextBytes(value);
-                store.AppendPut(new Term(1 + (written / 200_000)), 1, SessionStamp.None, Name(key), value, random.Next(5) == 0 ? 1 << 20 : 0);
+                store.AppendPut(
+                    new Term(1 + (written / 200_000)), 1, SessionStamp.None, Name(key), value, random.Next(5) == 0 ? 1 << 20 : 0);
                 Values[key] = value;
                 written += value.Length + 50;
                 if (random.Next(30) != 0)

@@ -19,7 +19,8 @@ public sealed class FlipTests(ITestOutputHelper output)
         var clock = Stopwatch.StartNew();
         var table = new SortedDictionary<string, long>(StringComparer.Ordinal);
         var missed = new List<string>();
-        FlipImage[] images = [new(LogBytes, hints: true, clean: true), new(LogBytes, hints: true, clean: false), new(LogBytes, hints: false, clean: false)];
+        FlipImage[] images =
+            [new(LogBytes, hints: true, clean: true), new(LogBytes, hints: true, clean: false), new(LogBytes, hints: false, clean: false)];
         var threads = new Thread[Threads];
         for (var i = 0; i < Threads; i++)
         {
@@ -30,7 +31,8 @@ public sealed class FlipTests(ITestOutputHelper output)
 
         foreach (var thread in threads)
             thread.Join();
-        output.WriteLine($"flips: {table.Values.Sum():N0} in {images.Sum(static image => image.Paths.Count)} files, {clock.Elapsed.TotalSeconds:N1} s");
+        output.WriteLine(
+            $"flips: {table.Values.Sum():N0} in {images.Sum(static image => image.Paths.Count)} files, {clock.Elapsed.TotalSeconds:N1} s");
         foreach (var (what, count) in table)
             output.WriteLine(FormattableString.Invariant($"{count,12:N0}  {what}"));
         Assert.Empty(missed);
@@ -67,7 +69,8 @@ public sealed class FlipTests(ITestOutputHelper output)
         // A flip in one copy of the state leaves the other copy valid.
         var path = Path.Combine(FlipImage.Folder, ShardStateFile.FileName);
         var bytes = image.Files.ReadAll(path);
-        Assert.True(ShardFolderState.TryRead(bytes, out var first, out var number) & ShardFolderState.TryRead(bytes.AsSpan(4096), out var second, out var other));
+        Assert.True(ShardFolderState.TryRead(bytes, out var first, out var number) & ShardFolderState.TryRead(bytes.AsSpan(4096),
+            out var second, out var other));
         var (newer, older, newest) = number > other ? (first, second, 0) : (second, first, 4096);
         for (var bit = 0; bit < ShardFolderState.Bytes * 8; bit++)
         {

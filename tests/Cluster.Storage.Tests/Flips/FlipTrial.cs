@@ -79,7 +79,8 @@ internal sealed class FlipTrial(FlipImage image)
         }
     }
 
-    private FlipVerdict Judge(ShardStore store, SimulatedFileLayer files, ManualScheduler scheduler, ManualTimeProvider time, string path, long bit)
+    private FlipVerdict Judge(
+        ShardStore store, SimulatedFileLayer files, ManualScheduler scheduler, ManualTimeProvider time, string path, long bit)
     {
         var torn = store.Recovery.TornFrom;
         if (store.LastLsn < image.Last)
@@ -95,7 +96,9 @@ internal sealed class FlipTrial(FlipImage image)
         if (isState)
             return (bit >> 3) % 4096 < ShardFolderState.Bytes ? FlipVerdict.OtherPlace : FlipVerdict.Meaningless;
         if (DataFileInfo.IsName(Path.GetFileName(path)))
-            return !LogVerifier.Verify(files, FlipImage.Folder).Opens ? FlipVerdict.StreamAndVerification : Silent("the verification finds nothing");
+            return !LogVerifier.Verify(files, FlipImage.Folder).Opens
+                ? FlipVerdict.StreamAndVerification
+                : Silent("the verification finds nothing");
         if (SegmentName.TryParse(Path.GetFileName(path), out var segment))
             return torn.IsNone ? JudgeSegment(store, files, segment) : FlipVerdict.Meaningless;
         if (!path.EndsWith(SegmentName.HintSuffix, StringComparison.Ordinal))
@@ -133,7 +136,9 @@ internal sealed class FlipTrial(FlipImage image)
         }
         catch (WalCorruptException)
         {
-            return LogVerifier.Verify(files, FlipImage.Folder).Damage is { IsTornTail: false } ? FlipVerdict.StreamAndVerification : Silent("the verification finds nothing");
+            return LogVerifier.Verify(files, FlipImage.Folder).Damage is { IsTornTail: false }
+                ? FlipVerdict.StreamAndVerification
+                : Silent("the verification finds nothing");
         }
     }
 
@@ -149,7 +154,8 @@ internal sealed class FlipTrial(FlipImage image)
                 return false;
             if (expected is null)
                 continue;
-            if (store.ReadFromDisk(found.Location, name, _value) != ValueReadOutcome.Copied || !_value.AsSpan(0, found.ValueLength(name.Length)).SequenceEqual(expected))
+            if (store.ReadFromDisk(found.Location, name, _value) != ValueReadOutcome.Copied
+                || !_value.AsSpan(0, found.ValueLength(name.Length)).SequenceEqual(expected))
                 return false;
         }
 

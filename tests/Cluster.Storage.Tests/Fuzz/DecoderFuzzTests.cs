@@ -13,9 +13,12 @@ public sealed class DecoderFuzzTests(ITestOutputHelper output)
     /// <summary>Allows for an exception with its stack trace and the first use of a pooled buffer.</summary>
     private const long BytesPerInput = 2 << 20;
 
-    private static readonly int Inputs = int.TryParse(Environment.GetEnvironmentVariable("CLUSTER_FUZZ_INPUTS"), out var inputs) ? inputs : 10_000;
+    private static readonly int Inputs = int.TryParse(Environment.GetEnvironmentVariable("CLUSTER_FUZZ_INPUTS"), out var inputs)
+        ? inputs
+        : 10_000;
 
-    private static readonly long[] Extremes = [0, 1, -1, int.MaxValue, int.MinValue, long.MaxValue, long.MinValue, 1 << 20, 128 << 20, 1L << 40];
+    private static readonly long[] Extremes =
+        [0, 1, -1, int.MaxValue, int.MinValue, long.MaxValue, long.MinValue, 1 << 20, 128 << 20, 1L << 40];
 
     [Fact]
     public void Decoders_handle_damaged_input_with_typed_errors_and_bounded_memory()

@@ -23,13 +23,15 @@ internal static class Sealing
         if (damaged.Length < 24)
             return;
         BinaryPrimitives.WriteInt32LittleEndian(damaged.AsSpan(12), damaged.Length - 24);
-        BinaryPrimitives.WriteUInt32LittleEndian(damaged.AsSpan(16), ~Crc32C.Update(Crc32C.Update(~0u, damaged.AsSpan(0, 16)), damaged.AsSpan(24)));
+        BinaryPrimitives.WriteUInt32LittleEndian(
+            damaged.AsSpan(16), ~Crc32C.Update(Crc32C.Update(~0u, damaged.AsSpan(0, 16)), damaged.AsSpan(24)));
     }
 
     public static void SnapshotManifest(byte[] damaged)
     {
         if (damaged.Length >= 20)
-            BinaryPrimitives.WriteUInt32LittleEndian(damaged.AsSpan(16), ~Crc32C.Update(Crc32C.Update(~0u, damaged.AsSpan(0, 16)), damaged.AsSpan(20)));
+            BinaryPrimitives.WriteUInt32LittleEndian(
+                damaged.AsSpan(16), ~Crc32C.Update(Crc32C.Update(~0u, damaged.AsSpan(0, 16)), damaged.AsSpan(20)));
     }
 
     /// <summary>Segment header, and every batch that still has its magic.</summary>
@@ -39,7 +41,8 @@ internal static class Sealing
         for (var at = SegmentHeader.Bytes; at + BatchHeader.Bytes <= damaged.Length;)
         {
             var length = BinaryPrimitives.ReadInt32LittleEndian(damaged.AsSpan(at + 8));
-            if (BinaryPrimitives.ReadUInt32LittleEndian(damaged.AsSpan(at)) != BatchHeader.Magic || length < BatchHeader.Bytes || length > damaged.Length - at)
+            if (BinaryPrimitives.ReadUInt32LittleEndian(damaged.AsSpan(at)) != BatchHeader.Magic || length < BatchHeader.Bytes
+                || length > damaged.Length - at)
                 return;
             BinaryPrimitives.WriteUInt32LittleEndian(damaged.AsSpan(at + 4), Crc32C.Compute(damaged.AsSpan(at + 8, length - 8)));
             at += length;
@@ -73,8 +76,10 @@ internal static class Sealing
         {
             if (!DataSection.TryRead(damaged.AsSpan(at), out var section) || section.Length > end - at)
                 return;
-            BinaryPrimitives.WriteUInt32LittleEndian(damaged.AsSpan(at + 24), Crc32C.Compute(damaged.AsSpan(at + section.ValuesStart, section.ValueBytes)));
-            BinaryPrimitives.WriteUInt32LittleEndian(damaged.AsSpan(at + 4), Crc32C.Compute(damaged.AsSpan(at + 8, section.ValuesStart - 8)));
+            BinaryPrimitives.WriteUInt32LittleEndian(
+                damaged.AsSpan(at + 24), Crc32C.Compute(damaged.AsSpan(at + section.ValuesStart, section.ValueBytes)));
+            BinaryPrimitives.WriteUInt32LittleEndian(
+                damaged.AsSpan(at + 4), Crc32C.Compute(damaged.AsSpan(at + 8, section.ValuesStart - 8)));
             at += section.Length;
         }
     }

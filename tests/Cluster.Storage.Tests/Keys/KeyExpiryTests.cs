@@ -209,7 +209,8 @@ public sealed class KeyExpiryTests
         while (!cursor.IsAtStart);
         Assert.Equal(found.Select(static key => key.ExpiresAt).Order(), found.Select(static key => key.ExpiresAt));
         Assert.Equal(
-            expiring.Where(pair => pair.Value.ExpiresAt <= now).Select(static pair => new ExpiredKey(pair.Key, pair.Value.Location, pair.Value.ExpiresAt)).ToHashSet(),
+            expiring.Where(pair => pair.Value.ExpiresAt <= now).Select(static pair =>
+                new ExpiredKey(pair.Key, pair.Value.Location, pair.Value.ExpiresAt)).ToHashSet(),
             found.ToHashSet());
         Assert.Equal(found.Count, found.ToHashSet().Count);
     }

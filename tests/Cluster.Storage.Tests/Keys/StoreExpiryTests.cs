@@ -107,7 +107,8 @@ public sealed class StoreExpiryTests
     private static HintBench Opened() => new HintBench(new LogBench(1) { SegmentBytes = 6000 }).Open();
 
     private static void Put(HintBench bench, string key, long expiresAt) =>
-        Assert.True(bench.Store.AppendPut(bench.Bench.Term, 1, SessionStamp.None, System.Text.Encoding.ASCII.GetBytes(key), new byte[50], expiresAt).Appended);
+        Assert.True(bench.Store.AppendPut(bench.Bench.Term, 1, SessionStamp.None, System.Text.Encoding.ASCII.GetBytes(key), new byte[50],
+            expiresAt).Appended);
 
     private static void Commit(HintBench bench)
     {

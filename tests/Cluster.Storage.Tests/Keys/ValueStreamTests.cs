@@ -28,7 +28,9 @@ public sealed class ValueStreamTests
         {
             var offset = random.Next(Large + 100);
             var length = random.Next(part.Length + 1);
-            Assert.Equal(ValueReadOutcome.Copied, bench.Store.ReadRangeFromDisk(lookup.Location, "large"u8, offset, part.AsSpan(0, length), out var copied));
+            Assert.Equal(
+                ValueReadOutcome.Copied,
+                bench.Store.ReadRangeFromDisk(lookup.Location, "large"u8, offset, part.AsSpan(0, length), out var copied));
             Assert.Equal(Math.Clamp(Large - offset, 0, length), copied);
             Assert.True(value.AsSpan(Math.Min(offset, Large), copied).SequenceEqual(part.AsSpan(0, copied)));
         }

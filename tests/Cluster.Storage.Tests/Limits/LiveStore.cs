@@ -82,7 +82,9 @@ internal sealed class LiveStore : ILogListener, IStorageEvents, IDisposable
         lock (_gate)
         {
             while (!condition())
-                Assert.True(until.Elapsed < Patience && Monitor.Wait(_gate, Patience), $"waited for: {what}; failure: {Failure}, stalled by: {StalledBy}");
+                Assert.True(
+                    until.Elapsed < Patience && Monitor.Wait(_gate, Patience),
+                    $"waited for: {what}; failure: {Failure}, stalled by: {StalledBy}");
         }
     }
 

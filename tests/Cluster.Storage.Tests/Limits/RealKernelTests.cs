@@ -136,8 +136,11 @@ public sealed class RealKernelTests
         var error = Assert.Throws<StorageFailedException>(live.Reopen);
         Assert.Equal((StorageFailure.NotWritable, 30), (error.Failure, error.Errno));
         Assert.Equal(StorageFailure.NotWritable, Assert.Throws<StorageFailedException>(() => DataFolderLock.Acquire(disk.Folder)).Failure);
-        Assert.Equal(StorageFailure.NotWritable, Assert.Throws<StorageFailedException>(() => NodeStateFile.Open(disk.Folder, live.Environment, Guid.NewGuid())).Failure);
-        using (var guard = SpaceGuard.Open(disk.Folder, new SpaceLimits { LowBytes = 0, HighBytes = 0, ReserveBytes = 1 << 20 }, live.Environment))
+        Assert.Equal(
+            StorageFailure.NotWritable,
+            Assert.Throws<StorageFailedException>(() => NodeStateFile.Open(disk.Folder, live.Environment, Guid.NewGuid())).Failure);
+        using (var guard =
+            SpaceGuard.Open(disk.Folder, new SpaceLimits { LowBytes = 0, HighBytes = 0, ReserveBytes = 1 << 20 }, live.Environment))
             Assert.Equal(0, guard.ReserveHeld);
 
         // Verification still works.
@@ -180,12 +183,15 @@ public sealed class RealKernelTests
         var files = new PosixFileLayer();
         var path = "/tmp/" + new string('x', 300) + "/node.state";
         Assert.Equal(StorageFailure.BadPath, Assert.Throws<StorageFailedException>(() => files.FileExists(path)).Failure);
-        Assert.Equal(StorageFailure.BadPath, Assert.Throws<StorageFailedException>(() => files.FolderExists(Path.GetDirectoryName(path)!)).Failure);
+        Assert.Equal(
+            StorageFailure.BadPath, Assert.Throws<StorageFailedException>(() => files.FolderExists(Path.GetDirectoryName(path)!)).Failure);
         Assert.Equal(StorageFailure.BadPath, Assert.Throws<StorageFailedException>(() => files.Open(path, FileOpening.Create)).Failure);
         var error = Assert.Throws<StorageFailedException>(() => new LiveStore(Path.GetDirectoryName(path)!));
         Assert.Equal((StorageFailure.BadPath, 36), (error.Failure, error.Errno));
         Assert.False(files.FileExists("/tmp/" + Guid.NewGuid() + "/node.state"));
-        Assert.Equal(StorageFailure.Missing, Assert.Throws<StorageFailedException>(() => files.Open("/tmp/" + Guid.NewGuid(), FileOpening.Read)).Failure);
+        Assert.Equal(
+            StorageFailure.Missing,
+            Assert.Throws<StorageFailedException>(() => files.Open("/tmp/" + Guid.NewGuid(), FileOpening.Read)).Failure);
     }
 
     [Fact]
@@ -231,7 +237,8 @@ public sealed class RealKernelTests
                 | System.Reflection.BindingFlags.Public | System.Reflection.BindingFlags.NonPublic;
             foreach (var method in type.GetMethods(All))
             {
-                var import = (System.Runtime.InteropServices.DllImportAttribute?)Attribute.GetCustomAttribute(method, typeof(System.Runtime.InteropServices.DllImportAttribute));
+                var import = (System.Runtime.InteropServices.DllImportAttribute?)Attribute.GetCustomAttribute(
+                    method, typeof(System.Runtime.InteropServices.DllImportAttribute));
                 Assert.False(import?.EntryPoint?.StartsWith("mmap", StringComparison.Ordinal) == true, $"{type}.{method.Name}");
             }
         }

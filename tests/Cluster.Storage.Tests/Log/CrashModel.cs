@@ -171,7 +171,8 @@ internal sealed class CrashModel
         var skip = _random.Next(4);
         _bench.Files.Fault = operation =>
         {
-            if (!operation.Name.StartsWith("sync", StringComparison.Ordinal) || operation.Path.StartsWith("/data/node", StringComparison.Ordinal) || skip-- != 0)
+            if (!operation.Name.StartsWith("sync", StringComparison.Ordinal)
+                || operation.Path.StartsWith("/data/node", StringComparison.Ordinal) || skip-- != 0)
                 return null;
             return new StorageFailedException(StorageFailure.Io, operation.Name, operation.Path, 5);
         };

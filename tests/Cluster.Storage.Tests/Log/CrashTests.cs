@@ -5,7 +5,9 @@ namespace Cluster.Storage.Tests.Log;
 public sealed class CrashTests
 {
     /// <summary>Random runs per test; CLUSTER_CRASH_LIVES raises the number.</summary>
-    private static readonly int Lives = int.TryParse(Environment.GetEnvironmentVariable("CLUSTER_CRASH_LIVES"), out var lives) ? lives : 200;
+    private static readonly int Lives = int.TryParse(Environment.GetEnvironmentVariable("CLUSTER_CRASH_LIVES"), out var lives)
+        ? lives
+        : 200;
 
     /// <summary>All crash points. The tests check that the random runs reach no other.</summary>
     public static readonly string[] Points =

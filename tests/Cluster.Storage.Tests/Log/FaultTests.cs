@@ -21,7 +21,9 @@ public sealed class FaultTests
         Assert.Equal(StorageFailure.Poisoned, refused.Failure);
         bench.Flush();
         Assert.Equal(syncs, bench.Files.SyncCount);
-        Assert.Equal(StorageFailure.Poisoned, Assert.IsType<StorageFailedException>(bench.Wait(done => bench.Log.ReleaseBelow(new Lsn(2), done))).Failure);
+        Assert.Equal(
+            StorageFailure.Poisoned,
+            Assert.IsType<StorageFailedException>(bench.Wait(done => bench.Log.ReleaseBelow(new Lsn(2), done))).Failure);
         Assert.NotNull(bench.Close());
     }
 

@@ -138,7 +138,8 @@ public sealed class FolderAndModeTests
         }
 
         Assert.Equal(syncs ? new Lsn(6) : Lsn.None, bench.Log.SyncedLsn);
-        bench.Files.Fault = static operation => operation.Name == "sync" ? new StorageFailedException(StorageFailure.Io, "sync", operation.Path, 5) : null;
+        bench.Files.Fault = static operation =>
+            operation.Name == "sync" ? new StorageFailedException(StorageFailure.Io, "sync", operation.Path, 5) : null;
         bench.AppendFlushed(1);
         bench.Time.Advance(TimeSpan.FromSeconds(1));
         bench.Scheduler.RunAll();

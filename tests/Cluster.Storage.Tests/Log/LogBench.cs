@@ -193,7 +193,8 @@ internal sealed class LogBench : ILogListener, IRecordReplay
         return result;
     }
 
-    public IReadOnlyList<string> SegmentFiles => [.. Files.ListFiles(Folder).Where(name => name.StartsWith("wal-", StringComparison.Ordinal)).Order()];
+    public IReadOnlyList<string> SegmentFiles =>
+        [.. Files.ListFiles(Folder).Where(name => name.StartsWith("wal-", StringComparison.Ordinal)).Order()];
 
     public string PathOf(string name) => Path.Combine(Folder, name);
 

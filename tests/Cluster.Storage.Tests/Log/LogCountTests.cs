@@ -162,7 +162,8 @@ public sealed class LogCountTests
         {
             Assert.Equal(held[0].RangeCount, slice.RangeCount);
             for (var i = 0; i < slice.RangeCount; i++)
-                Assert.True(Unsafe.AreSame(ref MemoryMarshal.GetReference(held[0].Range(i)), ref MemoryMarshal.GetReference(slice.Range(i))));
+                Assert.True(
+                    Unsafe.AreSame(ref MemoryMarshal.GetReference(held[0].Range(i)), ref MemoryMarshal.GetReference(slice.Range(i))));
         }
 
         foreach (var slice in held)

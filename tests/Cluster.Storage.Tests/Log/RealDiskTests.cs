@@ -52,7 +52,8 @@ public sealed class RealDiskTests : IDisposable
         Close(log);
     }
 
-    private ShardLog Open(WriterPool pool, ILogListener listener, long segmentBytes, long bufferBytes, IRecordReplay? replay = null) => ShardLog.Open(
+    private ShardLog Open(WriterPool pool, ILogListener listener, long segmentBytes, long bufferBytes, IRecordReplay? replay = null) =>
+        ShardLog.Open(
         new ShardLogOptions
         {
             Folder = Path.Combine(_folder, "shard-0"),
@@ -164,7 +165,9 @@ public sealed class RealDiskTests : IDisposable
             lock (_gate)
             {
                 while (_flushed < lsn)
-                    Assert.True(until.Elapsed < TimeSpan.FromSeconds(30) && Monitor.Wait(_gate, TimeSpan.FromSeconds(30)), $"flushed only {_flushed} of {lsn}");
+                    Assert.True(
+                        until.Elapsed < TimeSpan.FromSeconds(30) && Monitor.Wait(_gate, TimeSpan.FromSeconds(30)),
+                        $"flushed only {_flushed} of {lsn}");
             }
         }
     }

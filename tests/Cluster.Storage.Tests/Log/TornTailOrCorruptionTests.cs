@@ -256,5 +256,6 @@ public sealed class TornTailOrCorruptionTests
     }
 
     private static List<string> Content(LogBench bench) =>
-        [.. bench.Files.ListFiles(LogBench.Folder).Order().Select(name => name + ":" + Convert.ToHexString(bench.Files.ReadAll(bench.PathOf(name))))];
+        [.. bench.Files.ListFiles(LogBench.Folder).Order().Select(name =>
+            name + ":" + Convert.ToHexString(bench.Files.ReadAll(bench.PathOf(name))))];
 }

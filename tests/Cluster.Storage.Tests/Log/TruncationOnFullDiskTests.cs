@@ -61,7 +61,8 @@ public sealed class TruncationOnFullDiskTests
         Assert.Equal(largeTail ? 0 : 1, bench.Events.Tails.Count);
         Assert.Equal(largeTail ? 1 : 0, bench.Events.Unsaved.Count);
         Assert.InRange(bench.Space.ReserveHeld, 1, 255_999);
-        Assert.DoesNotContain(bench.Files.ListFiles(LogBench.Folder), name => largeTail && name.EndsWith(".tail", StringComparison.Ordinal));
+        Assert.DoesNotContain(
+            bench.Files.ListFiles(LogBench.Folder), name => largeTail && name.EndsWith(".tail", StringComparison.Ordinal));
         bench.Files.FreeSpace = long.MaxValue;
         AssertCutAndAlive(bench, 25);
     }
@@ -97,7 +98,8 @@ public sealed class TruncationOnFullDiskTests
         {
             var bench = Filled();
             var call = 0;
-            bench.Files.Fault = operation => operation.Name is "write" or "create" or "rename" or "truncate" or "delete" && call++ == refused
+            bench.Files.Fault = operation =>
+                operation.Name is "write" or "create" or "rename" or "truncate" or "delete" && call++ == refused
                 ? new StorageFailedException(failure, operation.Name, operation.Path, 28)
                 : null;
             Exception? result = new InvalidOperationException("not called");
@@ -121,7 +123,8 @@ public sealed class TruncationOnFullDiskTests
         {
             var bench = Filled();
             var call = 0;
-            bench.Files.Fault = operation => operation.Name is "write" or "create" or "rename" or "truncate" or "delete" && call++ >= refused
+            bench.Files.Fault = operation =>
+                operation.Name is "write" or "create" or "rename" or "truncate" or "delete" && call++ >= refused
                 ? new StorageFailedException(StorageFailure.NoSpace, operation.Name, operation.Path, 28)
                 : null;
             var done = false;
@@ -223,8 +226,11 @@ public sealed class TruncationOnFullDiskTests
     {
         var bench = new LogBench { SegmentBytes = 4096 }.Open().AppendFlushed(300);
         var first = bench.Log.FirstLsn;
-        bench.Files.Fault = operation => operation.Name == "delete" ? new StorageFailedException(StorageFailure.NotWritable, "delete", operation.Path, 30) : null;
-        Assert.Equal(StorageFailure.NotWritable, Assert.IsType<StorageFailedException>(bench.Wait(done => bench.Log.ReleaseBelow(new Lsn(200), done))).Failure);
+        bench.Files.Fault = operation =>
+            operation.Name == "delete" ? new StorageFailedException(StorageFailure.NotWritable, "delete", operation.Path, 30) : null;
+        Assert.Equal(
+            StorageFailure.NotWritable,
+            Assert.IsType<StorageFailedException>(bench.Wait(done => bench.Log.ReleaseBelow(new Lsn(200), done))).Failure);
         Assert.Null(bench.Failure);
         Assert.Equal(first, bench.Log.FirstLsn);
         bench.Files.Fault = null;
@@ -236,7 +242,8 @@ public sealed class TruncationOnFullDiskTests
     public void A_transient_failure_to_save_the_state_is_retried()
     {
         var bench = new LogBench { SegmentBytes = 1 << 20 }.Open().AppendFlushed(5);
-        bench.Files.Fault = operation => operation.Name == "write" && operation.Path.EndsWith(ShardStateFile.FileName, StringComparison.Ordinal)
+        bench.Files.Fault = operation =>
+            operation.Name == "write" && operation.Path.EndsWith(ShardStateFile.FileName, StringComparison.Ordinal)
             ? new StorageFailedException(StorageFailure.NotWritable, "write", operation.Path, 30)
             : null;
         NextSecond(bench);

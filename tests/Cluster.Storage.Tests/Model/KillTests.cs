@@ -15,7 +15,8 @@ namespace Cluster.Storage.Tests.Model;
 public sealed class KillTests(ITestOutputHelper output) : IDisposable
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("cluster-kill-").FullName;
-    private readonly List<(Lsn Lsn, Term Term, int Index, int Length)>[] _history = [.. Enumerable.Range(0, KillLoad.Keys).Select(static _ => new List<(Lsn, Term, int, int)>())];
+    private readonly List<(Lsn Lsn, Term Term, int Index, int Length)>[] _history =
+        [.. Enumerable.Range(0, KillLoad.Keys).Select(static _ => new List<(Lsn, Term, int, int)>())];
     private readonly List<Lsn> _flushes = [];
     private Lsn _known;
     private Lsn _merged;

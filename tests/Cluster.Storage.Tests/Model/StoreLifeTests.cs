@@ -25,16 +25,21 @@ public sealed class StoreLifeTests(ITestOutputHelper output)
         "open.torn-tail-cut", "open.settled", "doubtful.copied", "cut.replacement-renamed",
         "hint.written", "hint.renamed",
         "shard.manifest.written", "shard.manifest.synced", "shard.manifest.renamed", "shard.manifest.durable",
-        "merge.data-durable", "merge.data-renamed", "merge.data-synced", "merge.data-written", "merge.section-written", "merge.source-unlinked", "release.unlinked",
+        "merge.data-durable", "merge.data-renamed", "merge.data-synced", "merge.data-written", "merge.section-written",
+        "merge.source-unlinked", "release.unlinked",
         "node.state.written", "node.state.synced", "node.state.renamed", "node.state.durable",
     ];
 
     private static readonly string[] MustHappen =
     [
-        "clean closes", "commits ahead of the own disk", "control records", "crashes", "crashes while opening", "cuts", "cuts inside what is sealed",
-        "deaths of the process", "doubtful records copied", "failed: read", "failed: sync", "failed: sync folder", "failed: write", "full disks",
-        "losses of power", "merges", "steps with a released log", "steps with several data files", "openings with everything", "openings with hints", "openings without the un-synced end", "poisoned", "promises", "records of a leader",
-        "records of a leader refused", "refused: DiskFull", "refused: PendingFull", "space again", "stream reads", "suffixes cut", "torn tails cut",
+        "clean closes", "commits ahead of the own disk", "control records", "crashes", "crashes while opening", "cuts",
+            "cuts inside what is sealed",
+        "deaths of the process", "doubtful records copied", "failed: read", "failed: sync", "failed: sync folder", "failed: write",
+        "full disks",
+        "losses of power", "merges", "steps with a released log", "steps with several data files", "openings with everything",
+        "openings with hints", "openings without the un-synced end", "poisoned", "promises", "records of a leader",
+        "records of a leader refused", "refused: DiskFull", "refused: PendingFull", "space again", "stream reads", "suffixes cut",
+        "torn tails cut",
         .. new LifeReport().Losses.Figures.Select(static figure => "after a loss of power: " + figure.Name),
     ];
 
@@ -43,7 +48,8 @@ public sealed class StoreLifeTests(ITestOutputHelper output)
     {
         if (Environment.GetEnvironmentVariable("CLUSTER_MODEL_PROGRAM") is { Length: > 0 } program)
         {
-            Live([.. program.Split(',').Select(static step => int.Parse(step, CultureInfo.InvariantCulture))], new LifeReport(), DiskLie.None, output.WriteLine);
+            Live([.. program.Split(',').Select(static step => int.Parse(step, CultureInfo.InvariantCulture))], new LifeReport(),
+                DiskLie.None, output.WriteLine);
             return;
         }
 
@@ -57,7 +63,8 @@ public sealed class StoreLifeTests(ITestOutputHelper output)
         {
             var part = i;
             reports[part] = new LifeReport();
-            threads[part] = new Thread(() => failures[part] = Check(cases / Threads, first + (ulong)part, reports[part], DiskLie.None, out _));
+            threads[part] =
+                new Thread(() => failures[part] = Check(cases / Threads, first + (ulong)part, reports[part], DiskLie.None, out _));
             threads[part].Start();
         }
 
@@ -68,7 +75,8 @@ public sealed class StoreLifeTests(ITestOutputHelper output)
             total.Add(reports[i]);
         }
 
-        output.WriteLine($"model: {cases:N0} cases from seed {first} in {clock.Elapsed.TotalSeconds:N1} s, {total.Points.Count} crash points reached");
+        output.WriteLine(
+            $"model: {cases:N0} cases from seed {first} in {clock.Elapsed.TotalSeconds:N1} s, {total.Points.Count} crash points reached");
         foreach (var line in total.Lines)
             output.WriteLine(line);
         Assert.All(failures, static failure => Assert.True(failure is null, failure));

@@ -87,7 +87,9 @@ public sealed class LogRepairTests
         var found = LogVerifier.Verify(bench.Files, LogBench.Folder);
         Assert.False(found.Opens);
         Assert.Contains(ShardManifestFile.FileName, found.ManifestDamage!, StringComparison.Ordinal);
-        Assert.Contains("new incarnation", Assert.Throws<LogRepairException>(() => LogRepair.Run(bench.Environment, LogBench.Folder, acceptLoss: true)).Message, StringComparison.Ordinal);
+        Assert.Contains("new incarnation",
+            Assert.Throws<LogRepairException>(() => LogRepair.Run(bench.Environment, LogBench.Folder, acceptLoss: true)).Message,
+            StringComparison.Ordinal);
         Assert.Equal(before, RepairBench.Content(bench));
     }
 
@@ -127,7 +129,9 @@ public sealed class LogRepairTests
         var bench = RepairBench.Keys(seed: 5);
         bench.Files.FlipBit(bench.PathOf(bench.SegmentFiles[0]), 50 * 8);
         var before = RepairBench.Content(bench);
-        Assert.Contains("Move the folder away", Assert.Throws<LogRepairException>(() => LogRepair.Run(bench.Environment, LogBench.Folder, acceptLoss: true)).Message, StringComparison.Ordinal);
+        Assert.Contains("Move the folder away",
+            Assert.Throws<LogRepairException>(() => LogRepair.Run(bench.Environment, LogBench.Folder, acceptLoss: true)).Message,
+            StringComparison.Ordinal);
         Assert.Equal(before, RepairBench.Content(bench));
     }
 

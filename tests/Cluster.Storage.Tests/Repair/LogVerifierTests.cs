@@ -77,7 +77,8 @@ public sealed class LogVerifierTests
         });
         Assert.True(done > all / 2);
         using var cancelled = new CancellationTokenSource();
-        Assert.Throws<OperationCanceledException>(() => LogVerifier.Verify(bench.Files, LogBench.Folder, (_, _) => cancelled.Cancel(), cancelled.Token));
+        Assert.Throws<OperationCanceledException>(() =>
+            LogVerifier.Verify(bench.Files, LogBench.Folder, (_, _) => cancelled.Cancel(), cancelled.Token));
     }
 
     [Fact]

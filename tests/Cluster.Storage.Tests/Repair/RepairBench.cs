@@ -51,7 +51,8 @@ internal static class RepairBench
     }
 
     public static string[] Content(LogBench bench, string folder = LogBench.Folder) =>
-        [.. bench.Files.ListFiles(folder).Order().Select(name => $"{name}:{Convert.ToHexString(bench.Files.ReadAll(Path.Combine(folder, name)))}")];
+        [.. bench.Files.ListFiles(folder).Order().Select(name =>
+            $"{name}:{Convert.ToHexString(bench.Files.ReadAll(Path.Combine(folder, name)))}")];
 
     /// <summary>Whether the log up to this LSN matches the appended records.</summary>
     public static bool IsWhole(LogBench bench, Lsn last)

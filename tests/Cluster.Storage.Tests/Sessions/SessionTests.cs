@@ -196,13 +196,15 @@ public sealed class SessionTests
         SessionTable table = SessionTableCodec.Read(Golden("session-table-v1"));
         Assert.Equal((2, 12L, Start + 2, 0L), (table.Count, table.Through.Value, table.LogTime, table.EvictedThrough));
         var sessions = new ShardSessions(table);
-        Assert.Equal(SessionVerdict.Repeat, sessions.Judge(new SessionStamp(B, 1), out Lsn lsn, out ReadOnlySpan<byte> reply, out bool isKept));
+        Assert.Equal(
+            SessionVerdict.Repeat, sessions.Judge(new SessionStamp(B, 1), out Lsn lsn, out ReadOnlySpan<byte> reply, out bool isKept));
         Assert.Equal((4, ":17", true), (lsn.Value, System.Text.Encoding.ASCII.GetString(reply), isKept));
         // Version 1 does not store the opening LSN, so the session's next record must open it.
         Assert.Equal(Lsn.None, sessions.OpeningOf(A));
     }
 
-    private static byte[] Golden(string format) => File.ReadAllBytes(Path.Combine(AppContext.BaseDirectory, "fixtures", format, "two-sessions.bin"));
+    private static byte[] Golden(string format) =>
+        File.ReadAllBytes(Path.Combine(AppContext.BaseDirectory, "fixtures", format, "two-sessions.bin"));
 
     [Fact]
     public void Damaged_bytes_give_the_typed_error_only()
@@ -219,7 +221,8 @@ public sealed class SessionTests
                 bytes[random.Next(bytes.Length)] ^= (byte)(1 << random.Next(8));
             // Sometimes fix the checksum, so that the other checks are reached.
             if (bytes.Length > 4 && random.Next(2) == 0)
-                BitConverter.TryWriteBytes(bytes.AsSpan(bytes.Length - 4), Cluster.Storage.Checksums.Crc32C.Compute(bytes.AsSpan(0, bytes.Length - 4)));
+                BitConverter.TryWriteBytes(
+                    bytes.AsSpan(bytes.Length - 4), Cluster.Storage.Checksums.Crc32C.Compute(bytes.AsSpan(0, bytes.Length - 4)));
             try
             {
                 SessionTableCodec.Read(bytes);
@@ -281,7 +284,8 @@ public sealed class SessionTests
 
     private (SessionVerdict Verdict, long Lsn, string? Reply) Judge(Guid id, long sequence)
     {
-        SessionVerdict verdict = _sessions.Judge(new SessionStamp(id, sequence), out Lsn lsn, out ReadOnlySpan<byte> reply, out bool isKept);
+        SessionVerdict verdict =
+            _sessions.Judge(new SessionStamp(id, sequence), out Lsn lsn, out ReadOnlySpan<byte> reply, out bool isKept);
         return (verdict, lsn.Value, isKept ? System.Text.Encoding.ASCII.GetString(reply) : null);
     }
 }

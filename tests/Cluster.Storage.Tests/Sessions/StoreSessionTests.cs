@@ -155,7 +155,8 @@ public sealed class StoreSessionTests
     }
 
     private static void Put(ShardStore store, Guid id, long sequence, ReadOnlySpan<byte> reply) =>
-        Assert.True(store.AppendPut(new Term(1), Start, new SessionWrite(new SessionStamp(id, sequence), reply), "key"u8, "value"u8).Appended);
+        Assert.True(
+            store.AppendPut(new Term(1), Start, new SessionWrite(new SessionStamp(id, sequence), reply), "key"u8, "value"u8).Appended);
 
     private static string Bytes(ShardStore store) => Bytes(store.Sessions.Committed);
 
@@ -199,9 +200,13 @@ public sealed class StoreSessionTests
             {
                 0 => store.AppendDelete(term(), _now - store.ExpiryOffset, write, key),
                 1 => store.AppendAnswer(term(), _now - store.ExpiryOffset, write),
-                2 => _random.Next(10) == 0 ? store.AppendFlushKeys(term(), _now - store.ExpiryOffset, write) : store.AppendPut(term(), _now - store.ExpiryOffset, write, key, new byte[9], 1_000_000),
+                2 => _random.Next(10) == 0
+                    ? store.AppendFlushKeys(term(), _now - store.ExpiryOffset, write)
+                    : store.AppendPut(term(), _now - store.ExpiryOffset, write, key, new byte[9], 1_000_000),
                 3 => store.AppendPut(term(), _now - store.ExpiryOffset, SessionStamp.None, key, new byte[50]),
-                4 => store.AppendKeys(term(), _now - store.ExpiryOffset, write, key, [new KeyOperation(KeyOperationKind.Put, 0, 2, 2, 2), new KeyOperation(KeyOperationKind.Delete, 1, 3, 0, 0)]),
+                4 => store.AppendKeys(
+                    term(), _now - store.ExpiryOffset, write, key,
+                    [new KeyOperation(KeyOperationKind.Put, 0, 2, 2, 2), new KeyOperation(KeyOperationKind.Delete, 1, 3, 0, 0)]),
                 _ => store.AppendPut(term(), _now - store.ExpiryOffset, write, key, new byte[_random.Next(150)]),
             };
             Assert.True(result.Appended, $"{result.Refusal} {store.Log.Failure}");
@@ -294,7 +299,8 @@ public sealed class StoreSessionTests
 
             model.Skip(Store.CommitLsn);
             Assert.Equal(Bytes(model), Bytes(Store));
-            Assert.Equal(_records.Skip((int)Store.CommitLsn.Value).Count(static record => record.Stamp.Length > 0), Store.Sessions.PendingCount);
+            Assert.Equal(
+                _records.Skip((int)Store.CommitLsn.Value).Count(static record => record.Stamp.Length > 0), Store.Sessions.PendingCount);
         }
 
         public void Dispose() => _bench.Dispose();

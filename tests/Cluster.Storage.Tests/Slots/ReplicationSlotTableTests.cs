@@ -140,8 +140,10 @@ public sealed class ReplicationSlotTableTests
 
     private ReplicationSlot Slot(string name = "archive") => _table.Find(name)!;
 
-    private void Apply(long lsn, params SlotOperation[] operations) => _table = _table.Apply(new Lsn(lsn), 1000 + lsn, SlotRecordCodec.Encode(operations));
+    private void Apply(long lsn, params SlotOperation[] operations) =>
+        _table = _table.Apply(new Lsn(lsn), 1000 + lsn, SlotRecordCodec.Encode(operations));
 
     private void Advance(long lsn, long restart, long written, long flushed, long applied) =>
-        Apply(lsn, SlotOperation.Advance(Slot(), new Lsn(restart), new SlotProgress(new Lsn(written), new Lsn(flushed), new Lsn(applied)), 1000 + lsn));
+        Apply(lsn, SlotOperation.Advance(Slot(), new Lsn(restart), new SlotProgress(new Lsn(written), new Lsn(flushed), new Lsn(applied)),
+            1000 + lsn));
 }

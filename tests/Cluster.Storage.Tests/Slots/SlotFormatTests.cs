@@ -87,7 +87,8 @@ public sealed class SlotFormatTests
         return
         [
             SlotOperation.CreateReplica(Node, 3, new Lsn(5)),
-            SlotOperation.Create("archive", ReplicationSlotKind.Archiver, default, new ReplicationSlotLimits(100_000, 1L << 30, 86_400_000_000)),
+            SlotOperation.Create(
+                "archive", ReplicationSlotKind.Archiver, default, new ReplicationSlotLimits(100_000, 1L << 30, 86_400_000_000)),
             SlotOperation.Drop(slot),
             SlotOperation.Invalidate(slot, SlotInvalidation.WalRemoved),
             SlotOperation.Advance(slot, new Lsn(21), new SlotProgress(new Lsn(30), new Lsn(25), new Lsn(20)), 1_700_000_000_000_000),
@@ -96,11 +97,18 @@ public sealed class SlotFormatTests
 
     private static ReplicationSlotTable Table()
     {
-        var table = ReplicationSlotTable.Empty.Apply(new Lsn(50), 1_000, SlotRecordCodec.Encode([Operations()[0], Operations()[1], SlotOperation.Create("changes", ReplicationSlotKind.Consumer)]));
-        var moved = SlotOperation.Advance(table.Find(ReplicationSlotName.OfReplica(Node))!, new Lsn(61), new SlotProgress(new Lsn(80), new Lsn(70), new Lsn(60)), 1_900);
-        var changes = SlotOperation.Advance(table.Find("changes")!, new Lsn(71), new SlotProgress(new Lsn(70), new Lsn(70), new Lsn(70)), 1_950);
-        return table.Apply(new Lsn(90), 2_000, SlotRecordCodec.Encode([moved, changes, SlotOperation.Invalidate(table.Find("archive")!, SlotInvalidation.IdleTimeout)]));
+        var table = ReplicationSlotTable.Empty.Apply(
+            new Lsn(50), 1_000,
+            SlotRecordCodec.Encode([Operations()[0], Operations()[1], SlotOperation.Create("changes", ReplicationSlotKind.Consumer)]));
+        var moved = SlotOperation.Advance(
+            table.Find(ReplicationSlotName.OfReplica(Node))!, new Lsn(61), new SlotProgress(new Lsn(80), new Lsn(70), new Lsn(60)), 1_900);
+        var changes =
+            SlotOperation.Advance(table.Find("changes")!, new Lsn(71), new SlotProgress(new Lsn(70), new Lsn(70), new Lsn(70)), 1_950);
+        return table.Apply(
+            new Lsn(90), 2_000,
+            SlotRecordCodec.Encode([moved, changes, SlotOperation.Invalidate(table.Find("archive")!, SlotInvalidation.IdleTimeout)]));
     }
 
-    private static byte[] Golden(string format, string name) => File.ReadAllBytes(Path.Combine(AppContext.BaseDirectory, "fixtures", format, name));
+    private static byte[] Golden(string format, string name) =>
+        File.ReadAllBytes(Path.Combine(AppContext.BaseDirectory, "fixtures", format, name));
 }

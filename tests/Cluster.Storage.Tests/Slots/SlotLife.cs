@@ -62,14 +62,17 @@ internal sealed class SlotLife(Random random)
             Assert.True(table.FloorAt(_log[i].Lsn.Next) >= floor, "K2: the floor has gone back");
             floor = table.FloorAt(_log[i].Lsn.Next);
             if (i == middle)
-                Assert.Equal(bytes, ReplicationSlotTableCodec.Encode(Replay(ReplicationSlotTableCodec.Decode(ReplicationSlotTableCodec.Encode(table)))));
+                Assert.Equal(bytes,
+                    ReplicationSlotTableCodec.Encode(Replay(ReplicationSlotTableCodec.Decode(ReplicationSlotTableCodec.Encode(table)))));
         }
     }
 
     private void CheckSlot(ReplicationSlot slot, Lsn floor)
     {
         var confirmed = slot.Confirmed;
-        Assert.True(confirmed.Flushed <= confirmed.Written && confirmed.Applied <= confirmed.Written && slot.Restart <= confirmed.Restart && confirmed.Written < _last, "P1, P2");
+        Assert.True(
+            confirmed.Flushed <= confirmed.Written && confirmed.Applied <= confirmed.Written && slot.Restart <= confirmed.Restart
+            && confirmed.Written < _last, "P1, P2");
         if (!slot.IsValid)
             return;
         // What was released may not be needed by any valid slot of the committed table, or of one that follows on it.

@@ -17,7 +17,8 @@ internal sealed class StoreSlotLife : IDisposable
 
     private static readonly string[] Points =
     [
-        "release.unlinked", "release.unlinked", "release.unlinked", "merge.source-unlinked", "merge.data-written", "merge.data-durable", "merge.data-renamed", "seal.renamed", "seal.state-saved", "batch.written", "segment.created",
+        "release.unlinked", "release.unlinked", "release.unlinked", "merge.source-unlinked", "merge.data-written", "merge.data-durable",
+            "merge.data-renamed", "seal.renamed", "seal.state-saved", "batch.written", "segment.created",
         "hint.written", "cut.truncated",
     ];
 
@@ -71,7 +72,9 @@ internal sealed class StoreSlotLife : IDisposable
         foreach (var table in (ReplicationSlotTable[])[committed, newest])
         {
             foreach (var slot in table.Slots)
-                Assert.True(!slot.IsValid || Store.FirstLsn <= slot.Restart, $"slot {slot.Name} needs {slot.Restart}, the log begins with {Store.FirstLsn}");
+                Assert.True(
+                    !slot.IsValid || Store.FirstLsn <= slot.Restart,
+                    $"slot {slot.Name} needs {slot.Restart}, the log begins with {Store.FirstLsn}");
         }
 
         if (committed.Floor > Store.CommitLsn)
@@ -124,7 +127,8 @@ internal sealed class StoreSlotLife : IDisposable
                 break;
             default:
                 for (var i = _random.Next(25); i > 0; i--)
-                    Store.AppendPut(_bench.Bench.Term, Now, SessionStamp.None, BitConverter.GetBytes(_random.Next(60)), new byte[_random.Next(200)]);
+                    Store.AppendPut(
+                        _bench.Bench.Term, Now, SessionStamp.None, BitConverter.GetBytes(_random.Next(60)), new byte[_random.Next(200)]);
                 if (_random.Next(2) == 0)
                     _bench.Flush();
                 break;

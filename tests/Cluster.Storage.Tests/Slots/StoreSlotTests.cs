@@ -26,7 +26,9 @@ public sealed class StoreSlotTests
             points.UnionWith(life.CrashedAt);
         }
 
-        Assert.True(crashes > 50 && released > 20 && merged > 20 && cuts > 20, $"crashes {crashes}, released {released}, merged {merged}, cuts {cuts}");
+        Assert.True(
+            crashes > 50 && released > 20 && merged > 20 && cuts > 20,
+            $"crashes {crashes}, released {released}, merged {merged}, cuts {cuts}");
         Assert.Contains("release.unlinked", points);
         Assert.Contains("merge.source-unlinked", points);
     }
@@ -36,7 +38,8 @@ public sealed class StoreSlotTests
     {
         using var source = ReplicaBench.Merged(3, 150, out _);
         var term = source.Bench.Term;
-        source.Store.AppendSlots(term, 5000, [SlotOperation.Create("archive", ReplicationSlotKind.Archiver, limits: new ReplicationSlotLimits(7, 8, 9))]);
+        source.Store.AppendSlots(
+            term, 5000, [SlotOperation.Create("archive", ReplicationSlotKind.Archiver, limits: new ReplicationSlotLimits(7, 8, 9))]);
         source.Append(new Random(1), 60);
         source.Commit();
         source.Store.ReleaseBelow(source.Store.LastLsn);
@@ -48,7 +51,8 @@ public sealed class StoreSlotTests
         using var replica = ReplicaBench.Empty(4).Restore(lease);
         var slots = replica.Store.ReplicationSlots;
         Assert.Equal(["archive", "changes"], slots.Committed.Slots.Select(static slot => slot.Name));
-        Assert.Equal(ReplicationSlotTableCodec.Encode(source.Store.ReplicationSlots.Committed), ReplicationSlotTableCodec.Encode(slots.Committed));
+        Assert.Equal(
+            ReplicationSlotTableCodec.Encode(source.Store.ReplicationSlots.Committed), ReplicationSlotTableCodec.Encode(slots.Committed));
         Assert.True(replica.Store.FirstLsn <= slots.Floor, $"the log begins with {replica.Store.FirstLsn}, a slot needs {slots.Floor}");
     }
 
@@ -90,7 +94,8 @@ public sealed class StoreSlotTests
         var term = bench.Bench.Term;
         bench.Store.AppendSlots(term, 1, [SlotOperation.Create("archive", ReplicationSlotKind.Archiver)]);
         var slot = bench.Store.ReplicationSlots.Newest.Find("archive")!;
-        var first = bench.Store.AppendSlots(term, 2, [SlotOperation.Advance(slot, new Lsn(2), new SlotProgress(new Lsn(1), new Lsn(1), new Lsn(1)), 2)]);
+        var first = bench.Store.AppendSlots(
+            term, 2, [SlotOperation.Advance(slot, new Lsn(2), new SlotProgress(new Lsn(1), new Lsn(1), new Lsn(1)), 2)]);
         var time = bench.Store.AppendTime(term, 3);
         Assert.True(bench.Store.IsQuiet(first, time));
         Assert.False(bench.Store.IsQuiet(slot.Created, time));

@@ -15,12 +15,15 @@ public sealed class InstallCrashTests
         "receive.discarded", "receive.folder-created", "receive.file-synced", "receive.synced",
         "snapshot.manifest.written", "snapshot.manifest.synced", "snapshot.manifest.renamed", "snapshot.manifest.durable",
         "receive.state.written", "receive.state.synced", "receive.state.renamed", "receive.state.durable",
-        "install.prepared", "install.older-deleted", "install.intended", "install.old-renamed", "install.old-aside", "install.renamed", "install.in-place",
+        "install.prepared", "install.older-deleted", "install.intended", "install.old-renamed", "install.old-aside", "install.renamed",
+        "install.in-place",
         "install.cleaned", "install.done",
     ];
 
     /// <summary>Random runs per variant; CLUSTER_CRASH_LIVES raises the number.</summary>
-    private static readonly int Lives = int.TryParse(Environment.GetEnvironmentVariable("CLUSTER_CRASH_LIVES"), out var lives) ? lives : 100;
+    private static readonly int Lives = int.TryParse(Environment.GetEnvironmentVariable("CLUSTER_CRASH_LIVES"), out var lives)
+        ? lives
+        : 100;
 
     [Theory]
     [InlineData(true)]
@@ -62,7 +65,8 @@ public sealed class InstallCrashTests
         replica.Bench.CrashPoints.CrashAt = "install.intended";
         Assert.Throws<SimulatedCrashException>(() => replica.Restore(lease));
         var bench = replica.Bench.Restart(2, powerLoss: false);
-        bench.Space = SpaceGuard.Open(LogBench.Root, new SpaceLimits { LowBytes = 20_000, HighBytes = 40_000, ReserveBytes = 16_000 }, bench.Environment);
+        bench.Space = SpaceGuard.Open(
+            LogBench.Root, new SpaceLimits { LowBytes = 20_000, HighBytes = 40_000, ReserveBytes = 16_000 }, bench.Environment);
         bench.Files.FreeSpace = 0;
         using var opened = new ReplicaBench(bench).Open(createIfMissing: false);
         Assert.Equal(state, opened.State());
@@ -197,7 +201,8 @@ public sealed class InstallCrashTests
             Assert.Equal([Path.GetFileName(LogBench.Folder)], folders);
             if (_hasOld && _use == OldReplica.KeepAsEvidence)
                 Assert.Equal(2, replica.Bench.Files.ListFolders(LogBench.Root).Count);
-            Assert.DoesNotContain(replica.Bench.Files.ListFiles(LogBench.Folder), static name => name.StartsWith("snapshot", StringComparison.Ordinal) || name.StartsWith("receive", StringComparison.Ordinal));
+            Assert.DoesNotContain(replica.Bench.Files.ListFiles(LogBench.Folder), static name =>
+                name.StartsWith("snapshot", StringComparison.Ordinal) || name.StartsWith("receive", StringComparison.Ordinal));
             Assert.False(replica.Bench.Files.FileExists(SnapshotFolder.Intent(LogBench.Folder)));
             replica.Append(new Random(1), 5);
             replica.Commit();
@@ -221,6 +226,7 @@ public sealed class InstallCrashTests
             return replica;
         }
 
-        private static bool Repeats(string point) => !point.StartsWith("install", StringComparison.Ordinal) && !point.StartsWith("snapshot", StringComparison.Ordinal) && point != "receive.folder-created";
+        private static bool Repeats(string point) => !point.StartsWith("install", StringComparison.Ordinal) && !point.StartsWith("snapshot",
+            StringComparison.Ordinal) && point != "receive.folder-created";
     }
 }

@@ -66,7 +66,8 @@ public sealed class ReceiverTests
             {
                 // Offer a chunk of random size near the current position.
                 var chunks = ReplicaBench.Chunks(lease, 300 + random.Next(300));
-                var near = chunks.FindIndex(chunk => SnapshotChunk.TryRead(chunk, out var parsed) && parsed.Position.CompareTo(receiver.Position) >= 0);
+                var near = chunks.FindIndex(
+                    chunk => SnapshotChunk.TryRead(chunk, out var parsed) && parsed.Position.CompareTo(receiver.Position) >= 0);
                 var index = Math.Clamp((near < 0 ? chunks.Count - 1 : near) + random.Next(-3, 3), 0, chunks.Count - 1);
                 SnapshotChunk.TryRead(chunks[index], out var offered);
                 var before = receiver.Position;
@@ -161,7 +162,8 @@ public sealed class ReceiverTests
         {
             using var replica = ReplicaBench.Empty(failAt);
             var left = failAt;
-            replica.Bench.Files.Fault = operation => operation.Name == "sync" && left-- == 0 ? new StorageFailedException(StorageFailure.Io, "sync", operation.Path, 5) : null;
+            replica.Bench.Files.Fault = operation =>
+                operation.Name == "sync" && left-- == 0 ? new StorageFailedException(StorageFailure.Io, "sync", operation.Path, 5) : null;
             Assert.Throws<StorageFailedException>(() => Send(replica, ReplicaBench.Chunks(lease, 300)));
 
             // Pages lost by the failed sync stay readable after a process restart, and vanish after a power loss.

@@ -136,7 +136,9 @@ internal sealed class ReplicaBench(LogBench bench) : IDisposable
                 var bytes = new byte[slice!.Length];
                 slice.CopyTo(bytes);
                 var isWhole = slice.Last <= through;
-                Assert.Equal(AppendRefusal.None, Store.AppendEncoded(isWhole ? bytes : Prefix(bytes, through), isWhole ? slice.Digest : null).Refusal);
+                Assert.Equal(
+                    AppendRefusal.None,
+                    Store.AppendEncoded(isWhole ? bytes : Prefix(bytes, through), isWhole ? slice.Digest : null).Refusal);
             }
 
             Flush();

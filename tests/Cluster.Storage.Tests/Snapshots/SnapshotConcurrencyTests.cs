@@ -107,7 +107,8 @@ public sealed class SnapshotConcurrencyTests : ILogListener, IDisposable
     {
         using var lease = start.Complete()!;
         var store = Options(name);
-        var options = new SnapshotReceiveOptions { Folder = store.Log.Folder, Shard = 0, ClusterId = ClusterId, Environment = store.Log.Environment };
+        var options =
+            new SnapshotReceiveOptions { Folder = store.Log.Folder, Shard = 0, ClusterId = ClusterId, Environment = store.Log.Environment };
         using (var receiver = SnapshotReceiver.OpenOrBegin(options))
         {
             var reader = new SnapshotReader(lease, 10_000);

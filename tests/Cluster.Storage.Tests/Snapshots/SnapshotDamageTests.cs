@@ -10,7 +10,9 @@ namespace Cluster.Storage.Tests.Snapshots;
 public sealed class SnapshotDamageTests
 {
     /// <summary>CLUSTER_SNAPSHOT_FLIPS sets more for a long run.</summary>
-    private static readonly int Flips = int.TryParse(Environment.GetEnvironmentVariable("CLUSTER_SNAPSHOT_FLIPS"), out var flips) ? flips : 3000;
+    private static readonly int Flips = int.TryParse(Environment.GetEnvironmentVariable("CLUSTER_SNAPSHOT_FLIPS"), out var flips)
+        ? flips
+        : 3000;
 
     [Fact]
     public void A_bit_flipped_in_transit_is_detected() => SnapshotFlips.InStream(Flips, seed: 1);
@@ -41,12 +43,18 @@ public sealed class SnapshotDamageTests
     {
         using var bench = new Received(2);
         var manifest = bench.Manifest;
-        bench.Refused(SnapshotProblem.Damaged, SnapshotFolder.ManifestName, () => bench.Save(manifest with { Digest = manifest.Digest ^ 1 }));
+        bench.Refused(
+            SnapshotProblem.Damaged, SnapshotFolder.ManifestName, () => bench.Save(manifest with { Digest = manifest.Digest ^ 1 }));
         bench.Refused(SnapshotProblem.Damaged, SnapshotFolder.ManifestName, () => bench.Save(manifest with { LastTerm = manifest.LastTerm.Next, Timeline = [.. manifest.Timeline, new TermStart(manifest.LastTerm.Next, manifest.Last)] }));
-        bench.Refused(SnapshotProblem.Damaged, SnapshotFolder.ManifestName, () => bench.Save(manifest with { Timeline = [manifest.Timeline[^1]] }));
+        bench.Refused(
+            SnapshotProblem.Damaged, SnapshotFolder.ManifestName, () => bench.Save(manifest with { Timeline = [manifest.Timeline[^1]] }));
         bench.Refused(SnapshotProblem.Damaged, SnapshotFolder.ManifestName, () => bench.Save(manifest with { Configuration = null }));
-        bench.Refused(SnapshotProblem.Damaged, SnapshotFolder.ManifestName, () => bench.Save(manifest with { Topology = manifest.Topology! with { Payload = new byte[] { 1 } } }));
-        bench.Refused(SnapshotProblem.Damaged, SnapshotFolder.ManifestName, () => bench.Save(manifest with { Files = [.. manifest.Files.Skip(1)] }), incomplete: true);
+        bench.Refused(
+            SnapshotProblem.Damaged, SnapshotFolder.ManifestName,
+            () => bench.Save(manifest with { Topology = manifest.Topology! with { Payload = new byte[] { 1 } } }));
+        bench.Refused(
+            SnapshotProblem.Damaged, SnapshotFolder.ManifestName, () => bench.Save(manifest with { Files = [.. manifest.Files.Skip(1)] }),
+            incomplete: true);
         bench.Accepted();
     }
 
@@ -57,7 +65,8 @@ public sealed class SnapshotDamageTests
         var options = bench.Replica.ReceiveOptions();
         foreach (var other in new[] { options with { Shard = 1 }, options with { ClusterId = Guid.NewGuid() }, options with { RecoveryGeneration = 1 } })
         {
-            Assert.Equal(SnapshotProblem.Foreign, Assert.Throws<SnapshotException>(() => SnapshotInstall.Run(other, OldReplica.Replace)).Problem);
+            Assert.Equal(
+                SnapshotProblem.Foreign, Assert.Throws<SnapshotException>(() => SnapshotInstall.Run(other, OldReplica.Replace)).Problem);
             using var empty = ReplicaBench.Empty(1);
             using var receiver = SnapshotReceiver.OpenOrBegin(other with { Environment = empty.Bench.Environment });
             Assert.Equal(SnapshotProblem.Foreign, Assert.Throws<SnapshotException>(() => receiver.Accept(bench.Chunks[0])).Problem);
@@ -109,7 +118,8 @@ public sealed class SnapshotDamageTests
         Assert.Equal((bench.Manifest.FileBytes, bench.Manifest.FileBytes), (seen, total));
         using var cancelled = new CancellationTokenSource();
         cancelled.Cancel();
-        Assert.Throws<OperationCanceledException>(() => SnapshotInstall.Run(bench.Replica.ReceiveOptions(), OldReplica.Replace, null, cancelled.Token));
+        Assert.Throws<OperationCanceledException>(() =>
+            SnapshotInstall.Run(bench.Replica.ReceiveOptions(), OldReplica.Replace, null, cancelled.Token));
         bench.Accepted();
     }
 
@@ -120,7 +130,8 @@ public sealed class SnapshotDamageTests
         {
             using var bench = new Received(6);
             var left = failAt;
-            bench.Replica.Bench.Files.Fault = operation => operation.Name is "sync" or "sync folder" or "rename" or "write" or "delete" && left-- == 0
+            bench.Replica.Bench.Files.Fault = operation =>
+                operation.Name is "sync" or "sync folder" or "rename" or "write" or "delete" && left-- == 0
                 ? new StorageFailedException(StorageFailure.Io, operation.Name, operation.Path, 5)
                 : null;
             var error = Record.Exception(() => SnapshotInstall.Run(bench.Replica.ReceiveOptions(), OldReplica.Replace));

@@ -53,12 +53,16 @@ internal static class SnapshotFlips
             var bit = random.NextInt64(files.ReadAll(path).Length * 8L);
             files.FlipBit(path, bit);
             var error = Record.Exception(() => SnapshotInstall.Run(options, OldReplica.Replace));
-            Assert.True(error is SnapshotException or StateFileException, $"seed {seed}, flip {i}, {path} bit {bit}: {error?.ToString() ?? "installed"}");
+            Assert.True(
+                error is SnapshotException or StateFileException,
+                $"seed {seed}, flip {i}, {path} bit {bit}: {error?.ToString() ?? "installed"}");
             Assert.Contains(Path.GetFileName(path), error!.Message);
             files.FlipBit(path, bit);
         }
 
-        Assert.Equal([SnapshotFolder.Incoming(LogBench.Folder), LogBench.Folder], files.ListFolders(LogBench.Root).Select(name => Path.Combine(LogBench.Root, name)).OrderDescending());
+        Assert.Equal(
+            [SnapshotFolder.Incoming(LogBench.Folder), LogBench.Folder],
+            files.ListFolders(LogBench.Root).Select(name => Path.Combine(LogBench.Root, name)).OrderDescending());
         SnapshotInstall.Run(options, OldReplica.Replace);
         Assert.Equal(source.State(), replica.Open().State());
     }
@@ -67,7 +71,8 @@ internal static class SnapshotFlips
     public static void Fuzz(int inputs, int seed)
     {
         using var source = ReplicaBench.Merged(seed, 75, out _);
-        using var lease = source.Lease(new SnapshotOptions { Sections = [new SnapshotSection(3, new byte[40]), new SnapshotSection(9, new byte[5])] });
+        using var lease =
+            source.Lease(new SnapshotOptions { Sections = [new SnapshotSection(3, new byte[40]), new SnapshotSection(9, new byte[5])] });
         var manifest = lease.Manifest.Encode();
         var chunk = ReplicaBench.Chunks(lease, 200)[2];
         var random = new Random(seed);
@@ -78,7 +83,8 @@ internal static class SnapshotFlips
             var before = GC.GetAllocatedBytesForCurrentThread();
             if (isChunk)
             {
-                Assert.True(!SnapshotChunk.TryRead(bytes, out var parsed) || parsed.Content.Length == bytes.Length - SnapshotChunk.HeaderBytes);
+                Assert.True(
+                    !SnapshotChunk.TryRead(bytes, out var parsed) || parsed.Content.Length == bytes.Length - SnapshotChunk.HeaderBytes);
             }
             else
             {

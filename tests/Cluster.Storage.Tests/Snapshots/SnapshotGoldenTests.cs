@@ -30,7 +30,9 @@ public sealed class SnapshotGoldenTests
         ShardStateFile.Create(
             replica.Bench.Files,
             SnapshotFolder.Incoming(LogBench.Folder),
-            new ShardFolderState(0, LogBench.ClusterId, replica.Bench.BootId, FsyncMode.Always, ClosedCleanly: true, Doubtful: false, manifest.Last, manifest.Last));
+            new ShardFolderState(
+                0, LogBench.ClusterId, replica.Bench.BootId, FsyncMode.Always, ClosedCleanly: true, Doubtful: false, manifest.Last,
+                manifest.Last));
         Assert.Equal(State, replica.Open(createIfMissing: false).State());
         Assert.Empty(replica.Bench.Files.ListFiles(LogBench.Root));
     }

@@ -93,13 +93,16 @@ public sealed class SnapshotTests
         using var source = ReplicaBench.Filled(3, 100);
         using var lease = source.Lease();
         var whole = Content(ReplicaBench.Chunks(lease, 1 << 20));
-        var positions = ReplicaBench.Chunks(lease, 500).ConvertAll(static chunk => SnapshotChunk.TryRead(chunk, out var parsed) ? parsed.Position : default);
+        var positions = ReplicaBench.Chunks(lease, 500)
+            .ConvertAll(static chunk => SnapshotChunk.TryRead(chunk, out var parsed) ? parsed.Position : default);
         var offset = 0L;
         for (var i = 0; i < positions.Count; i++)
         {
             var rest = Content(ReplicaBench.Chunks(lease, 77 + i, positions[i]));
             Assert.True(whole.AsSpan((int)offset).SequenceEqual(rest), $"from {positions[i]}");
-            offset = i + 1 < positions.Count && positions[i + 1].File == positions[i].File ? offset + 500 : offset + Rest(lease, positions[i]);
+            offset = i + 1 < positions.Count && positions[i + 1].File == positions[i].File
+                ? offset + 500
+                : offset + Rest(lease, positions[i]);
         }
 
         var reader = new SnapshotReader(lease);
@@ -164,7 +167,9 @@ public sealed class SnapshotTests
         using var receiver = SnapshotReceiver.OpenOrBegin(follower.ReceiveOptions());
         foreach (var chunk in ReplicaBench.Chunks(lease, 4000))
             receiver.Accept(chunk);
-        Assert.Equal(SnapshotProblem.NotNewer, Assert.Throws<SnapshotException>(() => SnapshotInstall.Run(follower.ReceiveOptions(), OldReplica.Replace)).Problem);
+        Assert.Equal(
+            SnapshotProblem.NotNewer,
+            Assert.Throws<SnapshotException>(() => SnapshotInstall.Run(follower.ReceiveOptions(), OldReplica.Replace)).Problem);
         Assert.Equal(state, follower.Open().State());
         follower.Close();
 
@@ -172,7 +177,8 @@ public sealed class SnapshotTests
         using var empty = ReplicaBench.Empty(3);
         var informed = empty.ReceiveOptions() with { OwnCommit = lease.Manifest.Last };
         using var refusing = SnapshotReceiver.OpenOrBegin(informed);
-        Assert.Equal(SnapshotProblem.NotNewer, Assert.Throws<SnapshotException>(() => refusing.Accept(ReplicaBench.Chunks(lease, 4000)[0])).Problem);
+        Assert.Equal(
+            SnapshotProblem.NotNewer, Assert.Throws<SnapshotException>(() => refusing.Accept(ReplicaBench.Chunks(lease, 4000)[0])).Problem);
     }
 
     [Fact]
@@ -186,7 +192,8 @@ public sealed class SnapshotTests
         diverged.Restore(lease, old: OldReplica.KeepAsEvidence);
         Assert.Equal(source.State(), diverged.State());
         var evidence = Assert.Single(diverged.Bench.Files.ListFolders(LogBench.Root), static name => name.Contains(".evidence-"));
-        var kept = diverged.Bench.Files.ListFiles(Path.Combine(LogBench.Root, evidence)).Order().First(static name => name.StartsWith("wal-", StringComparison.Ordinal));
+        var kept = diverged.Bench.Files.ListFiles(Path.Combine(LogBench.Root, evidence)).Order()
+            .First(static name => name.StartsWith("wal-", StringComparison.Ordinal));
         Assert.Equal(old, diverged.Bench.Files.ReadAll(Path.Combine(LogBench.Root, evidence, kept)));
 
         source.Append(new Random(8), 50);
@@ -194,7 +201,9 @@ public sealed class SnapshotTests
         using var newer = source.Lease();
         diverged.Close();
         diverged.Restore(newer);
-        Assert.Equal([evidence, Path.GetFileName(LogBench.Folder)], diverged.Bench.Files.ListFolders(LogBench.Root).Order(StringComparer.Ordinal).OrderDescending());
+        Assert.Equal(
+            [evidence, Path.GetFileName(LogBench.Folder)],
+            diverged.Bench.Files.ListFolders(LogBench.Root).Order(StringComparer.Ordinal).OrderDescending());
     }
 
     [Fact]

@@ -11,7 +11,8 @@ public sealed class DivergenceMarkTests
 
     [Fact]
     public void A_mark_of_version_1_is_read() =>
-        Assert.Equal(Mark, DivergenceMark.Read(new PosixFileLayer(), Path.Combine(AppContext.BaseDirectory, "fixtures", "divergence-mark-v1")));
+        Assert.Equal(
+            Mark, DivergenceMark.Read(new PosixFileLayer(), Path.Combine(AppContext.BaseDirectory, "fixtures", "divergence-mark-v1")));
 
     [Fact]
     public void A_written_mark_is_read_back()

@@ -16,7 +16,8 @@ public sealed class ShardManifestTests
         Digest = 0x1122334455667788,
         LastTerm = new Term(9),
         LastTimestamp = 1_700_000_000_000_000,
-        Files = [new DataFileInfo(0xABCD, new Lsn(1), new Lsn(320), new Lsn(600), 70_000, 12, 0x12345678), new DataFileInfo(3, new Lsn(321), new Lsn(500), new Lsn(700), 4096, 0, 1)],
+        Files = [new DataFileInfo(0xABCD, new Lsn(1), new Lsn(320), new Lsn(600), 70_000, 12, 0x12345678),
+            new DataFileInfo(3, new Lsn(321), new Lsn(500), new Lsn(700), 4096, 0, 1)],
         Terms = [new TermStart(new Term(1), new Lsn(1)), new TermStart(new Term(9), new Lsn(44))],
         Controls =
         [
@@ -67,7 +68,8 @@ public sealed class ShardManifestTests
     {
         var newer = Sample with { Sections = [new ManifestSection((ManifestSectionKind)9999, new byte[] { 1 })] };
         var error = Assert.Throws<StateFileException>(() => ShardManifestCodec.Decode(ShardManifestCodec.Encode(newer), "m"));
-        Assert.Contains("9999 needs a newer version of the program; this one supports manifest version 1", error.Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "9999 needs a newer version of the program; this one supports manifest version 1", error.Message, StringComparison.Ordinal);
     }
 
     [Fact]

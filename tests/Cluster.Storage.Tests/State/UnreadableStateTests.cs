@@ -40,7 +40,8 @@ public sealed class UnreadableStateTests
         var before = Content(bench);
 
         if (damage == "read error")
-            bench.Files.Fault = operation => operation.Name == "read" && operation.Path == path ? new StorageFailedException(StorageFailure.Io, "read", path, 5) : null;
+            bench.Files.Fault = operation =>
+                operation.Name == "read" && operation.Path == path ? new StorageFailedException(StorageFailure.Io, "read", path, 5) : null;
         var error = Assert.ThrowsAny<StorageException>(() =>
         {
             bench.NodeState = NodeStateFile.Open(LogBench.Root, bench.Environment, Guid.NewGuid());
@@ -70,7 +71,8 @@ public sealed class UnreadableStateTests
         {
             var path = Path.Combine(folder, NodeStateFile.FileName);
             File.CreateSymbolicLink(path, path);
-            var error = Assert.Throws<StorageFailedException>(() => NodeStateFile.Open(folder, StorageEnvironment.ForProcess(pool), Guid.NewGuid()));
+            var error = Assert.Throws<StorageFailedException>(() =>
+                NodeStateFile.Open(folder, StorageEnvironment.ForProcess(pool), Guid.NewGuid()));
             Assert.Contains(path, error.Message, StringComparison.Ordinal);
         }
         finally

@@ -26,7 +26,8 @@ internal static class AgePayload
         Nonce(nonce, number, last);
         try
         {
-            cipher.Decrypt(nonce, chunk[..^X25519Wrap.TagBytes], chunk[^X25519Wrap.TagBytes..], target[..(chunk.Length - X25519Wrap.TagBytes)]);
+            cipher.Decrypt(
+                nonce, chunk[..^X25519Wrap.TagBytes], chunk[^X25519Wrap.TagBytes..], target[..(chunk.Length - X25519Wrap.TagBytes)]);
             return true;
         }
         catch (AuthenticationTagMismatchException)

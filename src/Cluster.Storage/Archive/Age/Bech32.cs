@@ -52,7 +52,8 @@ internal static class Bech32
             || System.Text.Ascii.ToLower(text, lower, out _) != System.Buffers.OperationStatus.Done)
             return false;
         var chars = ((data.Length * 8) + 4) / 5;
-        if (lower.Length != prefix.Length + 1 + chars + ChecksumChars || !lower.StartsWith(prefix, StringComparison.Ordinal) || lower[prefix.Length] != '1')
+        if (lower.Length != prefix.Length + 1 + chars + ChecksumChars || !lower.StartsWith(prefix, StringComparison.Ordinal)
+            || lower[prefix.Length] != '1')
             return false;
 
         Span<byte> values = stackalloc byte[chars + ChecksumChars];

@@ -50,7 +50,8 @@ internal static class X25519Wrap
             || AgeBase64.Decode(Encoding.ASCII.GetBytes(stanza.Arguments[1]), share) != KeyBytes
             || stanza.Body.Length != FileKeyBytes + TagBytes)
             throw new AgeException(AgeProblem.Header, "an X25519 stanza is malformed");
-        var key = WrapKey(secret, share, share, recipient) ?? throw new AgeException(AgeProblem.Header, "a stanza's share is a point of low order");
+        var key = WrapKey(secret, share, share, recipient)
+            ?? throw new AgeException(AgeProblem.Header, "a stanza's share is a point of low order");
         var fileKey = new byte[FileKeyBytes];
         try
         {

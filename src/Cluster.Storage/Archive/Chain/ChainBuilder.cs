@@ -25,7 +25,8 @@ public static class ChainBuilder
             foreach (var range in value.Ranges)
             {
                 if (range.Shard == shard)
-                    (value.Kind == ArchiveObjectKind.Snapshot ? snapshots : value.Kind == ArchiveObjectKind.Gap ? gaps : ranges).Add((value, range));
+                    (value.Kind == ArchiveObjectKind.Snapshot ? snapshots : value.Kind == ArchiveObjectKind.Gap ? gaps : ranges)
+                        .Add((value, range));
             }
         }
 
@@ -71,7 +72,9 @@ public static class ChainBuilder
 
     private static int Compare((ArchiveObject Object, ArchiveRange Range) left, (ArchiveObject Object, ArchiveRange Range) right)
     {
-        var order = left.Range.Last != right.Range.Last ? left.Range.Last.CompareTo(right.Range.Last) : left.Range.First.CompareTo(right.Range.First);
+        var order = left.Range.Last != right.Range.Last
+            ? left.Range.Last.CompareTo(right.Range.Last)
+            : left.Range.First.CompareTo(right.Range.First);
         return order != 0 ? order : string.CompareOrdinal(left.Object.Name, right.Object.Name);
     }
 

@@ -96,7 +96,8 @@ internal sealed class ChainGraph
                 if (!best[member].Any)
                     continue;
                 var (mark, on, _) = best[member];
-                var candidate = new Way(on.End, on.Cost + (_ranges[member].Object.Kind == ArchiveObjectKind.Tail ? TailCost : SegmentCost), member, mark);
+                var candidate = new Way(
+                    on.End, on.Cost + (_ranges[member].Object.Kind == ArchiveObjectKind.Tail ? TailCost : SegmentCost), member, mark);
                 if (candidate.IsBetterThan(way))
                     way = candidate;
             }

@@ -12,7 +12,8 @@ public static class ArchiveContent
     /// <summary>
     /// Encodes all of <paramref name="plain"/> into <paramref name="target"/> and returns its entry for the side object. Blocks.
     /// </summary>
-    public static ArchiveFile Encode(Stream plain, Stream target, string name, ArchiveEncoding encoding, IReadOnlyList<AgeRecipient> recipients)
+    public static ArchiveFile Encode(
+        Stream plain, Stream target, string name, ArchiveEncoding encoding, IReadOnlyList<AgeRecipient> recipients)
     {
         using var hashed = new HashingStream(target);
         using var age = encoding.HasFlag(ArchiveEncoding.Age) ? new AgeWriter(hashed, recipients) : null;

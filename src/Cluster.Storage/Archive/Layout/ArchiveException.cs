@@ -3,7 +3,8 @@ using Cluster.Storage.Archive.Stores;
 namespace Cluster.Storage.Archive.Layout;
 
 /// <summary>An archive object does not match its name or side object. The message names it. Nothing is repaired automatically.</summary>
-public sealed class ArchiveException(string name, string reason, Exception? inner = null) : StorageException($"archive: {name}: {reason}", inner)
+public sealed class ArchiveException(string name, string reason, Exception? inner = null)
+    : StorageException($"archive: {name}: {reason}", inner)
 {
     /// <summary>Relative to the archive root.</summary>
     public string Name { get; } = name;

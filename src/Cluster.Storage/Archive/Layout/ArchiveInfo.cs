@@ -58,7 +58,9 @@ public sealed record ArchiveInfo
     {
         var slots = new List<ArchivedHashSlots>();
         foreach (var entry in root.GetProperty("hashSlots").EnumerateArray())
-            slots.Add(entry.GetArrayLength() == 3 ? new ArchivedHashSlots(entry[0].GetInt32(), entry[1].GetInt32(), entry[2].GetInt32()) : throw new FormatException(
+            slots.Add(entry.GetArrayLength() == 3
+                ? new ArchivedHashSlots(entry[0].GetInt32(), entry[1].GetInt32(), entry[2].GetInt32())
+                : throw new FormatException(
                 "a hash slot range must have three values"));
         var settings = new Dictionary<string, string>(StringComparer.Ordinal);
         foreach (var setting in root.GetProperty("settings").EnumerateObject())

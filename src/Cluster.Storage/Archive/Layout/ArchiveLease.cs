@@ -27,7 +27,8 @@ public enum LeaseOutcome
 ///   and is either the same history or a fork that verification reports. The lease makes that rare; the layout makes it harmless.
 /// After a crash the node's next process waits for one duration, unless it knows that the holder has exited (<c>ended</c>).
 /// </summary>
-public sealed class ArchiveLease(IObjectStore store, string root, Guid node, Guid process, TimeProvider time, IReadOnlyList<Guid>? ended = null)
+public sealed class ArchiveLease(
+    IObjectStore store, string root, Guid node, Guid process, TimeProvider time, IReadOnlyList<Guid>? ended = null)
 {
     public static readonly TimeSpan Duration = TimeSpan.FromSeconds(30);
 
@@ -56,7 +57,8 @@ public sealed class ArchiveLease(IObjectStore store, string root, Guid node, Gui
                 return outcome;
         }
 
-        var put = await store.PutAsync(_name, ObjectContent.FromBytes(Document(process, heads).Encode()), _tag is null ? PutCondition.IfAbsent : PutCondition.IfTag(_tag), cancellation).ConfigureAwait(false);
+        var put = await store.PutAsync(_name, ObjectContent.FromBytes(Document(process, heads).Encode()),
+            _tag is null ? PutCondition.IfAbsent : PutCondition.IfTag(_tag), cancellation).ConfigureAwait(false);
         if (!put.Written)
         {
             // Another process won, or an earlier attempt of ours arrived late. Reread the lease next time.
@@ -76,7 +78,8 @@ public sealed class ArchiveLease(IObjectStore store, string root, Guid node, Gui
         if (!IsHeld || _tag is null)
             return;
         _heldSince = null;
-        await store.PutAsync(_name, ObjectContent.FromBytes(Document(Guid.Empty, heads).Encode()), PutCondition.IfTag(_tag), cancellation).ConfigureAwait(false);
+        await store.PutAsync(_name, ObjectContent.FromBytes(Document(Guid.Empty, heads).Encode()), PutCondition.IfTag(_tag), cancellation)
+            .ConfigureAwait(false);
         _tag = null;
     }
 
@@ -85,7 +88,8 @@ public sealed class ArchiveLease(IObjectStore store, string root, Guid node, Gui
     {
         if (await store.FindAsync(_name, cancellation).ConfigureAwait(false) is not { Tag: { } tag })
             return LeaseOutcome.Held;
-        var bytes = await ObjectTransfer.ReadAsync(store, _name, BytesMax, new RetryPolicy { Time = time }, cancellation).ConfigureAwait(false);
+        var bytes = await ObjectTransfer.ReadAsync(store, _name, BytesMax, new RetryPolicy { Time = time }, cancellation)
+            .ConfigureAwait(false);
         ArchiveLeaseDocument? found;
         try
         {

@@ -56,7 +56,9 @@ public sealed record ArchiveLeaseDocument
     {
         var heads = new List<ArchiveHead>();
         foreach (var entry in root.GetProperty("heads").EnumerateArray())
-            heads.Add(entry.GetArrayLength() == 3 ? new ArchiveHead(entry[0].GetInt32(), new Lsn(entry[1].GetInt64()), SealedJson.ReadDigest(entry[2])) : throw new FormatException(
+            heads.Add(entry.GetArrayLength() == 3
+                ? new ArchiveHead(entry[0].GetInt32(), new Lsn(entry[1].GetInt64()), SealedJson.ReadDigest(entry[2]))
+                : throw new FormatException(
                 "a head must have three values"));
         var lease = new ArchiveLeaseDocument
         {

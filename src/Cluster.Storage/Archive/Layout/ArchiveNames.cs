@@ -62,7 +62,8 @@ public static class ArchiveNames
     public static string SideOf(string content) =>
         (content.Contains("/snapshots/", StringComparison.Ordinal) ? content[..content.LastIndexOf('/')] : content) + SideSuffix;
 
-    public static string Gap(int shard, Lsn first, Lsn last) => Invariant($"{Shard(shard)}/gaps/{first.Value:x16}-{last.Value:x16}{GapSuffix}");
+    public static string Gap(int shard, Lsn first, Lsn last) =>
+        Invariant($"{Shard(shard)}/gaps/{first.Value:x16}-{last.Value:x16}{GapSuffix}");
 
     public static string Lease(Guid node) => Invariant($"leases/{node:N}{LeaseSuffix}");
 
@@ -82,7 +83,8 @@ public static class ArchiveNames
             name = name[..^AgeSuffix.Length];
         if (name.EndsWith(Lz4Suffix, StringComparison.Ordinal))
             name = name[..^Lz4Suffix.Length];
-        return name.EndsWith(SegmentSuffix, StringComparison.Ordinal) || name.EndsWith(TailSuffix, StringComparison.Ordinal) || name.EndsWith(SnapshotSuffix, StringComparison.Ordinal)
+        return name.EndsWith(SegmentSuffix, StringComparison.Ordinal) || name.EndsWith(TailSuffix, StringComparison.Ordinal)
+            || name.EndsWith(SnapshotSuffix, StringComparison.Ordinal)
             ? ArchiveNameKind.Data
             : ArchiveNameKind.Unknown;
     }

@@ -59,12 +59,15 @@ public static class ArchiveObjectCodec
             Generation = root.GetProperty("generation").GetInt64(),
             Node = root.GetProperty("node").GetGuid(),
             CreatedAt = root.GetProperty("createdAt").GetInt64(),
-            Encoding = (root.GetProperty("lz4").GetBoolean() ? ArchiveEncoding.Lz4 : 0) | (root.GetProperty("age").GetBoolean() ? ArchiveEncoding.Age : 0),
+            Encoding = (root.GetProperty("lz4").GetBoolean() ? ArchiveEncoding.Lz4 : 0) | (root.GetProperty("age").GetBoolean()
+                ? ArchiveEncoding.Age
+                : 0),
             PlainBytes = root.GetProperty("plainBytes").GetInt64(),
             Recipients = root.TryGetProperty("recipients", out var recipients) ? recipients.GetString() : null,
             Reason = root.TryGetProperty("reason", out var reason) ? reason.GetString() : null,
             Files = ReadAll(root.GetProperty("files"), static file => new ArchiveFile(
-                file.GetProperty("name").GetString()!, file.GetProperty("bytes").GetInt64(), file.GetProperty("sha256").GetString() ?? throw new FormatException(
+                file.GetProperty("name").GetString()!, file.GetProperty("bytes").GetInt64(),
+                file.GetProperty("sha256").GetString() ?? throw new FormatException(
                     "a file must have a hash"))),
             Ranges = ReadAll(root.GetProperty("ranges"), ReadRange),
         };
@@ -156,8 +159,10 @@ public static class ArchiveObjectCodec
         Offset = element.GetProperty("offset").GetInt64(),
         Bytes = element.GetProperty("bytes").GetInt64(),
         TermBefore = new Term(element.GetProperty("termBefore").GetInt64()),
-        Terms = ReadAll(element.GetProperty("terms"), static pair => new TermStart(new Term(pair[0].GetInt64()), new Lsn(pair[1].GetInt64()))),
-        Marks = ReadAll(element.GetProperty("digests"), static pair => new ArchiveMark(new Lsn(pair[0].GetInt64()), SealedJson.ReadDigest(pair[1]))),
+        Terms = ReadAll(
+            element.GetProperty("terms"), static pair => new TermStart(new Term(pair[0].GetInt64()), new Lsn(pair[1].GetInt64()))),
+        Marks = ReadAll(
+            element.GetProperty("digests"), static pair => new ArchiveMark(new Lsn(pair[0].GetInt64()), SealedJson.ReadDigest(pair[1]))),
     };
 
     private static List<T> ReadAll<T>(JsonElement array, Func<JsonElement, T> read)
@@ -180,7 +185,8 @@ public static class ArchiveObjectCodec
             return "a field is out of range";
         foreach (var file in value.Files)
         {
-            if (!ObjectName.IsValid(file.Name) || file.Bytes < 0 || file.Sha256.Length != 64 || !(file.Name == value.Name || file.Name.StartsWith(value.Name + "/", StringComparison.Ordinal)))
+            if (!ObjectName.IsValid(file.Name) || file.Bytes < 0 || file.Sha256.Length != 64
+                || !(file.Name == value.Name || file.Name.StartsWith(value.Name + "/", StringComparison.Ordinal)))
                 return $"its entry for file {file.Name} is invalid";
         }
 
@@ -229,7 +235,8 @@ public static class ArchiveObjectCodec
             return "the term of its first record is missing";
         if (kind == ArchiveObjectKind.Snapshot)
             return range.Marks.Count == 1 && range.Marks[0].Lsn == range.Last ? null : "a snapshot must list only its final digest";
-        if (range.Marks.Count < 2 || range.Marks[0].Lsn != range.First - 1 || range.Marks[^1].Lsn != range.Last || (range.First == Lsn.First && range.Marks[0].Digest != 0))
+        if (range.Marks.Count < 2 || range.Marks[0].Lsn != range.First - 1 || range.Marks[^1].Lsn != range.Last
+            || (range.First == Lsn.First && range.Marks[0].Digest != 0))
             return "its first or last digest is missing";
         for (var i = 1; i < range.Marks.Count; i++)
         {

@@ -45,7 +45,8 @@ public static class ArchiveUpload
     }
 
     /// <summary>Uploads one immutable object. Also used for objects without a side object.</summary>
-    public static async Task<UploadOutcome> PutOneAsync(IObjectStore store, string root, string name, ObjectContent content, RetryPolicy retries, CancellationToken cancellation = default)
+    public static async Task<UploadOutcome> PutOneAsync(
+        IObjectStore store, string root, string name, ObjectContent content, RetryPolicy retries, CancellationToken cancellation = default)
     {
         var full = root + name;
         if (store.Protections.Creates)
@@ -71,7 +72,8 @@ public static class ArchiveUpload
         return UploadOutcome.WasThere;
     }
 
-    private static async Task CompareAsync(IObjectStore store, string full, string name, ObjectContent content, RetryPolicy retries, CancellationToken cancellation)
+    private static async Task CompareAsync(
+        IObjectStore store, string full, string name, ObjectContent content, RetryPolicy retries, CancellationToken cancellation)
     {
         var hash = await ObjectTransfer.HashAsync(store, full, retries, cancellation).ConfigureAwait(false);
         if (!hash.AsSpan().SequenceEqual(content.Sha256.Span))

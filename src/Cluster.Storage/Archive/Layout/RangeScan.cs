@@ -23,7 +23,9 @@ public static class RangeScan
     /// LSNs to mark in addition to the <see cref="ArchiveMarks"/>: snapshot ends, so that their chains continue in this object.
     /// </param>
     /// <exception cref="ArchiveException">It is damaged, or ends with another record.</exception>
-    public static ArchiveRange Read(Stream plain, long bytes, Lsn last, Guid cluster, long offset, string name, IEnumerable<Lsn>? also = null, ArchivedRecordVisitor? visitor = null)
+    public static ArchiveRange Read(
+        Stream plain, long bytes, Lsn last, Guid cluster, long offset, string name, IEnumerable<Lsn>? also = null,
+        ArchivedRecordVisitor? visitor = null)
     {
         using var file = new StreamDataFile(plain, bytes, name);
         Span<byte> head = stackalloc byte[SegmentHeader.Bytes];
@@ -45,9 +47,11 @@ public static class RangeScan
         }
 
         if (scanner.Damage is { } damage)
-            throw new ArchiveException(name, FormattableString.Invariant($"damage at offset {offset + scanner.Offset}, LSN {scanner.NextLsn}: {damage}"));
+            throw new ArchiveException(
+                name, FormattableString.Invariant($"damage at offset {offset + scanner.Offset}, LSN {scanner.NextLsn}: {damage}"));
         if (scanner.Offset != bytes || scanner.NextLsn != last.Next)
-            throw new ArchiveException(name, FormattableString.Invariant($"its records end with LSN {scanner.NextLsn - 1} at offset {offset + scanner.Offset}"));
+            throw new ArchiveException(
+                name, FormattableString.Invariant($"its records end with LSN {scanner.NextLsn - 1} at offset {offset + scanner.Offset}"));
         return scan.Result(bytes, offset);
     }
 

@@ -44,7 +44,8 @@ internal static class SealedJson
         if (bytes.Length <= SealBytes || bytes[^1] != '\n' || bytes[^(SealBytes + 1)] != '\n')
             throw new ArchiveException(name, "the document is truncated or malformed");
         var text = bytes[..^SealBytes];
-        if (!Encoding.ASCII.GetString(bytes[^SealBytes..^1]).Equals(Convert.ToHexStringLower(SHA256.HashData(text)), StringComparison.Ordinal))
+        if (!Encoding.ASCII.GetString(bytes[^SealBytes..^1]).Equals(Convert.ToHexStringLower(SHA256.HashData(text)),
+            StringComparison.Ordinal))
             throw new ArchiveException(name, "SHA-256 mismatch: the document was modified");
         try
         {
@@ -57,18 +58,22 @@ internal static class SealedJson
                 throw new ArchiveException(name, "this program does not support its format version");
             return read(root);
         }
-        catch (Exception error) when (error is JsonException or KeyNotFoundException or FormatException or InvalidOperationException or OverflowException)
+        catch (Exception error)
+            when (error is JsonException or KeyNotFoundException or FormatException or InvalidOperationException or OverflowException)
         {
             throw new ArchiveException(name, $"invalid {format} document: {error.Message}", error);
         }
     }
 
-    public static void WriteDigest(Utf8JsonWriter writer, ulong digest) => writer.WriteStringValue(digest.ToString("x16", System.Globalization.CultureInfo.InvariantCulture));
+    public static void WriteDigest(Utf8JsonWriter writer, ulong digest) =>
+        writer.WriteStringValue(digest.ToString("x16", System.Globalization.CultureInfo.InvariantCulture));
 
     public static ulong ReadDigest(JsonElement element)
     {
         var text = element.GetString();
-        return text is { Length: 16 } ? ulong.Parse(text, System.Globalization.NumberStyles.AllowHexSpecifier, System.Globalization.CultureInfo.InvariantCulture) : throw new FormatException(
+        return text is { Length: 16 }
+            ? ulong.Parse(text, System.Globalization.NumberStyles.AllowHexSpecifier, System.Globalization.CultureInfo.InvariantCulture)
+            : throw new FormatException(
             "a digest must have 16 digits");
     }
 }

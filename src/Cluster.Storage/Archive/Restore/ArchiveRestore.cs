@@ -13,7 +13,8 @@ public static class ArchiveRestore
     /// <exception cref="RestoreRefusedException">The target cannot be restored. The message gives the possible range.</exception>
     /// <exception cref="RestoreFolderException">The folder holds something else.</exception>
     /// <exception cref="StorageFailedException">The disk is full or failing. The restore can be resumed.</exception>
-    public static async Task<RestoreReport> RunAsync(RestoreOptions options, RestoreRequest request, CancellationToken cancellation = default)
+    public static async Task<RestoreReport> RunAsync(
+        RestoreOptions options, RestoreRequest request, CancellationToken cancellation = default)
     {
         using var folder = RestoreFolder.Open(options);
         folder.CheckSame(options.Root, request.ToString(), options.KeepExpired);
@@ -47,7 +48,8 @@ public static class ArchiveRestore
     }
 
     /// <summary>Restores one shard, falling back to other chains while any remain.</summary>
-    internal static async Task FillAsync(ShardFeed feed, LocalCopies copies, Lsn through, RestorePlanning planning, RestoreProgress progress, CancellationToken cancellation)
+    internal static async Task FillAsync(
+        ShardFeed feed, LocalCopies copies, Lsn through, RestorePlanning planning, RestoreProgress progress, CancellationToken cancellation)
     {
         while (true)
         {
@@ -70,7 +72,8 @@ public static class ArchiveRestore
     internal static RestoredCluster NewCluster(ArchiveCatalog catalog, RestoreOptions options)
     {
         var count = catalog.ShardCount;
-        if (catalog.Info is { HashSlots.Count: > 0 } info && options.HashSlots?.Invoke(count) is { } own && !own.SequenceEqual(info.HashSlots))
+        if (catalog.Info is { HashSlots.Count: > 0 } info && options.HashSlots?.Invoke(count) is { } own
+            && !own.SequenceEqual(info.HashSlots))
             throw new RestoreFolderException(
                 $"{info.Name} maps hash slots to its {count} shards differently from this version: "
                 + "restore with the version that wrote the archive");

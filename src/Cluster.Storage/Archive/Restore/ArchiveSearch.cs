@@ -121,7 +121,9 @@ public sealed class ArchiveSearch(IObjectStore store, ArchiveCatalog catalog, IR
         for (var rest = record.Payload; KeyOperationView.TryParse(rest, out var operation); rest = rest[operation.Length..])
         {
             if (operation.Key.SequenceEqual(wanted.Span))
-                changes.Add(new(shard, record.Lsn, record.Timestamp, operation.Kind == KeyOperationKind.Put ? ArchivedChangeKind.Set : ArchivedChangeKind.Delete, operation.Value.Length, operation.ExpiresAt));
+                changes.Add(new(shard, record.Lsn, record.Timestamp,
+                    operation.Kind == KeyOperationKind.Put ? ArchivedChangeKind.Set : ArchivedChangeKind.Delete, operation.Value.Length,
+                    operation.ExpiresAt));
         }
     }
 }

@@ -51,7 +51,8 @@ public sealed class ArchiveStandby : IDisposable
     /// <summary>Applies all newly archived records.</summary>
     public async Task<StandbyRound> RunAsync(CancellationToken cancellation = default)
     {
-        _catalog = await ArchiveCatalog.ReadAsync(_options.Store, _options.Root, _options.Retries, _catalog, cancellation).ConfigureAwait(false);
+        _catalog = await ArchiveCatalog.ReadAsync(_options.Store, _options.Root, _options.Retries, _catalog, cancellation)
+            .ConfigureAwait(false);
         if (_folder.Mark is null)
         {
             // The mark fixes the shard count, and a new archive may not have all shards yet.
@@ -59,7 +60,8 @@ public sealed class ArchiveStandby : IDisposable
                 return new StandbyRound(0, 0, [RestoreShortfall.UnknownShards]);
             _folder.Write(new RestoreMark
             {
-                Root = _options.Root, Request = Request, KeepExpired = false, Moment = 0, Phase = RestorePhase.Following, Cluster = ArchiveRestore.NewCluster(_catalog, _options), Shards = new Dictionary<int, Lsn>(),
+                Root = _options.Root, Request = Request, KeepExpired = false, Moment = 0, Phase = RestorePhase.Following,
+                    Cluster = ArchiveRestore.NewCluster(_catalog, _options), Shards = new Dictionary<int, Lsn>(),
             });
         }
 
@@ -120,7 +122,8 @@ public sealed class ArchiveStandby : IDisposable
     /// <exception cref="RestoreFolderException">The folder is not a standby, or a shard has not arrived yet.</exception>
     public static RestoredCluster OpenAsCluster(RestoredFolderOptions options, CancellationToken cancellation = default)
     {
-        if (!options.Environment.Files.FolderExists(options.Folder) || RestoreMark.Read(options.Environment.Files, options.Folder) is not { Phase: RestorePhase.Following or RestorePhase.Settling })
+        if (!options.Environment.Files.FolderExists(options.Folder) || RestoreMark.Read(options.Environment.Files,
+            options.Folder) is not { Phase: RestorePhase.Following or RestorePhase.Settling })
             throw new RestoreFolderException(
                 $"{options.Folder} is not a standby: create one with `cluster archive follow --from URL --to DIR`");
         using var folder = RestoreFolder.Open(options);
@@ -174,7 +177,8 @@ public sealed class ArchiveStandby : IDisposable
     }
 
     /// <summary>Returns the moment up to which the shard is complete, µs.</summary>
-    private static async Task<long> FollowAsync(ShardFeed feed, LocalCopies copies, RestorePlanning planning, CancellationToken cancellation)
+    private static async Task<long> FollowAsync(
+        ShardFeed feed, LocalCopies copies, RestorePlanning planning, CancellationToken cancellation)
     {
         while (true)
         {

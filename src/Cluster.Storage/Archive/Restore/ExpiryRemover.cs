@@ -44,7 +44,8 @@ internal sealed class ExpiryRemover(RestoringShard shard, Term term, long timest
         if (_value.Length < bytes)
             _value = new byte[bytes];
         var value = _value.AsSpan(0, bytes);
-        Invariant.Check(shard.Store.ReadFromDisk(expiring.Location, key, value) == ValueReadOutcome.Copied, "a committed value can be read");
+        Invariant.Check(
+            shard.Store.ReadFromDisk(expiring.Location, key, value) == ValueReadOutcome.Copied, "a committed value can be read");
         while (true)
         {
             var result = shard.Store.AppendPut(term, timestamp, SessionStamp.None, key, value);

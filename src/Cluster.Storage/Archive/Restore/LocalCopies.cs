@@ -9,7 +9,8 @@ namespace Cluster.Storage.Archive.Restore;
 /// A local cache of archive files. Each file's hash is verified before use, so damage is found while the restore can still choose another
 /// chain. Shards share the copy of a tail. Unreferenced files are kept up to a size limit, which allows prefetching. Any thread.
 /// </summary>
-internal sealed class LocalCopies(IObjectStore store, ArchiveRoot root, string folder, RetryPolicy retries, long bytesMax, int transfers = 4) : IAsyncDisposable
+internal sealed class LocalCopies(IObjectStore store, ArchiveRoot root, string folder, RetryPolicy retries, long bytesMax,
+    int transfers = 4) : IAsyncDisposable
 {
     private const int ReadBytes = 1 << 20;
 
@@ -75,7 +76,8 @@ internal sealed class LocalCopies(IObjectStore store, ArchiveRoot root, string f
         lock (_gate)
         {
             entry.Holders--;
-            var idle = _entries.Values.Where(static item => item.Holders == 0 && item.Path.IsCompleted).OrderBy(static item => item.LastUse).ToList();
+            var idle = _entries.Values.Where(static item => item.Holders == 0 && item.Path.IsCompleted).OrderBy(static item =>
+                item.LastUse).ToList();
             var bytes = idle.Sum(static item => item.File.Bytes);
             foreach (var item in idle)
             {
@@ -94,7 +96,8 @@ internal sealed class LocalCopies(IObjectStore store, ArchiveRoot root, string f
     /// <summary>Deletes only downloaded copies, never files of the archive itself.</summary>
     private void Delete(CachedFile entry)
     {
-        if (entry.Path.IsCompletedSuccessfully && entry.Path.Result.StartsWith(folder + Path.DirectorySeparatorChar, StringComparison.Ordinal))
+        if (entry.Path.IsCompletedSuccessfully
+            && entry.Path.Result.StartsWith(folder + Path.DirectorySeparatorChar, StringComparison.Ordinal))
             File.Delete(entry.Path.Result);
     }
 
@@ -106,7 +109,9 @@ internal sealed class LocalCopies(IObjectStore store, ArchiveRoot root, string f
             // Retry once, in case the transfer was silently corrupted.
             for (var attempt = 1; ; attempt++)
             {
-                var (path, hash) = store.LocalPath(root.Path + file.Name) is { } there ? (there, Hash(there)) : await DownloadAsync(file).ConfigureAwait(false);
+                var (path, hash) = store.LocalPath(root.Path + file.Name) is { } there
+                    ? (there, Hash(there))
+                    : await DownloadAsync(file).ConfigureAwait(false);
                 if (hash == file.Sha256)
                     return path;
                 if (attempt == 2)
@@ -129,7 +134,8 @@ internal sealed class LocalCopies(IObjectStore store, ArchiveRoot root, string f
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
         var target = ArchiveFileModes.OpenPrivate(path, FileMode.Create);
         await using (target.ConfigureAwait(false))
-            await ObjectTransfer.CopyAsync(store, root.Path + file.Name, target, hash, file.Bytes, retries, _ending.Token).ConfigureAwait(false);
+            await ObjectTransfer.CopyAsync(store, root.Path + file.Name, target, hash, file.Bytes, retries, _ending.Token)
+                .ConfigureAwait(false);
         return (path, Convert.ToHexStringLower(hash.GetHashAndReset()));
     }
 
@@ -184,7 +190,8 @@ internal sealed class LocalCopies(IObjectStore store, ArchiveRoot root, string f
             {
                 // The file belongs to the archive itself and was deleted after it was verified.
                 throw new ArchiveException(entry.File.Name,
-                    "it does not exist", new ObjectStoreException(ObjectStoreProblem.NotFound, "open", entry.File.Name, "it was deleted", error));
+                    "it does not exist",
+                    new ObjectStoreException(ObjectStoreProblem.NotFound, "open", entry.File.Name, "it was deleted", error));
             }
         }
 

@@ -70,7 +70,8 @@ internal sealed class RestoreFolder : IDisposable
     }
 
     public ShardFeed Feed(int shard, IReadOnlyList<AgeIdentity> identities, bool isLasting) =>
-        new(_options.Environment, identities, Path.Combine(_options.Folder, _options.FolderOf(shard)), shard, Mark!.Cluster.Cluster, isLasting);
+        new(_options.Environment, identities, Path.Combine(_options.Folder, _options.FolderOf(shard)), shard, Mark!.Cluster.Cluster,
+            isLasting);
 
     /// <summary>
     /// Assigns a fully restored shard to the new cluster and closes it. Can be repeated after a crash, and run for several shards in

@@ -68,7 +68,8 @@ public sealed record RestoreMark
             using var document = JsonDocument.Parse(content);
             return Parse(document.RootElement);
         }
-        catch (Exception error) when (error is JsonException or KeyNotFoundException or FormatException or InvalidOperationException or ArgumentException)
+        catch (Exception error)
+            when (error is JsonException or KeyNotFoundException or FormatException or InvalidOperationException or ArgumentException)
         {
             throw new StateFileException(path, error.Message);
         }
@@ -154,8 +155,10 @@ public sealed record RestoreMark
             root.GetProperty("newCluster").GetGuid(),
             root.GetProperty("newNode").GetGuid(),
             root.GetProperty("shardCount").GetInt32(),
-            root.GetProperty("settings").EnumerateObject().ToDictionary(static item => item.Name, static item => item.Value.GetString() ?? "", StringComparer.Ordinal)),
-        Shards = root.GetProperty("shards").EnumerateArray().ToDictionary(static item => item[0].GetInt32(), static item => new Lsn(item[1].GetInt64())),
+            root.GetProperty("settings").EnumerateObject()
+                .ToDictionary(static item => item.Name, static item => item.Value.GetString() ?? "", StringComparer.Ordinal)),
+        Shards = root.GetProperty("shards").EnumerateArray()
+            .ToDictionary(static item => item[0].GetInt32(), static item => new Lsn(item[1].GetInt64())),
         Moments = root.GetProperty("shards").EnumerateArray().Where(static item => item.GetArrayLength() > 2)
             .ToDictionary(static item => item[0].GetInt32(), static item => item[2].GetInt64()),
         Lacking = root.TryGetProperty("lacking", out var lacking) ? [.. lacking.EnumerateArray().Select(ParseFinding)] : [],

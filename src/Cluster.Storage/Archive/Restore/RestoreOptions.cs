@@ -67,7 +67,8 @@ public sealed record RestoreOptions : RestoredFolderOptions
 /// <param name="Shards">Each shard's last record and, if it was looked up, its time in µs.</param>
 /// <param name="Damage">Damaged objects that were bypassed.</param>
 /// <param name="StoredBytes">The stored size of the objects used.</param>
-public sealed record RestoreReport(RestoredCluster Cluster, IReadOnlyList<RestoredShard> Shards, IReadOnlyList<ArchiveFinding> Damage, long StoredBytes)
+public sealed record RestoreReport(
+    RestoredCluster Cluster, IReadOnlyList<RestoredShard> Shards, IReadOnlyList<ArchiveFinding> Damage, long StoredBytes)
 {
     /// <summary>The accepted losses and uncertainties.</summary>
     public IReadOnlyList<ArchiveFinding> Lacking { get; init; } = [];

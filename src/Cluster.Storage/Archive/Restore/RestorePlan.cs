@@ -74,7 +74,9 @@ public readonly record struct RestoreRange(long From, long Through)
 /// <param name="Problems">Empty if the restore is possible.</param>
 /// <param name="Holes">All holes, including those that do not affect the target, for the operator's information.</param>
 /// <param name="Possible">The restorable period; null if a shard has no data at all.</param>
-public sealed record RestorePlan(IReadOnlyList<ShardRestorePlan> Shards, IReadOnlyList<RestoreProblem> Problems, IReadOnlyList<ArchiveHole> Holes, RestoreRange? Possible)
+public sealed record RestorePlan(
+    IReadOnlyList<ShardRestorePlan> Shards, IReadOnlyList<RestoreProblem> Problems, IReadOnlyList<ArchiveHole> Holes,
+    RestoreRange? Possible)
 {
     public bool IsPossible => Problems.Count == 0;
 
@@ -105,5 +107,6 @@ public sealed record RestorePlan(IReadOnlyList<ShardRestorePlan> Shards, IReadOn
 
     /// <summary>Without duplicates, since several shards may share a tail.</summary>
     private IEnumerable<ArchiveObject> Objects =>
-        Shards.SelectMany(static shard => shard.Steps.Select(static step => step.Object).Concat(shard.Start.Start is { } snapshot ? [snapshot] : [])).DistinctBy(static value => value.Name);
+        Shards.SelectMany(static shard => shard.Steps.Select(static step =>
+            step.Object).Concat(shard.Start.Start is { } snapshot ? [snapshot] : [])).DistinctBy(static value => value.Name);
 }

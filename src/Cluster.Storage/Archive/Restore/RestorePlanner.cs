@@ -74,7 +74,8 @@ public static class RestorePlanner
 
     /// <summary>Formats a time as UTC with microseconds.</summary>
     public static string Moment(long microseconds) =>
-        DateTime.UnixEpoch.AddTicks(microseconds * TimeSpan.TicksPerMicrosecond).ToString("yyyy-MM-dd'T'HH:mm:ss.ffffff'Z'", CultureInfo.InvariantCulture);
+        DateTime.UnixEpoch.AddTicks(microseconds * TimeSpan.TicksPerMicrosecond)
+            .ToString("yyyy-MM-dd'T'HH:mm:ss.ffffff'Z'", CultureInfo.InvariantCulture);
 
     private static (ShardRestorePlan? Plan, RestoreProblem? Problem) PlanLatest(ShardChains shard) => shard.Newest is { } newest
         ? (new ShardRestorePlan(shard.Shard, newest, newest.Steps, newest.End, null), null)
@@ -229,5 +230,6 @@ public static class RestorePlanner
     };
 
     private static RestoreProblem NoStart(ShardChains shard) =>
-        new(RestoreObstacle.NoStart, shard.Shard, $"Nothing of {ArchiveNames.Shard(shard.Shard)} can be restored: neither a snapshot nor the first record is in the archive.");
+        new(RestoreObstacle.NoStart, shard.Shard,
+            $"Nothing of {ArchiveNames.Shard(shard.Shard)} can be restored: neither a snapshot nor the first record is in the archive.");
 }

@@ -35,19 +35,22 @@ public sealed class RestorePlanning(IObjectStore store, ArchiveCatalog catalog, 
     }
 
     /// <summary>Creates a plan with each shard's exact last record and time. Reads the objects that contain those records.</summary>
-    public Task<RestorePlan> PlanAsync(RestoreRequest request, CancellationToken cancellation = default) => PlanAsync(request, exact: true, cancellation);
+    public Task<RestorePlan> PlanAsync(RestoreRequest request, CancellationToken cancellation = default) =>
+        PlanAsync(request, exact: true, cancellation);
 
     /// <summary>
     /// Also waits for a very recent target time, which a running cluster archives within about ten seconds. Waits until at most
     /// <paramref name="patience"/> after the target, by the local clock. Calls <paramref name="waiting"/> once if it waits.
     /// </summary>
-    public async Task<RestorePlan> PlanSoonAsync(RestoreRequest request, TimeSpan patience, Action<string>? waiting, CancellationToken cancellation)
+    public async Task<RestorePlan> PlanSoonAsync(RestoreRequest request, TimeSpan patience, Action<string>? waiting,
+        CancellationToken cancellation)
     {
         var told = false;
         while (true)
         {
             var plan = await PlanAsync(request, cancellation).ConfigureAwait(false);
-            if (plan.IsPossible || request.Time is not { } time || !plan.Problems.All(static problem => problem.Kind == RestoreObstacle.TooLate))
+            if (plan.IsPossible || request.Time is not { } time
+                || !plan.Problems.All(static problem => problem.Kind == RestoreObstacle.TooLate))
                 return plan;
             var age = retries.Time.GetUtcNow() - DateTimeOffset.UnixEpoch.AddMicroseconds(time);
             if (age < TimeSpan.Zero || age >= patience)

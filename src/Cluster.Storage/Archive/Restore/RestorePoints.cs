@@ -12,16 +12,21 @@ namespace Cluster.Storage.Archive.Restore;
 /// <param name="Snapshots">Sorted by time.</param>
 /// <param name="StoredBytes">The size of all objects.</param>
 public sealed record RestorePoints(
-    ArchiveRoot Root, int? ShardCount, RestoreRange? Possible, IReadOnlyList<ShardChains> Shards, IReadOnlyList<ArchiveObject> Snapshots, long StoredBytes)
+    ArchiveRoot Root, int? ShardCount, RestoreRange? Possible, IReadOnlyList<ShardChains> Shards, IReadOnlyList<ArchiveObject> Snapshots,
+    long StoredBytes)
 {
     /// <summary>The parts of <see cref="Possible"/> that lie in no hole, ascending.</summary>
     public IReadOnlyList<RestoreRange> Windows => RestoreWindows.Of(Shards);
 
-    public static async Task<RestorePoints> ReadAsync(IObjectStore store, ArchiveRoot root, RetryPolicy retries, CancellationToken cancellation = default)
+    public static async Task<RestorePoints> ReadAsync(
+        IObjectStore store, ArchiveRoot root, RetryPolicy retries, CancellationToken cancellation = default)
     {
         var catalog = await ArchiveCatalog.ReadAsync(store, root, retries, cancellation).ConfigureAwait(false);
         List<ShardChains> shards = [.. catalog.RequiredShards.Select(catalog.Chains)];
-        var snapshots = catalog.Objects.Where(value => value.Kind == ArchiveObjectKind.Snapshot && catalog.IsUsable(value)).OrderBy(static value => value.Ranges[0].LastTime);
-        return new RestorePoints(root, catalog.Info?.ShardCount, RestorePlanner.Possible(shards), shards, [.. snapshots], catalog.Objects.Sum(static value => value.StoredBytes));
+        var snapshots = catalog.Objects.Where(value => value.Kind == ArchiveObjectKind.Snapshot && catalog.IsUsable(value)).OrderBy(
+            static value => value.Ranges[0].LastTime);
+        return new RestorePoints(
+            root, catalog.Info?.ShardCount, RestorePlanner.Possible(shards), shards, [.. snapshots],
+            catalog.Objects.Sum(static value => value.StoredBytes));
     }
 }

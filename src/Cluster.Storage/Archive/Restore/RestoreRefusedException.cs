@@ -5,7 +5,8 @@ namespace Cluster.Storage.Archive.Restore;
 /// <summary>The archive cannot restore the requested target. The message says why, and what is possible.</summary>
 /// <param name="damage">Missing or damaged objects, and the records lost with them.</param>
 /// <param name="advice">What to do, if the problems do not say it.</param>
-public sealed class RestoreRefusedException(IReadOnlyList<RestoreProblem> problems, IReadOnlyList<ArchiveFinding> damage, string? advice = null) : StorageException(Describe(problems, damage, advice))
+public sealed class RestoreRefusedException(IReadOnlyList<RestoreProblem> problems, IReadOnlyList<ArchiveFinding> damage,
+    string? advice = null) : StorageException(Describe(problems, damage, advice))
 {
     public IReadOnlyList<RestoreProblem> Problems { get; } = problems;
 
@@ -13,5 +14,6 @@ public sealed class RestoreRefusedException(IReadOnlyList<RestoreProblem> proble
     public IReadOnlyList<ArchiveFinding> Damage { get; } = damage;
 
     private static string Describe(IReadOnlyList<RestoreProblem> problems, IReadOnlyList<ArchiveFinding> damage, string? advice) =>
-        string.Join(" ", [.. problems.Select(static problem => problem.Text).Distinct(), .. damage.Select(static finding => $"{finding.Name}: {finding.Text}."), .. advice is null ? (string[])[] : [advice]]);
+        string.Join(" ", [.. problems.Select(static problem => problem.Text).Distinct(),
+            .. damage.Select(static finding => $"{finding.Name}: {finding.Text}."), .. advice is null ? (string[])[] : [advice]]);
 }

@@ -30,14 +30,16 @@ public sealed record RestoreRequest
 
     public static RestoreRequest AtTime(long microseconds) => new() { Time = microseconds };
 
-    public static RestoreRequest AtRecord(int shard, Lsn record, bool onlyShard) => new() { Shard = shard, Record = record, OnlyShard = onlyShard };
+    public static RestoreRequest AtRecord(int shard, Lsn record, bool onlyShard) =>
+        new() { Shard = shard, Record = record, OnlyShard = onlyShard };
 
     public override string ToString() =>
         IfUncertain == IfUncertain.Refuse ? Target : $"{Target} (if uncertain: {IfUncertain.ToString().ToLowerInvariant()})";
 
     private string Target => (Record, Time) switch
     {
-        ({ } record, _) => string.Create(CultureInfo.InvariantCulture, $"record {record} of {ArchiveNames.Shard(Shard)}{(OnlyShard ? " alone" : "")}"),
+        ({ } record, _) =>
+            string.Create(CultureInfo.InvariantCulture, $"record {record} of {ArchiveNames.Shard(Shard)}{(OnlyShard ? " alone" : "")}"),
         (_, { } time) => RestorePlanner.Moment(time),
         _ => "latest",
     };

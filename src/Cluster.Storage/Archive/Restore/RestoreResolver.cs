@@ -24,7 +24,8 @@ public sealed class RestoreResolver(IObjectStore store, ArchiveRoot root, IReadO
             var isLater = shard.IfUncertain == IfUncertain.Later;
             if (lower < upper && shard.IfUncertain != IfUncertain.Refuse)
             {
-                var text = $"records {lower.Next} to {upper} may be before or after the target time, and are {(isLater ? "in" : "ex")}cluded";
+                var text =
+                    $"records {lower.Next} to {upper} may be before or after the target time, and are {(isLater ? "in" : "ex")}cluded";
                 approximations.Add(new(ArchiveFindingKind.UncertainTime, ArchiveNames.Shard(shard.Shard), text));
             }
             else if (await ChangesKeysAsync(shard, lower, upper, cancellation).ConfigureAwait(false))

@@ -45,7 +45,9 @@ public static class RestoredKeys
                     var bytes = location.ValueLength(length);
                     if (value.Length < bytes)
                         value = new byte[bytes];
-                    Invariant.Check(open.Store.ReadFromDisk(location, key.AsSpan(0, length), value.AsSpan(0, bytes)) == ValueReadOutcome.Copied, "a committed value can be read");
+                    Invariant.Check(
+                        open.Store.ReadFromDisk(location, key.AsSpan(0, length), value.AsSpan(0, bytes)) == ValueReadOutcome.Copied,
+                        "a committed value can be read");
                     visitor(key.AsSpan(0, length), value.AsSpan(0, bytes), expiresAt == 0 ? 0 : expiresAt - moment);
                 }
             }

@@ -35,7 +35,8 @@ internal sealed class RestoringShard : ILogListener, IDisposable
     /// <param name="cluster">The new cluster's id.</param>
     /// <param name="isLasting">Enables garbage collection and hints, for a store that stays open for a long time.</param>
     /// <param name="cancellation">Cancels waits for the disk.</param>
-    public static RestoringShard Open(string folder, int shard, Guid cluster, StorageEnvironment environment, bool isLasting, CancellationToken cancellation)
+    public static RestoringShard Open(
+        string folder, int shard, Guid cluster, StorageEnvironment environment, bool isLasting, CancellationToken cancellation)
     {
         var result = new RestoringShard(cancellation);
         try
@@ -117,7 +118,8 @@ internal sealed class RestoringShard : ILogListener, IDisposable
     {
         Append();
         if ((End() ?? _failure) is { } cause)
-            throw cause as StorageException ?? new StorageFailedException(StorageFailure.Io, "close", $"shard {Store.Log.Shard}", inner: cause);
+            throw cause as StorageException
+                ?? new StorageFailedException(StorageFailure.Io, "close", $"shard {Store.Log.Shard}", inner: cause);
     }
 
     /// <summary>Drops buffered records; appended ones may become durable. Nothing writes to the folder after this returns.</summary>
@@ -166,9 +168,11 @@ internal sealed class RestoringShard : ILogListener, IDisposable
     public void Wait(AppendRefusal refusal)
     {
         if (_failure is { } failure)
-            throw failure as StorageException ?? new StorageFailedException(StorageFailure.Io, "write", $"shard {Store.Log.Shard}", inner: failure);
+            throw failure as StorageException
+                ?? new StorageFailedException(StorageFailure.Io, "write", $"shard {Store.Log.Shard}", inner: failure);
         if (refusal is not (AppendRefusal.LogFull or AppendRefusal.PendingFull))
-            throw new StorageFailedException(refusal == AppendRefusal.DiskFull ? StorageFailure.NoSpace : StorageFailure.Io, "write", $"shard {Store.Log.Shard}");
+            throw new StorageFailedException(
+                refusal == AppendRefusal.DiskFull ? StorageFailure.NoSpace : StorageFailure.Io, "write", $"shard {Store.Log.Shard}");
         Store.RequestFlush();
         _news.Wait(_cancellation);
         _news.Reset();

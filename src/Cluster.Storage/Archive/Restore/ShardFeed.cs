@@ -14,7 +14,8 @@ namespace Cluster.Storage.Archive.Restore;
 /// F2 If applied data turns out not to match the archive's metadata, the folder is deleted and the shard restarts on another chain.
 /// F3 A crash leaves a prefix of the chain. A shard that a snapshot replaces is kept until the snapshot is durable.
 /// </summary>
-internal sealed class ShardFeed(StorageEnvironment environment, IReadOnlyList<AgeIdentity> identities, string folder, int shard, Guid cluster, bool isLasting) : IDisposable
+internal sealed class ShardFeed(StorageEnvironment environment, IReadOnlyList<AgeIdentity> identities, string folder, int shard,
+    Guid cluster, bool isLasting) : IDisposable
 {
     private readonly ShardReplacement _replacement = new(environment, folder);
     private RestoringShard? _open;
@@ -35,14 +36,16 @@ internal sealed class ShardFeed(StorageEnvironment environment, IReadOnlyList<Ag
     }
 
     /// <summary>Opens the shard, so that the new cluster's setup records can be appended.</summary>
-    public RestoringShard Opened(CancellationToken cancellation) => _open ??= RestoringShard.Open(folder, shard, cluster, environment, isLasting, cancellation);
+    public RestoringShard Opened(CancellationToken cancellation) =>
+        _open ??= RestoringShard.Open(folder, shard, cluster, environment, isLasting, cancellation);
 
     /// <param name="plan">Its chain must reach <paramref name="through"/>.</param>
     /// <param name="through">The last record to restore.</param>
     /// <param name="done">Called for each object that was applied or is no longer needed.</param>
     /// <param name="cancellation">Cancelling keeps the appended records.</param>
     /// <exception cref="ArchiveException">The named object is missing or damaged. A plan without it can be run immediately.</exception>
-    public async Task RunAsync(LocalCopies copies, ShardRestorePlan plan, Lsn through, Action<ArchiveObject> done, CancellationToken cancellation)
+    public async Task RunAsync(
+        LocalCopies copies, ShardRestorePlan plan, Lsn through, Action<ArchiveObject> done, CancellationToken cancellation)
     {
         OpenExisting(cancellation);
         var start = plan.Start.StartMark;

@@ -6,7 +6,8 @@ namespace Cluster.Storage.Archive.Restore;
 /// <summary>
 /// Concatenates the decoded parts of an archived snapshot, prefetching the next part. Reads block and throw the decoders' errors.
 /// </summary>
-internal sealed class SnapshotParts(LocalCopies copies, ArchiveObject value, IReadOnlyList<AgeIdentity> identities, CancellationToken cancellation) : ForwardStream
+internal sealed class SnapshotParts(LocalCopies copies, ArchiveObject value, IReadOnlyList<AgeIdentity> identities,
+    CancellationToken cancellation) : ForwardStream
 {
     private int _next;
     private LocalCopies.LocalCopy? _copy;

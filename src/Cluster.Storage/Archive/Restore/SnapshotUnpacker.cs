@@ -36,7 +36,8 @@ internal sealed class SnapshotUnpacker(StorageEnvironment environment, string fo
             foreach (var file in manifest.Files)
             {
                 if (file.Kind == SnapshotFileKind.ShardManifest)
-                    infos = (merged = ReadMerged(content, file, value)).Files.ToDictionary(static info => info.Name, StringComparer.Ordinal);
+                    infos = (merged = ReadMerged(content, file, value)).Files.ToDictionary(
+                        static info => info.Name, StringComparer.Ordinal);
                 else if (file.Kind == SnapshotFileKind.Segment)
                     Copy(content, file, value, Segment(content, value));
                 else if (infos.TryGetValue(file.Name, out var info))
@@ -46,10 +47,13 @@ internal sealed class SnapshotUnpacker(StorageEnvironment environment, string fo
             }
 
             if (merged is not null)
-                ShardManifestFile.Write(_files, _folder, merged with { ClusterId = cluster, Files = [.. merged.Files.Select(info => infos[info.Name])] });
-            ShardStateFile.Create(_files, _folder, new ShardFolderState(manifest.Shard, cluster, environment.BootId, FsyncMode.Always, ClosedCleanly: true, Doubtful: false, manifest.Last, manifest.Last));
+                ShardManifestFile.Write(
+                    _files, _folder, merged with { ClusterId = cluster, Files = [.. merged.Files.Select(info => infos[info.Name])] });
+            ShardStateFile.Create(_files, _folder, new ShardFolderState(manifest.Shard, cluster, environment.BootId, FsyncMode.Always,
+                ClosedCleanly: true, Doubtful: false, manifest.Last, manifest.Last));
         }
-        catch (Exception error) when (error is SnapshotException or StateFileException or Lz4Exception || error is AgeException { Problem: not AgeProblem.NoMatch })
+        catch (Exception error) when (error is SnapshotException or StateFileException or Lz4Exception
+            || error is AgeException { Problem: not AgeProblem.NoMatch })
         {
             throw new ArchiveException(value.Name, error.Message, error);
         }
@@ -67,7 +71,8 @@ internal sealed class SnapshotUnpacker(StorageEnvironment environment, string fo
         Fill(content, bytes.AsSpan(prefix.Length), value);
         var manifest = SnapshotManifest.Decode(bytes, value.Name);
         var range = value.Ranges[0];
-        return manifest.ClusterId == value.ClusterId && manifest.Shard == range.Shard && manifest.Last == range.Last && manifest.Digest == range.Marks[0].Digest && manifest.Files.All(static file => file.IsValid)
+        return manifest.ClusterId == value.ClusterId && manifest.Shard == range.Shard && manifest.Last == range.Last
+            && manifest.Digest == range.Marks[0].Digest && manifest.Files.All(static file => file.IsValid)
             ? manifest
             : throw new ArchiveException(value.Name, "its manifest does not match its side object");
     }

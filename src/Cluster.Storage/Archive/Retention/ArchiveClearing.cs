@@ -19,7 +19,8 @@ public sealed class ArchiveClearing(IObjectStore store, ArchiveRoot root, RetryP
     /// </summary>
     private readonly Dictionary<string, (int Count, long Since)> _orphans = new(StringComparer.Ordinal);
 
-    public async Task<RetentionPlan> PlanAsync(RetentionPolicy policy, CancellationToken cancellation) => (await ReadAsync(policy, cancellation).ConfigureAwait(false)).Plan;
+    public async Task<RetentionPlan> PlanAsync(RetentionPolicy policy, CancellationToken cancellation) =>
+        (await ReadAsync(policy, cancellation).ConfigureAwait(false)).Plan;
 
     /// <summary>Returns what was deleted. After an <see cref="ObjectStoreException"/> the next run deletes the rest.</summary>
     public async Task<RetentionPlan> RunAsync(RetentionPolicy policy, CancellationToken cancellation)
@@ -51,9 +52,12 @@ public sealed class ArchiveClearing(IObjectStore store, ArchiveRoot root, RetryP
     private async Task ClearOrphansAsync(ArchiveCatalog catalog, CancellationToken cancellation)
     {
         var now = retries.Time.GetTimestamp();
-        var unreadable = catalog.Findings.Where(static finding => finding.Kind == ArchiveFindingKind.Unreadable).Select(static finding => finding.Name).ToHashSet(StringComparer.Ordinal);
-        var seen = catalog.Findings.Where(static finding => finding.Kind == ArchiveFindingKind.WithoutSide).Select(static finding => finding.Name)
-            .GroupBy(ArchiveNames.SideOf, StringComparer.Ordinal).Where(upload => !unreadable.Contains(upload.Key)).ToDictionary(static upload => upload.Key, static upload => upload.ToList(), StringComparer.Ordinal);
+        var unreadable = catalog.Findings.Where(static finding => finding.Kind == ArchiveFindingKind.Unreadable).Select(static finding =>
+            finding.Name).ToHashSet(StringComparer.Ordinal);
+        var seen =
+            catalog.Findings.Where(static finding => finding.Kind == ArchiveFindingKind.WithoutSide).Select(static finding => finding.Name)
+            .GroupBy(ArchiveNames.SideOf, StringComparer.Ordinal).Where(upload => !unreadable.Contains(upload.Key)).ToDictionary(
+                static upload => upload.Key, static upload => upload.ToList(), StringComparer.Ordinal);
         foreach (var gone in _orphans.Keys.Where(side => !seen.ContainsKey(side)).ToList())
             _orphans.Remove(gone);
         foreach (var (side, contents) in seen)

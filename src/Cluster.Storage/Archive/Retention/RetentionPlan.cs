@@ -53,7 +53,8 @@ public sealed record RetentionPlan(IReadOnlyList<ArchiveObject> Deletions, IRead
 
         bool MayGo(ArchiveObject value) => value.Kind switch
         {
-            ArchiveObjectKind.Snapshot => shards[value.Ranges[0].Shard].Oldest is { } oldest && value.Ranges[0].Last < oldest.Ranges[0].Last,
+            ArchiveObjectKind.Snapshot =>
+                shards[value.Ranges[0].Shard].Oldest is { } oldest && value.Ranges[0].Last < oldest.Ranges[0].Last,
             ArchiveObjectKind.Tail => value.Ranges.All(range => IsOld(range) || (IsLeftOver(value) && IsCovered(range))),
             _ => IsOld(value.Ranges[0]),
         };
@@ -80,7 +81,8 @@ public sealed record RetentionPlan(IReadOnlyList<ArchiveObject> Deletions, IRead
     {
         var (shard, chains) = (all.Shard, all.Chains);
         var furthest = chains.Count == 0 ? Lsn.None : chains.Max(static chain => chain.End);
-        var snapshots = chains.Where(static chain => chain.Start is not null).OrderByDescending(static chain => chain.StartMark.Lsn).ToList();
+        var snapshots =
+            chains.Where(static chain => chain.Start is not null).OrderByDescending(static chain => chain.StartMark.Lsn).ToList();
         var keepFor = (long)policy.KeepFor.TotalMicroseconds;
         var kept = 0;
         foreach (var chain in snapshots)

@@ -9,14 +9,16 @@ public static class ObjectTransfer
     private const int CopyBytes = 128 << 10;
 
     /// <summary>The whole object if it is no longer than <paramref name="bytesMax"/>.</summary>
-    public static async Task<byte[]> ReadAsync(IObjectStore store, string name, int bytesMax, RetryPolicy policy, CancellationToken cancellation = default)
+    public static async Task<byte[]> ReadAsync(
+        IObjectStore store, string name, int bytesMax, RetryPolicy policy, CancellationToken cancellation = default)
     {
         var bytes = new MemoryStream();
         await CopyAsync(store, name, bytes, null, bytesMax, policy, cancellation).ConfigureAwait(false);
         return bytes.ToArray();
     }
 
-    public static async Task<byte[]> HashAsync(IObjectStore store, string name, RetryPolicy policy, CancellationToken cancellation = default)
+    public static async Task<byte[]> HashAsync(
+        IObjectStore store, string name, RetryPolicy policy, CancellationToken cancellation = default)
     {
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
         await CopyAsync(store, name, null, hash, long.MaxValue, policy, cancellation).ConfigureAwait(false);

@@ -16,7 +16,8 @@ public sealed class RetryingObjectStore(IObjectStore inner, RetryPolicy policy) 
 
     public long? UploadBytesPerSecond => inner.UploadBytesPerSecond;
 
-    public async Task<PutResult> PutAsync(string name, ObjectContent content, PutCondition condition, CancellationToken cancellation = default)
+    public async Task<PutResult> PutAsync(
+        string name, ObjectContent content, PutCondition condition, CancellationToken cancellation = default)
     {
         var failed = false;
         var result = await RunAsync(
@@ -31,7 +32,9 @@ public sealed class RetryingObjectStore(IObjectStore inner, RetryPolicy policy) 
             policy.AttemptTimeout + policy.SlowestUpload(content.Length)).ConfigureAwait(false);
         if (result.Written || !failed || condition == PutCondition.None)
             return result;
-        return await IsStoredAsync(name, content, cancellation).ConfigureAwait(false) is { } stored ? new PutResult(true, stored.Tag) : result;
+        return await IsStoredAsync(name, content, cancellation).ConfigureAwait(false) is { } stored
+            ? new PutResult(true, stored.Tag)
+            : result;
 
         async Task<PutResult> Note(Task<PutResult> attempt)
         {

@@ -34,7 +34,8 @@ internal static class S3Errors
         {
             return await action().ConfigureAwait(false);
         }
-        catch (Exception error) when (error is not (StorageException or OperationCanceledException) || (error is OperationCanceledException && !cancellation.IsCancellationRequested))
+        catch (Exception error) when (error is not (StorageException or OperationCanceledException)
+            || (error is OperationCanceledException && !cancellation.IsCancellationRequested))
         {
             throw Translate(operation, name, error);
         }
@@ -49,7 +50,8 @@ internal static class S3Errors
             AmazonS3Exception answer => (ProblemOf(answer), $"{answer.Message} ({answer.ErrorCode}, {(int)answer.StatusCode})"),
             TimeoutException => (ObjectStoreProblem.Unavailable, error.Message),
             OperationCanceledException => (ObjectStoreProblem.Unavailable, "the request timed out"),
-            AmazonClientException { InnerException: HttpRequestException or IOException } or HttpRequestException or IOException => (ObjectStoreProblem.Unavailable, error.Message),
+            AmazonClientException { InnerException: HttpRequestException or IOException } or HttpRequestException or IOException =>
+                (ObjectStoreProblem.Unavailable, error.Message),
 
             // The response was truncated, or came from a proxy.
             System.Xml.XmlException => (ObjectStoreProblem.Unavailable, $"the response cannot be parsed: {error.Message}"),
@@ -65,7 +67,8 @@ internal static class S3Errors
     private static ObjectStoreProblem ProblemOf(AmazonS3Exception answer) => answer.ErrorCode switch
     {
         "RequestTimeTooSkewed" or "RequestExpired" => ObjectStoreProblem.Clock,
-        "BadDigest" or "InvalidDigest" or "XAmzContentSHA256Mismatch" or "IncompleteBody" or "XAmzContentChecksumMismatch" => ObjectStoreProblem.Mismatch,
+        "BadDigest" or "InvalidDigest" or "XAmzContentSHA256Mismatch" or "IncompleteBody" or "XAmzContentChecksumMismatch" =>
+            ObjectStoreProblem.Mismatch,
         "NoSuchBucket" or "InvalidBucketName" => ObjectStoreProblem.Invalid,
         "QuotaExceeded" or "XMinioStorageFull" or "XMinioAdminBucketQuotaExceeded" or "InsufficientStorage" => ObjectStoreProblem.Full,
         "RequestTimeout" or "SlowDown" or "ServiceUnavailable" or "InternalError" or "OperationAborted" => ObjectStoreProblem.Unavailable,

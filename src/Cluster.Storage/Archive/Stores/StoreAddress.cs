@@ -43,7 +43,9 @@ public sealed record StoreAddress
 
     /// <summary>Opens the store for writing and probes a server's <see cref="IObjectStore.Protections"/>.</summary>
     public async Task<IObjectStore> OpenAsync(RetryPolicy retries, CancellationToken cancellation = default) => new RetryingObjectStore(
-        Bucket is null ? FolderObjectStore.Open(Folder!) : await S3ObjectStore.OpenAsync(Bucket with { Retries = retries }, cancellation).ConfigureAwait(false),
+        Bucket is null
+            ? FolderObjectStore.Open(Folder!)
+            : await S3ObjectStore.OpenAsync(Bucket with { Retries = retries }, cancellation).ConfigureAwait(false),
         retries);
 
     /// <summary>Opens the store without writing to it, so read-only credentials or a read-only mount are enough.</summary>
@@ -54,7 +56,9 @@ public sealed record StoreAddress
     private static StoreAddress ParseBucket(string text, Uri uri)
     {
         if (uri.Host.Length == 0 || uri.UserInfo.Length > 0)
-            throw Invalid(uri.UserInfo.Length > 0 ? $"s3://…@{uri.Host}" : text, "expected s3://BUCKET/PREFIX; credentials come from the environment or a profile, never from the address");
+            throw Invalid(
+                uri.UserInfo.Length > 0 ? $"s3://…@{uri.Host}" : text,
+                "expected s3://BUCKET/PREFIX; credentials come from the environment or a profile, never from the address");
         var prefix = Uri.UnescapeDataString(uri.AbsolutePath).Trim('/');
         var bucket = new S3Options { Bucket = uri.Host, Prefix = prefix };
         foreach (var part in uri.Query.TrimStart('?').Split('&', StringSplitOptions.RemoveEmptyEntries))
@@ -63,7 +67,8 @@ public sealed record StoreAddress
             var value = equals < 0 ? "" : Uri.UnescapeDataString(part[(equals + 1)..]);
             bucket = (equals < 0 ? part : part[..equals]) switch
             {
-                "endpoint" when Uri.TryCreate(value, UriKind.Absolute, out var endpoint) && endpoint.Scheme is "http" or "https" => bucket with { Endpoint = endpoint },
+                "endpoint" when Uri.TryCreate(value, UriKind.Absolute, out var endpoint) && endpoint.Scheme is "http" or "https" =>
+                    bucket with { Endpoint = endpoint },
                 "region" when value.Length > 0 => bucket with { Region = value },
                 "path-style" when value is "on" or "off" => bucket with { PathStyle = value == "on" },
                 _ => throw Invalid(text, $"invalid option '{part}': expected endpoint=URL, region=NAME or path-style=on|off"),

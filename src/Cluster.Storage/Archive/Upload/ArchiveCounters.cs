@@ -36,7 +36,9 @@ public sealed class ArchiveCounters
 
     public void Stored(Layout.ArchiveObjectKind kind, long bytes, bool merged = false)
     {
-        Interlocked.Increment(ref kind == Layout.ArchiveObjectKind.Segment ? ref _segments : ref kind == Layout.ArchiveObjectKind.Snapshot ? ref _snapshots : ref merged ? ref _merged : ref _tails);
+        Interlocked.Increment(ref kind == Layout.ArchiveObjectKind.Segment ? ref _segments : ref kind == Layout.ArchiveObjectKind.Snapshot
+            ? ref _snapshots
+            : ref merged ? ref _merged : ref _tails);
         Interlocked.Add(ref _bytes, bytes);
     }
 

@@ -30,7 +30,8 @@ internal sealed class ArchiveInspector(SideReader sides, TailKeeper keeper, Lock
     public async Task<List<ArchiveObject>> TailsAsync(CancellationToken cancellation)
     {
         var names = await sides.ListAsync("tails/", cancellation).ConfigureAwait(false);
-        return await sides.ReadAsync(names.Where(static name => ArchiveNames.KindOf(name) == ArchiveNameKind.Side), names, cancellation).ConfigureAwait(false);
+        return await sides.ReadAsync(names.Where(static name => ArchiveNames.KindOf(name) == ArchiveNameKind.Side), names,
+            cancellation).ConfigureAwait(false);
     }
 
     /// <summary>Finds where to resume archiving a shard that this node has just started to lead.</summary>
@@ -64,7 +65,9 @@ internal sealed class ArchiveInspector(SideReader sides, TailKeeper keeper, Lock
         var known = found.Known;
         if (known.Lsn >= head)
             return;
-        var again = led.Source.PointAt(known.Lsn) is { } point && point.Digest == known.Digest && point.Lsn >= progress.Segments ? point : (LogPoint?)null;
+        var again = led.Source.PointAt(known.Lsn) is { } point && point.Digest == known.Digest && point.Lsn >= progress.Segments
+            ? point
+            : (LogPoint?)null;
         lock (gate)
         {
             if (led.Progress != progress)
@@ -84,7 +87,8 @@ internal sealed class ArchiveInspector(SideReader sides, TailKeeper keeper, Lock
         Note(led, known.Lsn, head, isRepaired: again is not null);
     }
 
-    private async Task<TakeoverResult> FindAsync(ArchiveSource source, IReadOnlyList<ArchiveObject> tails, Lsn once, CancellationToken cancellation)
+    private async Task<TakeoverResult> FindAsync(ArchiveSource source, IReadOnlyList<ArchiveObject> tails, Lsn once,
+        CancellationToken cancellation)
     {
         for (var listing = 1; ; listing++)
         {

@@ -36,7 +36,9 @@ public sealed class ArchiveSource(ShardStore store, Term term)
     /// The LSN up to which any leader has archived whole segments, according to the slot; None if unknown. Survives damage to the archive.
     /// A new slot starts at the beginning of the retained log, so only progress past its creation record counts.
     /// </summary>
-    public Lsn ArchivedOnce => store.ReplicationSlots.Committed.Find(SlotName) is { } slot && slot.Confirmed.Flushed >= slot.Created ? slot.Confirmed.Flushed : Lsn.None;
+    public Lsn ArchivedOnce => store.ReplicationSlots.Committed.Find(SlotName) is { } slot && slot.Confirmed.Flushed >= slot.Created
+        ? slot.Confirmed.Flushed
+        : Lsn.None;
 
     /// <summary>Whether this source still represents the current leadership.</summary>
     public bool Is(ShardStore other, Term otherTerm) => ReferenceEquals(store, other) && Term == otherTerm;

@@ -21,7 +21,8 @@ internal sealed class ArchivingShard(ArchiveSource source)
 
     public string? Problem { get; set; }
 
-    public ShardArchiveState State => Progress is not null ? ShardArchiveState.Archiving : Found is null ? ShardArchiveState.Looking : ShardArchiveState.NeedsSnapshot;
+    public ShardArchiveState State =>
+        Progress is not null ? ShardArchiveState.Archiving : Found is null ? ShardArchiveState.Looking : ShardArchiveState.NeedsSnapshot;
 
     public ShardArchiveStatus Describe(long now, string? recipients)
     {
@@ -51,7 +52,9 @@ internal sealed class ArchivingShard(ArchiveSource source)
     {
         try
         {
-            return source.FirstChangeTimeAfter(Lsn.Max(head, source.First - 1)) is { } oldest ? (true, oldest, null) : (source.First > head.Next, null, null);
+            return source.FirstChangeTimeAfter(Lsn.Max(head, source.First - 1)) is { } oldest
+                ? (true, oldest, null)
+                : (source.First > head.Next, null, null);
         }
         catch (LogReleasedException)
         {

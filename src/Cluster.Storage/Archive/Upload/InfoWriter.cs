@@ -18,7 +18,8 @@ internal static class InfoWriter
         }
 
         var next = info with { Sequence = sequence + 1, CreatedAt = context.Now };
-        await ArchiveUpload.PutOneAsync(context.Store, context.Root.Path, next.Name, ObjectContent.FromBytes(next.Encode()), context.Retries, cancellation).ConfigureAwait(false);
+        await ArchiveUpload.PutOneAsync(context.Store, context.Root.Path, next.Name, ObjectContent.FromBytes(next.Encode()),
+            context.Retries, cancellation).ConfigureAwait(false);
     }
 
     /// <summary>Returns null for a corrupt description, which the next one supersedes.</summary>
@@ -26,7 +27,8 @@ internal static class InfoWriter
     {
         try
         {
-            return ArchiveInfo.Decode(await ObjectTransfer.ReadAsync(context.Store, context.Root.Path + name, SealedJson.BytesMax, context.Retries, cancellation).ConfigureAwait(false), name);
+            return ArchiveInfo.Decode(await ObjectTransfer.ReadAsync(context.Store, context.Root.Path + name, SealedJson.BytesMax,
+                context.Retries, cancellation).ConfigureAwait(false), name);
         }
         catch (ArchiveException)
         {
@@ -36,5 +38,6 @@ internal static class InfoWriter
 
     private static bool IsSame(ArchiveInfo known, ArchiveInfo info) =>
         known.ShardCount == info.ShardCount && known.HashSlots.SequenceEqual(info.HashSlots)
-        && known.Settings.Count == info.Settings.Count && info.Settings.All(setting => known.Settings.TryGetValue(setting.Key, out var value) && value == setting.Value);
+        && known.Settings.Count == info.Settings.Count
+        && info.Settings.All(setting => known.Settings.TryGetValue(setting.Key, out var value) && value == setting.Value);
 }

@@ -84,7 +84,8 @@ public sealed class NodeArchiver : IAsyncDisposable
     /// <summary>Finds the resume position of newly led shards.</summary>
     public async Task TakeOverAsync(CancellationToken cancellation)
     {
-        var fresh = Select(static led => led.Found is null && led.Progress is null).Where(static led => led.Source.KnowsAllCommitted).ToList();
+        var fresh =
+            Select(static led => led.Found is null && led.Progress is null).Where(static led => led.Source.KnowsAllCommitted).ToList();
         if (fresh.Count == 0)
             return;
         await OpenAsync(cancellation).ConfigureAwait(false);
@@ -220,7 +221,8 @@ public sealed class NodeArchiver : IAsyncDisposable
         }
 
         // Link the snapshot to the archived log before publishing it. Otherwise there would appear to be a hole before it.
-        while (led.Progress is { NeedsSnapshotLink: true } owing && await UploadTailsAsync(cancellation).ConfigureAwait(false) && owing.NeedsSnapshotLink)
+        while (led.Progress is { NeedsSnapshotLink: true } owing && await UploadTailsAsync(cancellation).ConfigureAwait(false)
+            && owing.NeedsSnapshotLink)
         {
         }
 
@@ -241,7 +243,8 @@ public sealed class NodeArchiver : IAsyncDisposable
         {
             if (!_led.TryGetValue(shard, out var led) || led.Progress is not { } progress)
                 return;
-            led.Found = new TakeoverResult(null, Lsn.None, [.. progress.SnapshotEnds], new ArchiveMark(progress.Head.Lsn, progress.Head.Digest), led.NewestSnapshot);
+            led.Found = new TakeoverResult(
+                null, Lsn.None, [.. progress.SnapshotEnds], new ArchiveMark(progress.Head.Lsn, progress.Head.Digest), led.NewestSnapshot);
             led.Problem = reason;
             led.Progress = null;
         }

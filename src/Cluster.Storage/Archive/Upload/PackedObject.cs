@@ -44,7 +44,8 @@ internal sealed class Spool
     }
 
     /// <summary>Blocks. Throws <see cref="StorageFailedException"/> if the disk is full.</summary>
-    public (ArchiveFile File, ObjectContent Content, string Path) Encode(Stream plain, string name, ArchiveEncoding encoding, IReadOnlyList<AgeRecipient> recipients) => Files.PosixFileLayer.Run("write", _folder, () =>
+    public (ArchiveFile File, ObjectContent Content, string Path) Encode(Stream plain, string name, ArchiveEncoding encoding,
+        IReadOnlyList<AgeRecipient> recipients) => Files.PosixFileLayer.Run("write", _folder, () =>
     {
         var path = NewPath();
         try

@@ -38,7 +38,8 @@ internal static partial class PreviousProcesses
             return [];
         }
 
-        return lines.Length > 0 && lines[0] == place ? [.. lines.Skip(1).Select(static line => Guid.TryParse(line, out var id) ? id : Guid.Empty).Where(static id => id != Guid.Empty)] : [];
+        return lines.Length > 0 && lines[0] == place ? [.. lines.Skip(1).Select(static line =>
+            Guid.TryParse(line, out var id) ? id : Guid.Empty).Where(static id => id != Guid.Empty)] : [];
     }
 
     /// <summary>Adds this process to the list. No sync is needed, because a reboot invalidates the file anyway.</summary>
@@ -49,7 +50,8 @@ internal static partial class PreviousProcesses
             ArchiveFileModes.CreatePrivateFolder(folder);
             ArchiveFileModes.OpenPrivate(Path.Combine(folder, FileName), FileMode.OpenOrCreate).Dispose();
             if (PlaceOf(folder) is { } place)
-                File.WriteAllLines(Path.Combine(folder, FileName), [place, .. ended.TakeLast(KeptMax).Append(process).Select(static id => id.ToString())]);
+                File.WriteAllLines(
+                    Path.Combine(folder, FileName), [place, .. ended.TakeLast(KeptMax).Append(process).Select(static id => id.ToString())]);
         }
         catch (Exception error) when (error is IOException or UnauthorizedAccessException)
         {
@@ -62,7 +64,8 @@ internal static partial class PreviousProcesses
     {
         Span<byte> answer = stackalloc byte[256];
         var boot = PosixFileLayer.ReadBootId();
-        if (boot == Guid.Empty || Path.GetDirectoryName(Path.GetFullPath(folder)) is not { } parent || statx(CurrentFolder, parent, 0, InodeMask, ref MemoryMarshal.GetReference(answer)) != 0)
+        if (boot == Guid.Empty || Path.GetDirectoryName(Path.GetFullPath(folder)) is not { } parent
+            || statx(CurrentFolder, parent, 0, InodeMask, ref MemoryMarshal.GetReference(answer)) != 0)
             return null;
         return string.Create(
             CultureInfo.InvariantCulture,

@@ -19,7 +19,9 @@ internal static class RangeWriter
     /// <param name="stamp">Cluster, id and time of the file.</param>
     /// <param name="also">See <see cref="MarkCollector"/>.</param>
     /// <param name="end">The last record that was written.</param>
-    public static ArchiveRange Write(Stream target, long offset, ArchiveSource source, LogPoint from, Lsn through, long bytesMax, in FileStamp stamp, IReadOnlySet<Lsn> also, out LogPoint end)
+    public static ArchiveRange Write(
+        Stream target, long offset, ArchiveSource source, LogPoint from, Lsn through, long bytesMax, in FileStamp stamp,
+        IReadOnlySet<Lsn> also, out LogPoint end)
     {
         Invariant.Check(through > from.Lsn && through <= source.Committed, "only committed records leave a node");
         var header = new SegmentHeader(source.Shard, stamp.Id, from.Lsn.Next, from.Digest, from.Term, stamp.Cluster, stamp.CreatedAt);
@@ -29,7 +31,8 @@ internal static class RangeWriter
         var times = new RangeTimes();
         while (writer.Last < through && writer.Bytes < bytesMax)
         {
-            using var slice = source.Read(writer.Last, (int)Math.Min(SliceBytes, bytesMax)) ?? throw new LogReleasedException(writer.Last.Next, source.First);
+            using var slice = source.Read(writer.Last, (int)Math.Min(SliceBytes, bytesMax))
+                ?? throw new LogReleasedException(writer.Last.Next, source.First);
             for (var i = 0; i < slice.RangeCount; i++)
             {
                 for (var rest = slice.Range(i); rest.Length > 0 && writer.Last < through;)

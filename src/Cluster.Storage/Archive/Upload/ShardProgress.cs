@@ -115,7 +115,8 @@ internal sealed class ShardProgress
         lock (_lock)
         {
             var through = new Lsn(long.MaxValue);
-            foreach (var chain in ChainBuilder.Build(Source.Shard, _confirmed.Where(value => !merged || value.Kind != ArchiveObjectKind.Tail)).Chains)
+            foreach (var chain in ChainBuilder.Build(Source.Shard,
+                _confirmed.Where(value => !merged || value.Kind != ArchiveObjectKind.Tail)).Chains)
                 through = Lsn.Min(through, chain.End);
             return through;
         }

@@ -26,7 +26,8 @@ internal sealed class SideReader(IObjectStore store, string root, RetryPolicy re
     /// </summary>
     /// <param name="sideNames">A subset of the listing.</param>
     /// <param name="listed">The full listing, including content files.</param>
-    public async Task<List<ArchiveObject>> ReadAsync(IEnumerable<string> sideNames, IEnumerable<string> listed, CancellationToken cancellation)
+    public async Task<List<ArchiveObject>> ReadAsync(IEnumerable<string> sideNames, IEnumerable<string> listed,
+        CancellationToken cancellation)
     {
         var there = listed.ToHashSet(StringComparer.Ordinal);
         var found = await ReadAsync(sideNames, cancellation).ConfigureAwait(false);
@@ -55,7 +56,9 @@ internal sealed class SideReader(IObjectStore store, string root, RetryPolicy re
     {
         var file = name.AsSpan(name.LastIndexOf('/') + 1);
         var isSegment = file.StartsWith(Log.SegmentName.Prefix, StringComparison.Ordinal) && file.Length > 37;
-        var digits = isSegment ? file.Slice(21, 16) : name.Contains("/snapshots/", StringComparison.Ordinal) && file.Length > 16 ? file[..16] : default;
+        var digits = isSegment ? file.Slice(21, 16) : name.Contains("/snapshots/", StringComparison.Ordinal) && file.Length > 16
+            ? file[..16]
+            : default;
         return long.TryParse(digits, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var last) ? new Lsn(last) : null;
     }
 
@@ -63,7 +66,8 @@ internal sealed class SideReader(IObjectStore store, string root, RetryPolicy re
     {
         try
         {
-            return ArchiveObjectCodec.Decode(await ObjectTransfer.ReadAsync(store, root + name, SealedJson.BytesMax, retries, cancellation).ConfigureAwait(false), name);
+            return ArchiveObjectCodec.Decode(
+                await ObjectTransfer.ReadAsync(store, root + name, SealedJson.BytesMax, retries, cancellation).ConfigureAwait(false), name);
         }
         catch (ArchiveException)
         {

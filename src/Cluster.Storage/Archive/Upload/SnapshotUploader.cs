@@ -33,10 +33,12 @@ internal static class SnapshotUploader
         while (!plain.IsAtEnd)
         {
             plain.BeginPart(PartBytes);
-            var (file, content, path) = context.Spool.Encode(plain, ArchiveNames.SnapshotPart(name, files.Count, context.Encoding), context.Encoding, context.Recipients);
+            var (file, content, path) = context.Spool.Encode(
+                plain, ArchiveNames.SnapshotPart(name, files.Count, context.Encoding), context.Encoding, context.Recipients);
             try
             {
-                await PatientlyAsync(context, () => PutAsync(context, file.Name, content, cancellation), cancellation).ConfigureAwait(false);
+                await PatientlyAsync(context, () => PutAsync(context, file.Name, content, cancellation), cancellation).ConfigureAwait(
+                    false);
             }
             finally
             {

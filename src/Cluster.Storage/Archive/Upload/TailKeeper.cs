@@ -104,7 +104,8 @@ internal sealed class TailKeeper(UploadContext context)
             if (through <= from.Lsn)
                 continue;
             shards.Add(shard);
-            ranges.Add(RangeWriter.Write(plain, plain.Length, shard.Source, from, through, long.MaxValue, context.Stamp(), shard.SnapshotEnds, out var end));
+            ranges.Add(RangeWriter.Write(plain, plain.Length, shard.Source, from, through, long.MaxValue, context.Stamp(),
+                shard.SnapshotEnds, out var end));
             ends.Add(end);
             plain.Flush();
         }
@@ -143,7 +144,8 @@ internal sealed class TailKeeper(UploadContext context)
         return (shard.Segments > from.Lsn && shard.Source.PointAt(shard.Segments) is { } later ? later : from, through);
     }
 
-    private static ArchiveRange RangeOf(ArchiveObject value, ShardProgress shard) => value.Ranges.First(range => range.Shard == shard.Source.Shard);
+    private static ArchiveRange RangeOf(ArchiveObject value, ShardProgress shard) =>
+        value.Ranges.First(range => range.Shard == shard.Source.Shard);
 
     private List<Tail> Snapshot()
     {

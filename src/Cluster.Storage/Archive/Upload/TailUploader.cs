@@ -37,7 +37,8 @@ internal sealed class TailUploader(UploadContext context, TailKeeper keeper)
         var file = ArchiveContent.Encode(_plain, _stored, name, context.Encoding, context.Recipients);
         var value = context.Describe(ArchiveObjectKind.Tail, name, [file], parts.ConvertAll(static part => part.Range));
         var content = ObjectContent.FromBuffer(_stored.GetBuffer(), (int)_stored.Length, Convert.FromHexString(file.Sha256));
-        await ArchiveUpload.PutAsync(context.Store, context.Root.Path, value, [content], context.Retries, cancellation).ConfigureAwait(false);
+        await ArchiveUpload.PutAsync(context.Store, context.Root.Path, value, [content], context.Retries, cancellation)
+            .ConfigureAwait(false);
 
         _lastRound = context.Time.GetTimestamp();
         foreach (var (shard, from, end, range) in parts)
@@ -87,7 +88,8 @@ internal sealed class TailUploader(UploadContext context, TailKeeper keeper)
         context.Counters.Failed();
     }
 
-    private List<(ShardProgress Shard, LogPoint From, LogPoint End, ArchiveRange Range)> Gather(IReadOnlyList<ShardProgress> shards, out bool more)
+    private List<(ShardProgress Shard, LogPoint From, LogPoint End, ArchiveRange Range)> Gather(IReadOnlyList<ShardProgress> shards,
+        out bool more)
     {
         var parts = new List<(ShardProgress, LogPoint, LogPoint, ArchiveRange)>();
         more = false;
@@ -110,7 +112,8 @@ internal sealed class TailUploader(UploadContext context, TailKeeper keeper)
             var offset = _plain.Length;
             try
             {
-                var range = RangeWriter.Write(_plain, offset, shard.Source, from, committed, BytesMax - offset, context.Stamp(), shard.SnapshotEnds, out var end);
+                var range = RangeWriter.Write(
+                    _plain, offset, shard.Source, from, committed, BytesMax - offset, context.Stamp(), shard.SnapshotEnds, out var end);
                 parts.Add((shard, from, end, range));
                 more |= end.Lsn < committed;
                 shard.TailProblem = null;

@@ -28,7 +28,8 @@ internal static class Takeover
 {
     /// <param name="source">Must know all committed records.</param>
     /// <param name="tails">The tails of all nodes, read once per round.</param>
-    public static async Task<TakeoverResult> FindAsync(ArchiveSource source, SideReader sides, IReadOnlyList<ArchiveObject> tails, CancellationToken cancellation)
+    public static async Task<TakeoverResult> FindAsync(ArchiveSource source, SideReader sides, IReadOnlyList<ArchiveObject> tails,
+        CancellationToken cancellation)
     {
         var names = new List<(string Name, Lsn Last)>();
         var snapshots = new List<Lsn>();
@@ -43,7 +44,8 @@ internal static class Takeover
         }
 
         var from = snapshots.Where(last => last < source.First).DefaultIfEmpty(Lsn.None).Max();
-        var objects = await sides.ReadAsync(names.Where(item => item.Last >= from).Select(static item => item.Name), listed, cancellation).ConfigureAwait(false);
+        var objects = await sides.ReadAsync(names.Where(item => item.Last >= from).Select(static item => item.Name), listed,
+            cancellation).ConfigureAwait(false);
         objects.AddRange(tails);
         return Judge(source, objects, snapshots);
     }
@@ -99,7 +101,8 @@ internal static class Takeover
             moved = false;
             foreach (var value in objects)
             {
-                if (value.Kind != ArchiveObjectKind.Segment || value.Ranges[0] is not { } range || range.Shard != source.Shard || range.First > at.Next || range.Last <= at)
+                if (value.Kind != ArchiveObjectKind.Segment || value.Ranges[0] is not { } range || range.Shard != source.Shard
+                    || range.First > at.Next || range.Last <= at)
                     continue;
                 if (source.PointAt(range.Last) is not { } point || point.Digest != range.Marks[^1].Digest)
                     continue;

@@ -50,7 +50,8 @@ internal sealed class UploadContext
 
     public FileStamp Stamp() => new(Root.Cluster, unchecked((ulong)Random.Shared.NextInt64(long.MinValue, long.MaxValue)), Now);
 
-    public ArchiveObject Describe(ArchiveObjectKind kind, string name, IReadOnlyList<ArchiveFile> files, IReadOnlyList<ArchiveRange> ranges) => new()
+    public ArchiveObject Describe(ArchiveObjectKind kind, string name,
+        IReadOnlyList<ArchiveFile> files, IReadOnlyList<ArchiveRange> ranges) => new()
     {
         Kind = kind,
         Name = name,

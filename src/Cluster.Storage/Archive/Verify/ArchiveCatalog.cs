@@ -66,14 +66,16 @@ public sealed class ArchiveCatalog
     public long? StoredAt(ArchiveObject value) => _storedAt.GetValueOrDefault(value.SideName);
 
     /// <summary>Lists and reads. Throws <see cref="ObjectStoreException"/> if the store cannot be read at all.</summary>
-    public static Task<ArchiveCatalog> ReadAsync(IObjectStore store, ArchiveRoot root, RetryPolicy policy, CancellationToken cancellation = default) =>
+    public static Task<ArchiveCatalog> ReadAsync(
+        IObjectStore store, ArchiveRoot root, RetryPolicy policy, CancellationToken cancellation = default) =>
         ReadAsync(store, root, policy, known: null, cancellation);
 
     /// <summary>
     /// Reuses the immutable objects of an earlier catalog. Lists again if objects disappear during the read, because their replacement may
     /// not be in the listing.
     /// </summary>
-    public static async Task<ArchiveCatalog> ReadAsync(IObjectStore store, ArchiveRoot root, RetryPolicy policy, ArchiveCatalog? known, CancellationToken cancellation)
+    public static async Task<ArchiveCatalog> ReadAsync(
+        IObjectStore store, ArchiveRoot root, RetryPolicy policy, ArchiveCatalog? known, CancellationToken cancellation)
     {
         for (var attempt = 1; ; attempt++)
         {
@@ -84,7 +86,8 @@ public sealed class ArchiveCatalog
         }
     }
 
-    private static async Task<ArchiveCatalog> ReadOnceAsync(IObjectStore store, ArchiveRoot root, RetryPolicy policy, ArchiveCatalog? known, CancellationToken cancellation)
+    private static async Task<ArchiveCatalog> ReadOnceAsync(
+        IObjectStore store, ArchiveRoot root, RetryPolicy policy, ArchiveCatalog? known, CancellationToken cancellation)
     {
         var listed = new SortedDictionary<string, long>(StringComparer.Ordinal);
         var catalog = new ArchiveCatalog(root);
@@ -99,7 +102,8 @@ public sealed class ArchiveCatalog
         await Parallel.ForEachAsync(
             listed.Keys.Where(static name => ArchiveNames.KindOf(name) is not (ArchiveNameKind.Data or ArchiveNameKind.Unknown)),
             new ParallelOptions { MaxDegreeOfParallelism = ReadsAtOnce, CancellationToken = cancellation },
-            async (name, token) => small[name] = known?._small.GetValueOrDefault(name) is { } read and not (ArchiveException or ArchiveLeaseDocument)
+            async (name, token) =>
+                small[name] = known?._small.GetValueOrDefault(name) is { } read and not (ArchiveException or ArchiveLeaseDocument)
                 ? read
                 : await ReadOneAsync(store, root, name, policy, token).ConfigureAwait(false)).ConfigureAwait(false);
         catalog.Take(listed, small);
@@ -154,11 +158,13 @@ public sealed class ArchiveCatalog
         return findings;
     }
 
-    private static async Task<object> ReadOneAsync(IObjectStore store, ArchiveRoot root, string name, RetryPolicy policy, CancellationToken cancellation)
+    private static async Task<object> ReadOneAsync(
+        IObjectStore store, ArchiveRoot root, string name, RetryPolicy policy, CancellationToken cancellation)
     {
         try
         {
-            var bytes = await ObjectTransfer.ReadAsync(store, root.Path + name, SealedJson.BytesMax, policy, cancellation).ConfigureAwait(false);
+            var bytes = await ObjectTransfer.ReadAsync(store, root.Path + name, SealedJson.BytesMax, policy, cancellation)
+                .ConfigureAwait(false);
             return ArchiveNames.KindOf(name) switch
             {
                 ArchiveNameKind.Lease => ArchiveLeaseDocument.Decode(bytes, name),
@@ -172,7 +178,9 @@ public sealed class ArchiveCatalog
         }
         catch (ObjectStoreException error) when (error.Problem is ObjectStoreProblem.NotFound or ObjectStoreProblem.Invalid)
         {
-            return new ArchiveException(name, error.Problem == ObjectStoreProblem.NotFound ? "it disappeared after it was listed: try again if the archive is in use" : error.Message, error);
+            return new ArchiveException(name, error.Problem == ObjectStoreProblem.NotFound
+                ? "it disappeared after it was listed: try again if the archive is in use"
+                : error.Message, error);
         }
     }
 

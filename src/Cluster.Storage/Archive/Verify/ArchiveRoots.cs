@@ -10,7 +10,8 @@ public static class ArchiveRoots
     private const int GenerationDigits = 16;
 
     /// <summary>Returns the archives sorted by cluster and generation. Lists all objects.</summary>
-    public static async Task<IReadOnlyList<ArchiveRoot>> FindAsync(IObjectStore store, string prefix, CancellationToken cancellation = default)
+    public static async Task<IReadOnlyList<ArchiveRoot>> FindAsync(
+        IObjectStore store, string prefix, CancellationToken cancellation = default)
     {
         var path = prefix.Length == 0 ? "" : prefix.TrimEnd('/') + "/";
         var found = new SortedSet<(Guid Cluster, long Generation)>();
@@ -27,11 +28,14 @@ public static class ArchiveRoots
     /// <exception cref="ObjectStoreException">No archive matches, or the choice is ambiguous.</exception>
     public static ArchiveRoot Choose(IReadOnlyList<ArchiveRoot> roots, string address, Guid? cluster, long? generation)
     {
-        var fitting = roots.Where(root => (cluster is null || root.Cluster == cluster) && (generation is null || root.Generation == generation)).ToList();
+        var fitting = roots.Where(root =>
+            (cluster is null || root.Cluster == cluster) && (generation is null || root.Generation == generation)).ToList();
         if (fitting.Count == 0)
         {
             var there = roots.Count == 0 ? "nothing is archived there" : $"found {string.Join(", ", roots.Select(Name))}";
-            throw new ObjectStoreException(ObjectStoreProblem.NotFound, "open", address, cluster is null && generation is null ? there : $"the requested archive does not exist; {there}");
+            throw new ObjectStoreException(
+                ObjectStoreProblem.NotFound, "open", address,
+                cluster is null && generation is null ? there : $"the requested archive does not exist; {there}");
         }
 
         return fitting.All(root => root.Cluster == fitting[0].Cluster)
@@ -41,7 +45,8 @@ public static class ArchiveRoots
                 + $"{string.Join(", ", fitting.Select(static root => root.Cluster).Distinct())}");
     }
 
-    private static string Name(ArchiveRoot root) => string.Create(CultureInfo.InvariantCulture, $"cluster {root.Cluster} generation {root.Generation}");
+    private static string Name(ArchiveRoot root) =>
+        string.Create(CultureInfo.InvariantCulture, $"cluster {root.Cluster} generation {root.Generation}");
 
     private static bool TryParse(ReadOnlySpan<char> name, out Guid cluster, out long generation)
     {
@@ -49,6 +54,7 @@ public static class ArchiveRoots
         const int Length = ClusterDigits + 1 + GenerationDigits + 1;
         return name.Length > Length && name[ClusterDigits] == '/' && name[Length - 1] == '/'
             && Guid.TryParseExact(name[..ClusterDigits], "N", out cluster)
-            && long.TryParse(name.Slice(ClusterDigits + 1, GenerationDigits), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out generation);
+            && long.TryParse(
+            name.Slice(ClusterDigits + 1, GenerationDigits), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out generation);
     }
 }

@@ -31,7 +31,8 @@ public sealed record ArchiveVerifyOptions
 /// <param name="Objects">The number of objects checked.</param>
 /// <param name="Bytes">The stored bytes read.</param>
 /// <param name="HashesOnly">The number of objects that were not decoded.</param>
-public sealed record ArchiveVerification(IReadOnlyList<ArchiveFinding> Findings, IReadOnlyList<ShardChains> Shards, int Objects, long Bytes, int HashesOnly)
+public sealed record ArchiveVerification(
+    IReadOnlyList<ArchiveFinding> Findings, IReadOnlyList<ShardChains> Shards, int Objects, long Bytes, int HashesOnly)
 {
     /// <summary>No expected object is missing or modified.</summary>
     public bool IsSound => Findings.All(static finding => finding.IsNotice);
@@ -45,7 +46,8 @@ public static class ArchiveVerifier
 {
     private const int ListingsMax = 5;
 
-    public static async Task<ArchiveVerification> VerifyAsync(IObjectStore store, ArchiveRoot root, ArchiveVerifyOptions options, CancellationToken cancellation = default)
+    public static async Task<ArchiveVerification> VerifyAsync(
+        IObjectStore store, ArchiveRoot root, ArchiveVerifyOptions options, CancellationToken cancellation = default)
     {
         var check = new ObjectCheck(store, root, options);
         var found = new ConcurrentDictionary<string, List<ArchiveFinding>>(StringComparer.Ordinal);
@@ -53,7 +55,8 @@ public static class ArchiveVerifier
         for (var round = 1; ; round++)
         {
             catalog = await ArchiveCatalog.ReadAsync(store, root, options.Retries, catalog, cancellation).ConfigureAwait(false);
-            await CheckAsync(check, [.. catalog.Objects.Where(value => catalog.IsUsable(value) && !found.ContainsKey(value.Name))], found, options, cancellation).ConfigureAwait(false);
+            await CheckAsync(check, [.. catalog.Objects.Where(value => catalog.IsUsable(value) && !found.ContainsKey(value.Name))], found,
+                options, cancellation).ConfigureAwait(false);
 
             // An object that vanished after the listing was merged or expired. A new listing shows its replacement.
             if (round == ListingsMax || !catalog.Objects.Any(value => found.TryGetValue(value.Name, out var findings) && findings.Exists(static finding => finding.Kind == ArchiveFindingKind.Missing)))
@@ -91,7 +94,9 @@ public static class ArchiveVerifier
         return new ArchiveVerification(findings, shards, catalog.Objects.Count, check.Bytes, check.HashesOnly);
     }
 
-    private static async Task CheckAsync(ObjectCheck check, List<ArchiveObject> objects, ConcurrentDictionary<string, List<ArchiveFinding>> found, ArchiveVerifyOptions options, CancellationToken cancellation)
+    private static async Task CheckAsync(
+        ObjectCheck check, List<ArchiveObject> objects, ConcurrentDictionary<string, List<ArchiveFinding>> found,
+        ArchiveVerifyOptions options, CancellationToken cancellation)
     {
         var total = check.Bytes + objects.Sum(static value => value.StoredBytes);
         var told = new Lock();

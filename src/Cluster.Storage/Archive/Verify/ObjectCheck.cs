@@ -34,7 +34,8 @@ internal sealed class ObjectCheck(IObjectStore store, ArchiveRoot root, ArchiveV
             var file = value.Files[i];
             try
             {
-                var (hash, bytes, flaw, isLocked) = await ReadAsync(value, file, decode ? stream => Content(value, index, stream) : null, cancellation).ConfigureAwait(false);
+                var (hash, bytes, flaw, isLocked) = await ReadAsync(value, file, decode ? stream => Content(value, index, stream) : null,
+                    cancellation).ConfigureAwait(false);
                 if (hash != file.Sha256)
                     findings.Add(new(ArchiveFindingKind.Changed, file.Name, $"its SHA-256 is {hash}, expected {file.Sha256}"));
                 else if (isLocked)
@@ -72,7 +73,8 @@ internal sealed class ObjectCheck(IObjectStore store, ArchiveRoot root, ArchiveV
             {
                 var download = await store.OpenAsync(root.Path + file.Name, 0, cancellation).ConfigureAwait(false);
                 await using (download.ConfigureAwait(false))
-                    return await Task.Run(() => Read(value, file, download.Content, content, cancellation), cancellation).ConfigureAwait(false);
+                    return await Task.Run(() => Read(value, file, download.Content, content, cancellation), cancellation).ConfigureAwait(
+                        false);
             }
             catch (ObjectStoreException error) when (error.MayPass && attempt < options.Retries.Attempts)
             {
@@ -81,7 +83,9 @@ internal sealed class ObjectCheck(IObjectStore store, ArchiveRoot root, ArchiveV
         }
     }
 
-    private (string Hash, long Plain, string? Flaw, bool IsLocked) Read(ArchiveObject value, ArchiveFile file, Stream stored, Func<Stream, (long Plain, string? Flaw)>? content, CancellationToken cancellation)
+    private (string Hash, long Plain, string? Flaw, bool IsLocked) Read(
+        ArchiveObject value, ArchiveFile file, Stream stored, Func<Stream, (long Plain, string? Flaw)>? content,
+        CancellationToken cancellation)
     {
         using var hashed = new HashingStream(stored);
         var (plain, flaw, isLocked) = (0L, (string?)null, false);
@@ -116,7 +120,8 @@ internal sealed class ObjectCheck(IObjectStore store, ArchiveRoot root, ArchiveV
         long read = 0;
         foreach (var range in value.Ranges)
         {
-            var found = RangeScan.Read(plain, range.Bytes, range.Last, value.ClusterId, range.Offset, value.Name, range.Marks.Select(static mark => mark.Lsn));
+            var found = RangeScan.Read(
+                plain, range.Bytes, range.Last, value.ClusterId, range.Offset, value.Name, range.Marks.Select(static mark => mark.Lsn));
             if (!RangeScan.IsSame(found, range))
                 return (read, $"its records of {ArchiveNames.Shard(range.Shard)} do not match its side object");
             read += range.Bytes;
@@ -140,7 +145,8 @@ internal sealed class ObjectCheck(IObjectStore store, ArchiveRoot root, ArchiveV
             read += plain.ReadAtLeast(bytes.AsSpan(prefix.Length), bytes.Length - prefix.Length, throwOnEndOfStream: false);
             var manifest = SnapshotManifest.Decode(bytes, value.Name);
             var range = value.Ranges[0];
-            if (manifest.ClusterId != value.ClusterId || manifest.Shard != range.Shard || manifest.Last != range.Last || manifest.Digest != range.Marks[0].Digest || bytes.Length + manifest.FileBytes != value.PlainBytes)
+            if (manifest.ClusterId != value.ClusterId || manifest.Shard != range.Shard || manifest.Last != range.Last
+                || manifest.Digest != range.Marks[0].Digest || bytes.Length + manifest.FileBytes != value.PlainBytes)
                 flaw = "its manifest does not match its side object";
         }
 

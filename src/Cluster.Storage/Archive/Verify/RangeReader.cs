@@ -31,7 +31,8 @@ public static class RangeReader
                 var download = await store.OpenAsync(root.Path + value.Files[0].Name, 0, cancellation).ConfigureAwait(false);
                 await using (download.ConfigureAwait(false))
                 {
-                    await Task.Run(() => Read(download.Content, value, range, identities, begin(), cancellation), cancellation).ConfigureAwait(false);
+                    await Task.Run(() => Read(download.Content, value, range, identities, begin(), cancellation),
+                        cancellation).ConfigureAwait(false);
                     return;
                 }
             }
@@ -47,7 +48,9 @@ public static class RangeReader
     }
 
     /// <summary>Reads from stored content that is already open. Blocks.</summary>
-    internal static void Read(Stream stored, ArchiveObject value, ArchiveRange range, IReadOnlyList<AgeIdentity> identities, ArchivedRecordVisitor visitor, CancellationToken cancellation)
+    internal static void Read(
+        Stream stored, ArchiveObject value, ArchiveRange range, IReadOnlyList<AgeIdentity> identities, ArchivedRecordVisitor visitor,
+        CancellationToken cancellation)
     {
         try
         {
@@ -59,7 +62,9 @@ public static class RangeReader
         }
     }
 
-    private static void ReadDecoded(Stream stored, ArchiveObject value, ArchiveRange range, IReadOnlyList<AgeIdentity> identities, ArchivedRecordVisitor visitor, CancellationToken cancellation)
+    private static void ReadDecoded(
+        Stream stored, ArchiveObject value, ArchiveRange range, IReadOnlyList<AgeIdentity> identities, ArchivedRecordVisitor visitor,
+        CancellationToken cancellation)
     {
         using var decoded = ArchiveContent.Decode(stored, value.Encoding, identities);
         var waste = new byte[64 << 10];
@@ -72,7 +77,9 @@ public static class RangeReader
             left -= count;
         }
 
-        var found = RangeScan.Read(decoded.Plain, range.Bytes, range.Last, value.ClusterId, range.Offset, value.Name, range.Marks.Select(static mark => mark.Lsn), (in RecordView record) =>
+        var found = RangeScan.Read(
+            decoded.Plain, range.Bytes, range.Last, value.ClusterId, range.Offset, value.Name, range.Marks.Select(static mark => mark.Lsn),
+            (in RecordView record) =>
         {
             cancellation.ThrowIfCancellationRequested();
             visitor(record);

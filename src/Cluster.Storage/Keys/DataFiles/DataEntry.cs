@@ -40,7 +40,8 @@ internal readonly ref struct DataEntry
 
     public static int LengthOf(DataEntryKind kind, int keyLength) => HeadBytes + (kind == DataEntryKind.PutWithExpiry ? 8 : 0) + keyLength;
 
-    public static void Write(Span<byte> target, DataEntryKind kind, ReadOnlySpan<byte> key, int offset, int operationLength, Lsn lsn, long expiresAt)
+    public static void Write(
+        Span<byte> target, DataEntryKind kind, ReadOnlySpan<byte> key, int offset, int operationLength, Lsn lsn, long expiresAt)
     {
         target[0] = (byte)kind;
         target[1] = target[2] = target[3] = 0;

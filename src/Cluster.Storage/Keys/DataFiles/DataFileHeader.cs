@@ -46,7 +46,8 @@ internal readonly record struct DataFileHeader(int Shard, ulong Id, Lsn First, G
 }
 
 /// <summary>The last 64 bytes of a data file.</summary>
-internal readonly record struct DataFileFooter(ulong Id, Lsn Last, int Sections, long Entries, long Tombstones, long ValueBytes, long FileBytes)
+internal readonly record struct DataFileFooter(
+    ulong Id, Lsn Last, int Sections, long Entries, long Tombstones, long ValueBytes, long FileBytes)
 {
     /// <summary>"CLDE".</summary>
     public const uint Magic = 0x45444C43;

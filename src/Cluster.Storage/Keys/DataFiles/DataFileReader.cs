@@ -59,7 +59,8 @@ internal sealed class DataFileReader : IDisposable
         bytes = bytes[..DataFileFooter.Bytes];
         if (footerAt < DataFileHeader.Bytes || file.Read(footerAt, bytes) < bytes.Length || !DataFileFooter.TryRead(bytes, out var footer))
             throw Damage(file, footerAt, info.Last, "its footer is not valid");
-        if (footer.Id != info.Id || footer.Last != info.Last || footer.Entries != info.Entries || footer.FileBytes != length || footer.Sections < 0)
+        if (footer.Id != info.Id || footer.Last != info.Last || footer.Entries != info.Entries || footer.FileBytes != length
+            || footer.Sections < 0)
             throw Damage(file, footerAt, info.Last, "its footer does not match the manifest");
         return new DataFileReader(file, info, footer, values);
     }
@@ -74,7 +75,9 @@ internal sealed class DataFileReader : IDisposable
         bytes = bytes[..DataFileFooter.Bytes];
         if (file.Read(Math.Max(0, length - bytes.Length), bytes) < bytes.Length || !DataFileFooter.TryRead(bytes, out var footer))
             throw Damage(file, Math.Max(0, length - bytes.Length), header.First, "its footer is not valid");
-        return Open(file, new DataFileInfo(header.Id, header.First, footer.Last, Lsn.None, length, footer.Entries, 0), header.Shard, header.ClusterId, values: true);
+        return Open(
+            file, new DataFileInfo(header.Id, header.First, footer.Last, Lsn.None, length, footer.Entries, 0), header.Shard,
+            header.ClusterId, values: true);
     }
 
     /// <summary>Reads and verifies the next section. At the end, verifies the footer and returns false.</summary>
@@ -96,7 +99,8 @@ internal sealed class DataFileReader : IDisposable
             throw Damage(_file, _next, _info.First, "invalid section header");
         var length = _values ? _current.Length : _current.ValuesStart;
         Rent(length, keep: DataSection.Bytes);
-        if (_file.Read(_next + DataSection.Bytes, _buffer.AsSpan(DataSection.Bytes, length - DataSection.Bytes)) < length - DataSection.Bytes
+        if (_file.Read(_next + DataSection.Bytes,
+            _buffer.AsSpan(DataSection.Bytes, length - DataSection.Bytes)) < length - DataSection.Bytes
             || BinaryPrimitives.ReadUInt32LittleEndian(_buffer.AsSpan(4)) != Crc32C.Compute(_buffer.AsSpan(8, _current.ValuesStart - 8)))
             throw Damage(_file, _next, _current.First, "checksum mismatch in a section's index");
         if (_values && Crc32C.Compute(Values) != _current.ValueChecksum)
@@ -121,7 +125,8 @@ internal sealed class DataFileReader : IDisposable
     public KeyOperationView Operation(in DataEntry entry, out ReadOnlySpan<byte> bytes)
     {
         bytes = Values.Slice(entry.Offset, entry.OperationLength);
-        if (!KeyOperationView.TryParse(bytes, out var operation) || operation.Length != bytes.Length || operation.Kind != KeyOperationKind.Put
+        if (!KeyOperationView.TryParse(bytes, out var operation) || operation.Length != bytes.Length
+            || operation.Kind != KeyOperationKind.Put
             || operation.HasExpiry != entry.HasExpiry || operation.ExpiresAt != entry.ExpiresAt || !operation.Key.SequenceEqual(entry.Key))
             throw Damage(_file, ValuesOffset + entry.Offset, entry.Lsn, "a value does not match its index entry");
         return operation;

@@ -20,7 +20,9 @@ internal static class DataFileRestore
         if (ShardManifestFile.Read(files, log.Folder) is not { } manifest)
             return null;
         if (manifest.ClusterId != log.ClusterId || manifest.Shard != log.Shard)
-            throw new ShardFolderException(ShardFolderProblem.Foreign, log.Folder, $"{ShardManifestFile.FileName} in {log.Folder} belongs to shard {manifest.Shard} of cluster {manifest.ClusterId}.");
+            throw new ShardFolderException(
+                ShardFolderProblem.Foreign, log.Folder,
+                $"{ShardManifestFile.FileName} in {log.Folder} belongs to shard {manifest.Shard} of cluster {manifest.ClusterId}.");
         var entries = manifest.Files.Sum(static file => file.Entries);
         state.Directory.Expect(state.HintSource?.ExpectedKeys(entries) ?? 0);
         progress.Expect(manifest.Files.Sum(static file => file.Bytes));
@@ -56,7 +58,8 @@ internal static class DataFileRestore
     }
 
     /// <summary>Opens a file listed in the manifest and validates its header and footer.</summary>
-    public static DataFile Open(DataFileTable table, IFileLayer files, string folder, ShardManifest manifest, in DataFileInfo info, out DataFileReader reader)
+    public static DataFile Open(
+        DataFileTable table, IFileLayer files, string folder, ShardManifest manifest, in DataFileInfo info, out DataFileReader reader)
     {
         var path = Path.Combine(folder, info.Name);
         if (!files.FileExists(path))

@@ -168,7 +168,8 @@ internal sealed class DataFileWriter : IDisposable
             return;
         var values = _values.AsSpan(0, _valuesLength);
         var head = _index.AsSpan(0, _indexLength);
-        new DataSection(_sections, _sectionEntries, _indexLength - DataSection.Bytes, _valuesLength, Crc32C.Compute(values), _sectionFirst, _sectionLast).Write(head);
+        new DataSection(_sections, _sectionEntries, _indexLength - DataSection.Bytes, _valuesLength, Crc32C.Compute(values), _sectionFirst,
+            _sectionLast).Write(head);
         Write(head);
         Write(values);
         _sections++;

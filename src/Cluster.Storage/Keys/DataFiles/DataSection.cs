@@ -7,7 +7,8 @@ namespace Cluster.Storage.Keys.DataFiles;
 /// The 48-byte header of a data file section, followed by its index and then its values. The values have a separate checksum, so that
 /// recovery need not read them.
 /// </summary>
-internal readonly record struct DataSection(int Number, int Entries, int IndexBytes, int ValueBytes, uint ValueChecksum, Lsn First, Lsn Last)
+internal readonly record struct DataSection(
+    int Number, int Entries, int IndexBytes, int ValueBytes, uint ValueChecksum, Lsn First, Lsn Last)
 {
     /// <summary>"CLDS".</summary>
     public const uint Magic = 0x53444C43;

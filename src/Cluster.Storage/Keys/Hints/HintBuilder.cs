@@ -195,7 +195,8 @@ internal sealed class HintBuilder : IStorageParticipant
         private void Finish()
         {
             if (_scanner.Damage is { } damage || _scanner.NextLsn != Segment.Last.Next)
-                throw new WalCorruptException(Segment.Path, _scanner.Offset, _scanner.NextLsn, _scanner.Damage ?? "the segment is truncated");
+                throw new WalCorruptException(
+                    Segment.Path, _scanner.Offset, _scanner.NextLsn, _scanner.Damage ?? "the segment is truncated");
             _writer.Finish(new HintHeader
             {
                 Shard = Segment.Header.Shard,

@@ -68,11 +68,13 @@ internal readonly ref struct HintEntry
         var fits = found.Kind switch
         {
             HintKind.Put => IsPut(found, extra, hasExpiry: false, header.SegmentBytes),
-            HintKind.PutWithExpiry => header.Version >= 2 && extra >= ExpiryBytes && IsPut(found, extra - ExpiryBytes, hasExpiry: true, header.SegmentBytes),
+            HintKind.PutWithExpiry =>
+                header.Version >= 2 && extra >= ExpiryBytes && IsPut(found, extra - ExpiryBytes, hasExpiry: true, header.SegmentBytes),
             HintKind.Delete => extra <= KeyOperationFormat.KeyBytesMax,
             HintKind.FlushKeys => extra == 0,
             HintKind.Control when found.RecordKind == RecordKind.Clock => extra == 16 + ClockRecord.Bytes,
-            HintKind.Control => extra >= 16 && found.RecordKind is RecordKind.Configuration or RecordKind.Topology or RecordKind.ReplicationSlots,
+            HintKind.Control =>
+                extra >= 16 && found.RecordKind is RecordKind.Configuration or RecordKind.Topology or RecordKind.ReplicationSlots,
             HintKind.TermStart => extra == 8,
             HintKind.BatchPlace => extra == 16,
             HintKind.Stamps => header.Version >= 3 && HintStamps.IsValid(found.Extra, found.Lsn, header),

@@ -8,7 +8,8 @@ internal static class HintRestore
 {
     /// <summary>Returns null, changing nothing, if the segment has no valid hint.</summary>
     /// <param name="keys">False if the keys were already loaded from data files and only the log's metadata is needed.</param>
-    public static SegmentSummary? Run(KeyState state, HintSource source, IFileLayer files, string folder, in SealedSegment segment, bool keys = true)
+    public static SegmentSummary? Run(
+        KeyState state, HintSource source, IFileLayer files, string folder, in SealedSegment segment, bool keys = true)
     {
         var hint = source.Take(segment.Name, out var isLarge);
         if (isLarge)

@@ -138,7 +138,9 @@ internal sealed class HintSource(IFileLayer files, string folder, KeyHasher hash
             return null;
         try
         {
-            return reader.Header.Entries > EntriesMax ? new LoadedHint(reader.Header) : LoadedHint.Read(reader, hasher, keys: name.Last > KeysAfter);
+            return reader.Header.Entries > EntriesMax
+                ? new LoadedHint(reader.Header)
+                : LoadedHint.Read(reader, hasher, keys: name.Last > KeysAfter);
         }
         catch (StorageFailedException)
         {

@@ -145,7 +145,9 @@ internal sealed class HintWriter : IDisposable
         for (var rest = record.Payload; !rest.IsEmpty;)
         {
             KeyOperationView.TryParse(rest, out var operation);
-            var kind = operation.Kind == KeyOperationKind.Delete ? HintKind.Delete : operation.HasExpiry ? HintKind.PutWithExpiry : HintKind.Put;
+            var kind = operation.Kind == KeyOperationKind.Delete ? HintKind.Delete : operation.HasExpiry
+                ? HintKind.PutWithExpiry
+                : HintKind.Put;
             var place = kind == HintKind.Delete ? 0 : (uint)offset | ((ulong)(uint)operation.Length << 32);
             var before = kind == HintKind.PutWithExpiry ? HintEntry.ExpiryBytes : 0;
             var extra = Entry(kind, before + operation.Key.Length, place);

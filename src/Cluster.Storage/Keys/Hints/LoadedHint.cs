@@ -23,7 +23,8 @@ internal sealed class LoadedHint(HintHeader header)
 
     public int Chunks => _chunks.Count;
 
-    public ReadOnlySpan<DirectoryOperation> Chunk(int index) => _chunks[index].AsSpan(0, index == _chunks.Count - 1 ? _lastLength : _chunks[index].Length);
+    public ReadOnlySpan<DirectoryOperation> Chunk(int index) =>
+        _chunks[index].AsSpan(0, index == _chunks.Count - 1 ? _lastLength : _chunks[index].Length);
 
     public void Add(in DirectoryOperation operation)
     {
@@ -70,7 +71,8 @@ internal sealed class LoadedHint(HintHeader header)
             case < HintKind.TermStart when !keys:
                 break;
             case HintKind.Put or HintKind.PutWithExpiry:
-                Add(DirectoryOperation.Put(hasher.Hash(entry.Key), entry.Offset, (int)entry.OperationLength, entry.Kind == HintKind.PutWithExpiry, entry.ExpiresAt));
+                Add(DirectoryOperation.Put(hasher.Hash(entry.Key), entry.Offset, (int)entry.OperationLength,
+                    entry.Kind == HintKind.PutWithExpiry, entry.ExpiresAt));
                 break;
             case HintKind.Delete:
                 Add(DirectoryOperation.Remove(hasher.Hash(entry.Key)));
@@ -79,7 +81,8 @@ internal sealed class LoadedHint(HintHeader header)
                 Add(DirectoryOperation.Clear());
                 break;
             case HintKind.Control:
-                Controls.Add(new ControlRecord(entry.RecordKind, entry.Lsn, new Term(entry.Number(0)), entry.Number(1), entry.Extra[16..].ToArray()));
+                Controls.Add(new ControlRecord(entry.RecordKind, entry.Lsn, new Term(entry.Number(0)), entry.Number(1),
+                    entry.Extra[16..].ToArray()));
                 break;
             case HintKind.TermStart:
                 Terms.Add(new TermStart(new Term(entry.Number(0)), entry.Lsn));

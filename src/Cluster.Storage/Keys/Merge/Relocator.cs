@@ -75,7 +75,8 @@ internal sealed class Relocator : IDisposable
         {
             var entry = _reader.Take(ref index);
             if (entry.Kind != DataEntryKind.Tombstone)
-                _batch.Add(_state.Hash(entry.Key), new ValueLocation(Files[_file].Number, checked((uint)(_reader.ValuesOffset + entry.Offset)), entry.OperationLength, entry.HasExpiry));
+                _batch.Add(_state.Hash(entry.Key), new ValueLocation(Files[_file].Number,
+                    checked((uint)(_reader.ValuesOffset + entry.Offset)), entry.OperationLength, entry.HasExpiry));
         }
 
         _indexDone = _reader.Index.Length - index.Length;

@@ -16,7 +16,9 @@ internal sealed class ValueFiles(ShardLog log, DataFileTable data)
     /// As <see cref="TryRead"/>, but false if neither this process nor the operating system has it in memory. Never blocks.
     /// </summary>
     public bool TryReadFromMemory(ValueLocation location, int offset, Span<byte> destination) =>
-        IsData(location) ? TryReadData(location, offset, destination, mayBlock: false) : log.TryReadFromMemory(InLog(location), offset, destination);
+        IsData(location)
+            ? TryReadData(location, offset, destination, mayBlock: false)
+            : log.TryReadFromMemory(InLog(location), offset, destination);
 
     private bool TryReadData(ValueLocation location, int offset, Span<byte> destination, bool mayBlock)
     {

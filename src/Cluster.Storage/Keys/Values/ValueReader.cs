@@ -58,7 +58,8 @@ internal static class ValueReader
     /// range.
     /// </summary>
     public static ValueReadOutcome ReadRange(
-        ValueFiles files, ValueLocation location, ReadOnlySpan<byte> key, int offset, Span<byte> part, out int copied, long now, bool mayBlock, ValuePin? pin = null)
+        ValueFiles files, ValueLocation location, ReadOnlySpan<byte> key, int offset, Span<byte> part, out int copied, long now,
+        bool mayBlock, ValuePin? pin = null)
     {
         copied = 0;
         ArgumentOutOfRangeException.ThrowIfNegative(offset);
@@ -95,7 +96,8 @@ internal static class ValueReader
     }
 
     [SkipLocalsInit]
-    private static ValueReadOutcome CheckHead(ValueFiles files, ValueLocation location, ReadOnlySpan<byte> key, long now, bool mayBlock, ValuePin? pin = null)
+    private static ValueReadOutcome CheckHead(
+        ValueFiles files, ValueLocation location, ReadOnlySpan<byte> key, long now, bool mayBlock, ValuePin? pin = null)
     {
         var headBytes = KeyOperationFormat.HeaderBytes(location.HasExpiry) + key.Length;
         if (location.Length < headBytes)
@@ -139,7 +141,8 @@ internal static class ValueReader
         return ValueReadOutcome.Copied;
     }
 
-    private static bool Fetch(ValueFiles files, ValueLocation location, int offset, Span<byte> target, bool mayBlock, ValuePin? pin = null) =>
+    private static bool Fetch(
+        ValueFiles files, ValueLocation location, int offset, Span<byte> target, bool mayBlock, ValuePin? pin = null) =>
         pin is not null ? pin.TryRead(location, offset, target)
         : mayBlock ? files.TryRead(location, offset, target) : files.TryReadFromMemory(location, offset, target);
 

@@ -85,7 +85,8 @@ internal sealed class WalBuffer(long bytesMax)
             {
                 var middle = (low + high) >>> 1;
                 var chunk = _chunks[middle];
-                if (chunk.Segment.Number < location.Segment || (chunk.Segment.Number == location.Segment && chunk.FileStart <= location.Offset))
+                if (chunk.Segment.Number < location.Segment
+                    || (chunk.Segment.Number == location.Segment && chunk.FileStart <= location.Offset))
                     low = middle + 1;
                 else
                     high = middle - 1;
@@ -104,12 +105,14 @@ internal sealed class WalBuffer(long bytesMax)
     /// <summary>Orders locations by segment, then by offset, which is below 4 GiB.</summary>
     private static long Place(int segment, long offset) => ((long)segment << 32) | offset;
 
-    private void NoteOldest() => Volatile.Write(ref _oldest, _chunks.Count == 0 ? long.MaxValue : Place(_chunks[0].Segment.Number, _chunks[0].FileStart));
+    private void NoteOldest() =>
+        Volatile.Write(ref _oldest, _chunks.Count == 0 ? long.MaxValue : Place(_chunks[0].Segment.Number, _chunks[0].FileStart));
 
     private void Trim(Lsn flushed)
     {
         var drop = 0;
-        while (_bytes > bytesMax && (drop < _chunks.Count - 1 || (drop < _chunks.Count && _chunks[drop].IsEnded)) && _chunks[drop].Last <= flushed)
+        while (_bytes > bytesMax && (drop < _chunks.Count - 1 || (drop < _chunks.Count && _chunks[drop].IsEnded))
+            && _chunks[drop].Last <= flushed)
         {
             _bytes -= _chunks[drop].Capacity;
             _chunks[drop].Release();

@@ -30,7 +30,8 @@ internal static class ShardFolder
         var unfinished = folder + ".new";
         files.DeleteFolder(unfinished);
         files.CreateFolder(unfinished);
-        ShardStateFile.Create(files, unfinished, new ShardFolderState(options.Shard, options.ClusterId, options.Environment.BootId, options.Fsync, ClosedCleanly: true, Doubtful: false, Lsn.None, Lsn.None));
+        ShardStateFile.Create(files, unfinished, new ShardFolderState(options.Shard, options.ClusterId, options.Environment.BootId,
+            options.Fsync, ClosedCleanly: true, Doubtful: false, Lsn.None, Lsn.None));
         files.SyncFolder(unfinished);
         options.Environment.CrashPoints.Reached("folder.filled");
         files.Rename(unfinished, folder);
@@ -42,9 +43,12 @@ internal static class ShardFolder
     public static void CheckIdentity(ShardLogOptions options, in ShardFolderState state)
     {
         if (state.ClusterId != options.ClusterId)
-            throw new ShardFolderException(ShardFolderProblem.Foreign, options.Folder, $"{options.Folder} belongs to cluster {state.ClusterId}, not to {options.ClusterId}.");
+            throw new ShardFolderException(
+                ShardFolderProblem.Foreign, options.Folder,
+                $"{options.Folder} belongs to cluster {state.ClusterId}, not to {options.ClusterId}.");
         if (state.Shard != options.Shard)
-            throw new ShardFolderException(ShardFolderProblem.Foreign, options.Folder, $"{options.Folder} belongs to shard {state.Shard}, not to {options.Shard}.");
+            throw new ShardFolderException(
+                ShardFolderProblem.Foreign, options.Folder, $"{options.Folder} belongs to shard {state.Shard}, not to {options.Shard}.");
     }
 
     public static void DeleteTemporaryFiles(ShardLogOptions options)

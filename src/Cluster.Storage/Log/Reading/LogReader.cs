@@ -78,7 +78,9 @@ internal sealed class LogReader(SegmentTable segments, WalBuffer buffer)
         {
             return segment.File is { } file
                 && location.Offset + location.Length <= segment.WrittenBytes
-                && (mayBlock ? file.Read(location.Offset + offset, destination) == destination.Length : file.TryReadCached(location.Offset + offset, destination));
+                && (mayBlock
+                ? file.Read(location.Offset + offset, destination) == destination.Length
+                : file.TryReadCached(location.Offset + offset, destination));
         }
         finally
         {
@@ -100,7 +102,8 @@ internal sealed class LogReader(SegmentTable segments, WalBuffer buffer)
         BatchHeader header;
         while (true)
         {
-            if (offset >= end || segment.File!.Read(offset, start) < start.Length || !BatchHeader.TryRead(start, out header) || header.SegmentId != segment.Header.SegmentId || header.First != next)
+            if (offset >= end || segment.File!.Read(offset, start) < start.Length || !BatchHeader.TryRead(start, out header)
+                || header.SegmentId != segment.Header.SegmentId || header.First != next)
                 throw new WalCorruptException(segment.Path, offset, wanted, "invalid batch header");
             if (header.Last >= wanted)
                 break;
@@ -130,7 +133,8 @@ internal sealed class LogReader(SegmentTable segments, WalBuffer buffer)
     }
 
     /// <summary>Puts the records of the whole, valid batches at the start of the window into the slice, until it is full.</summary>
-    private static void Take(Segment segment, long fileOffset, ReadOnlySpan<byte> window, LogSlice slice, Lsn wanted, int maxBytes, ulong digestBefore)
+    private static void Take(
+        Segment segment, long fileOffset, ReadOnlySpan<byte> window, LogSlice slice, Lsn wanted, int maxBytes, ulong digestBefore)
     {
         var walk = new SliceWalk(slice, wanted, maxBytes);
         var at = 0;

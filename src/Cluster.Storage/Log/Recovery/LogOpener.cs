@@ -40,7 +40,8 @@ internal sealed class LogOpener(ShardLogOptions options) : IDisposable
         var created = ShardFolder.Ensure(options);
         _state = ShardStateFile.Open(_files, _folder);
         ShardFolder.CheckIdentity(options, _state.Current);
-        options.Environment.WithReserve(forState: true, () => TruncationIntent.Finish(_files, _folder, State, options.Environment.CrashPoints));
+        options.Environment.WithReserve(
+            forState: true, () => TruncationIntent.Finish(_files, _folder, State, options.Environment.CrashPoints));
         ShardFolder.DeleteTemporaryFiles(options);
         _synced = _state.Current.Synced;
         if (replay.Begin(_watch) is { } floor)
@@ -205,7 +206,8 @@ internal sealed class LogOpener(ShardLogOptions options) : IDisposable
         }
 
         if (header.ClusterId != options.ClusterId || header.Shard != options.Shard)
-            throw new ShardFolderException(ShardFolderProblem.Foreign, _folder, $"{file.Path} belongs to shard {header.Shard} of cluster {header.ClusterId}.");
+            throw new ShardFolderException(
+                ShardFolderProblem.Foreign, _folder, $"{file.Path} belongs to shard {header.Shard} of cluster {header.ClusterId}.");
         if (header.First != name.First)
             return $"the segment's header says that it begins with LSN {header.First}";
         if (isFirst)
@@ -240,7 +242,8 @@ internal sealed class LogOpener(ShardLogOptions options) : IDisposable
             replay.OnCommitPromised(_commit);
             for (var at = BatchHeader.Bytes; at < batch.Length;)
             {
-                var record = RecordView.FromTrusted(batch.Slice(at, System.Buffers.Binary.BinaryPrimitives.ReadInt32LittleEndian(batch[at..])));
+                var record =
+                    RecordView.FromTrusted(batch.Slice(at, System.Buffers.Binary.BinaryPrimitives.ReadInt32LittleEndian(batch[at..])));
                 if (!RecordFormat.IsKnown(record.Kind))
                     throw new InvalidRecordException(record.Lsn,
                         $"kind {(byte)record.Kind} in {segment.Path} is not supported by this version");
@@ -295,7 +298,9 @@ internal sealed class LogOpener(ShardLogOptions options) : IDisposable
             segment.Release();
     }
 
-    private bool Torn(List<SegmentName> names, int index, Segment? segment, IDataFile file, Lsn damaged, long offset, SegmentHeader? header, string damage)
+    private bool Torn(
+        List<SegmentName> names, int index, Segment? segment, IDataFile file, Lsn damaged, long offset, SegmentHeader? header,
+        string damage)
     {
         var later = names.Skip(index + 1);
         var evidence = SyncedEvidence.Find(_files, _folder, damaged, _synced, file, offset, header, later);

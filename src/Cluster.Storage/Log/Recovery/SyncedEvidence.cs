@@ -9,7 +9,9 @@ namespace Cluster.Storage.Log;
 internal static class SyncedEvidence
 {
     /// <summary>Describes the evidence, or returns null for a torn tail.</summary>
-    public static string? Find(IFileLayer files, string folder, Lsn damaged, Lsn storedSynced, IDataFile? file, long offset, SegmentHeader? segment, IEnumerable<SegmentName> later)
+    public static string? Find(
+        IFileLayer files, string folder, Lsn damaged, Lsn storedSynced, IDataFile? file, long offset, SegmentHeader? segment,
+        IEnumerable<SegmentName> later)
     {
         if (storedSynced >= damaged)
             return Stored(storedSynced);

@@ -21,7 +21,8 @@ internal static class SegmentListing
         for (var i = 1; i < names.Count; i++)
         {
             if (names[i].First == names[i - 1].First)
-                throw new WalCorruptException(Path.Combine(folder, names[i].ToString()), 0, names[i].First, $"{names[i - 1]} begins with the same record");
+                throw new WalCorruptException(
+                    Path.Combine(folder, names[i].ToString()), 0, names[i].First, $"{names[i - 1]} begins with the same record");
         }
 
         return names;

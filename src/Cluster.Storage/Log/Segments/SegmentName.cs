@@ -24,7 +24,8 @@ public readonly record struct SegmentName(Lsn First, Lsn Last)
         if (!name.StartsWith(Prefix, StringComparison.Ordinal))
             return false;
         var rest = name.AsSpan(Prefix.Length);
-        if (rest.Length == 16 + OpenSuffix.Length && rest.EndsWith(OpenSuffix, StringComparison.Ordinal) && TryHex(rest[..16], out var only))
+        if (rest.Length == 16 + OpenSuffix.Length && rest.EndsWith(OpenSuffix, StringComparison.Ordinal)
+            && TryHex(rest[..16], out var only))
         {
             parsed = new SegmentName(new Lsn(only), Lsn.None);
             return true;

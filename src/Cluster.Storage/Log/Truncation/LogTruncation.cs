@@ -56,13 +56,15 @@ internal sealed class LogTruncation(ShardLogOptions options, SegmentTable segmen
 
     private void SettleTail(Term term)
     {
-        var path = Path.Combine(options.Folder, FormattableString.Invariant($"cut-{keep.Value + 1:x16}-{last.Value:x16}-{_environment.RandomId():x16}.tail"));
+        var path = Path.Combine(
+            options.Folder, FormattableString.Invariant($"cut-{keep.Value + 1:x16}-{last.Value:x16}-{_environment.RandomId():x16}.tail"));
         try
         {
             SaveTail(path, term);
             _tail = path;
         }
-        catch (Exception error) when (error is WalCorruptException or StorageFailedException { MayPass: true } or StorageFailedException { Operation: "read" })
+        catch (Exception error)
+            when (error is WalCorruptException or StorageFailedException { MayPass: true } or StorageFailedException { Operation: "read" })
         {
             _unsavedBecause = error.Message;
             DeleteUnfinished(path);
@@ -142,7 +144,8 @@ internal sealed class LogTruncation(ShardLogOptions options, SegmentTable segmen
                 file.Write(offset, bytes);
                 return;
             }
-            catch (StorageFailedException error) when (error.Failure == StorageFailure.NoSpace && offset + bytes.Length <= TailReserveBytes && _environment.Space?.TryRelease(forState: false) == true)
+            catch (StorageFailedException error) when (error.Failure == StorageFailure.NoSpace && offset + bytes.Length <= TailReserveBytes
+                && _environment.Space?.TryRelease(forState: false) == true)
             {
                 // Retry with the freed space.
             }
@@ -174,7 +177,8 @@ internal sealed class LogTruncation(ShardLogOptions options, SegmentTable segmen
         }
     }
 
-    private static TruncationIntent Shorten(TruncationIntent whole, Segment segment, long offset, BatchHeader header, Lsn keep, ulong digest)
+    private static TruncationIntent Shorten(
+        TruncationIntent whole, Segment segment, long offset, BatchHeader header, Lsn keep, ulong digest)
     {
         var batch = new byte[header.Length];
         segment.File!.Read(offset, batch);

@@ -11,7 +11,8 @@ namespace Cluster.Storage.Log;
 /// I2 A record is published only when it is complete. The digest and the LSN advance with it.
 /// I3 Terms never decrease. Timestamps decrease only at a clock record.
 /// </summary>
-internal sealed unsafe class LogAppender(ShardLogOptions options, SegmentTable segments, WalBuffer buffer, BatchQueue queue, Func<Lsn> flushed)
+internal sealed unsafe class LogAppender(
+    ShardLogOptions options, SegmentTable segments, WalBuffer buffer, BatchQueue queue, Func<Lsn> flushed)
 {
     private readonly long _largestKept = Math.Max(options.BufferBytes, NativeBlock.LargestPooledBytes);
     private WalChunk? _chunk;
@@ -113,7 +114,8 @@ internal sealed unsafe class LogAppender(ShardLogOptions options, SegmentTable s
     public void Abandon() => _recordStart = -1;
 
     /// <summary>When the active segment was started, in µs since 1970; null if it has no record yet.</summary>
-    public long? SegmentBegunAt => _segment is not null && !_segmentEnds && _segmentEnd > SegmentHeader.Bytes ? _segment.Header.CreatedAt : null;
+    public long? SegmentBegunAt =>
+        _segment is not null && !_segmentEnds && _segmentEnd > SegmentHeader.Bytes ? _segment.Header.CreatedAt : null;
 
     /// <summary>Makes the next record start a new segment. An empty segment stays active, since it has no LSN range to seal.</summary>
     public void EndSegment() => _segmentEnds = _segmentEnd > SegmentHeader.Bytes;
@@ -208,7 +210,8 @@ internal sealed unsafe class LogAppender(ShardLogOptions options, SegmentTable s
     private bool Fits(int length) =>
         !_segmentEnds
         && _chunk!.Used + length <= _chunk.Capacity
-        && (_chunk.FileStart + _chunk.Used + length <= options.SegmentBytes || (_batch!.Count == 0 && _batch.FileOffset == SegmentHeader.Bytes));
+        && (_chunk.FileStart + _chunk.Used + length <= options.SegmentBytes
+        || (_batch!.Count == 0 && _batch.FileOffset == SegmentHeader.Bytes));
 
     private void OpenBatch(int length, PreparedRecord? prepared = null)
     {

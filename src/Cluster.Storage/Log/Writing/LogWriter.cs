@@ -46,7 +46,9 @@ internal sealed class LogWriter : IStorageParticipant
     private Exception? _failure;
     private StorageFailedException? _stall;
 
-    public LogWriter(ShardLogOptions options, SegmentTable segments, WalBuffer buffer, BatchQueue queue, ShardStateFile state, Lsn last, Lsn commit, Segment? active)
+    public LogWriter(
+        ShardLogOptions options, SegmentTable segments, WalBuffer buffer, BatchQueue queue, ShardStateFile state, Lsn last, Lsn commit,
+        Segment? active)
     {
         _options = options;
         _environment = options.Environment;
@@ -319,7 +321,8 @@ internal sealed class LogWriter : IStorageParticipant
     private void StallOn(StorageFailedException error)
     {
         // The reserve is for the few records that keep a shard manageable, not for a backlog of client writes.
-        if (error.Failure == StorageFailure.NoSpace && WaitingBytes <= ReserveWriteBytes && _environment.Space?.TryRelease(forState: false) == true)
+        if (error.Failure == StorageFailure.NoSpace && WaitingBytes <= ReserveWriteBytes
+            && _environment.Space?.TryRelease(forState: false) == true)
         {
             Lane.Schedule(this);
             return;
@@ -354,7 +357,8 @@ internal sealed class LogWriter : IStorageParticipant
     {
         while (_commands.TryPeek(out var command))
         {
-            var refusal = _failure is not null ? new StorageFailedException(StorageFailure.Poisoned, "log command", _options.Folder, 0, _failure)
+            var refusal =
+                _failure is not null ? new StorageFailedException(StorageFailure.Poisoned, "log command", _options.Folder, 0, _failure)
                 : _closed ? new StorageFailedException(StorageFailure.Closed, "log command", _options.Folder)
                 : null;
             var hurry = Volatile.Read(ref _hurry);

@@ -51,8 +51,10 @@ public sealed class AgeTests
     [Fact]
     public void A_key_file_skips_comments_and_reports_the_invalid_line()
     {
-        var keys = AgeKeyFile.ParseIdentities(File.ReadAllText(ArchiveSamples.Fixture("age-cli", "identity.txt")) + "\r\n\n# another\n" + KnownIdentity);
-        Assert.Equal(["age1d89upa598pzydwsn43l2z7q9mf4a6ezgdts0lxn0ltv68gdc7s5sm3zhvm", KnownRecipient], keys.Select(static key => key.ToString()));
+        var keys = AgeKeyFile.ParseIdentities(
+            File.ReadAllText(ArchiveSamples.Fixture("age-cli", "identity.txt")) + "\r\n\n# another\n" + KnownIdentity);
+        Assert.Equal(
+            ["age1d89upa598pzydwsn43l2z7q9mf4a6ezgdts0lxn0ltv68gdc7s5sm3zhvm", KnownRecipient], keys.Select(static key => key.ToString()));
         var error = Assert.Throws<AgeException>(() => AgeKeyFile.ParseIdentities($"# one\n{KnownRecipient}\n"));
         Assert.Contains("line 2", error.Message, StringComparison.Ordinal);
         Assert.Throws<AgeException>(() => AgeKeyFile.ParseRecipients("# none\n"));
@@ -97,7 +99,8 @@ public sealed class AgeTests
         const int Chunk = 65552;
         AssertPrefix(file[..(Head + Chunk)]);
         AssertPrefix([.. file[..Head], .. file[(Head + Chunk)..]]);
-        AssertPrefix([.. file[..Head], .. file[(Head + Chunk)..(Head + Chunk + Chunk)], .. file[Head..(Head + Chunk)], .. file[(Head + Chunk + Chunk)..]]);
+        AssertPrefix([.. file[..Head], .. file[(Head + Chunk)..(Head + Chunk + Chunk)], .. file[Head..(Head + Chunk)],
+            .. file[(Head + Chunk + Chunk)..]]);
         AssertPrefix([.. file, .. file[^16..]]);
 
         void AssertPrefix(byte[] damaged)
@@ -161,7 +164,8 @@ public sealed class AgeTests
             var (fields, file) = Vector(File.ReadAllBytes(path));
             if (fields.Any(static field => field.Name is "armored"))
                 continue;
-            var identities = fields.Where(static field => field.Name == "identity").Select(static field => AgeIdentity.Parse(field.Value)).ToArray();
+            var identities =
+                fields.Where(static field => field.Name == "identity").Select(static field => AgeIdentity.Parse(field.Value)).ToArray();
             var released = new MemoryStream();
             string verdict;
             try
@@ -181,10 +185,13 @@ public sealed class AgeTests
                 };
             }
 
-            Assert.Equal((Path.GetFileName(path), fields.First(static field => field.Name == "expect").Value), (Path.GetFileName(path), verdict));
+            Assert.Equal(
+                (Path.GetFileName(path), fields.First(static field => field.Name == "expect").Value), (Path.GetFileName(path), verdict));
             // For damaged content the reference implementation returns one more chunk, because it retries a failed chunk as the last one.
             foreach (var (_, hash) in fields.Where(field => field.Name == "payload" && verdict == "success"))
-                Assert.Equal((Path.GetFileName(path), hash), (Path.GetFileName(path), Convert.ToHexStringLower(SHA256.HashData(released.ToArray()))));
+                Assert.Equal(
+                    (Path.GetFileName(path), hash),
+                    (Path.GetFileName(path), Convert.ToHexStringLower(SHA256.HashData(released.ToArray()))));
             judged++;
         }
 

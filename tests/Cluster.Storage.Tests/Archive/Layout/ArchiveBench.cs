@@ -12,7 +12,8 @@ namespace Cluster.Storage.Tests.Archive.Layout;
 /// <summary>An archive in memory, filled as archivers do, and read back as a restore does.</summary>
 internal sealed class ArchiveBench(MemoryObjectStore store, IReadOnlyDictionary<int, ShardHistory> shards)
 {
-    public static readonly AgeIdentity Identity = AgeIdentity.Parse("AGE-SECRET-KEY-1GFPYYSJZGFPYYSJZGFPYYSJZGFPYYSJZGFPYYSJZGFPYYSJZGFPQ4EGAEX");
+    public static readonly AgeIdentity Identity =
+        AgeIdentity.Parse("AGE-SECRET-KEY-1GFPYYSJZGFPYYSJZGFPYYSJZGFPYYSJZGFPYYSJZGFPYYSJZGFPQ4EGAEX");
     public static readonly ArchiveRoot Root = new("backup", ShardHistory.Cluster, 3);
     public static readonly Guid NodeA = new("aaaaaaaa-0000-0000-0000-000000000001");
     public static readonly Guid NodeB = new("bbbbbbbb-0000-0000-0000-000000000002");
@@ -84,22 +85,26 @@ internal sealed class ArchiveBench(MemoryObjectStore store, IReadOnlyDictionary<
             Digest = history.Mark(lsn).Digest,
             CreatedAt = 5,
             Timeline = terms,
-            Files = [new SnapshotFile(SnapshotFileKind.Segment, new Storage.Log.SegmentName(new Lsn(Math.Max(1, last - 20)), lsn).ToString(), segment.Length)],
+            Files = [new SnapshotFile(SnapshotFileKind.Segment,
+                new Storage.Log.SegmentName(new Lsn(Math.Max(1, last - 20)), lsn).ToString(), segment.Length)],
         }.Encode();
         byte[] stream = [.. manifest, .. segment];
         var cut = manifest.Length + (segment.Length / 2);
         var range = new ArchiveRange
         {
-            Shard = shard, First = lsn, Last = lsn, Marks = [history.Mark(lsn)], Terms = terms, FirstTime = history.Time(lsn), LastTime = history.Time(lsn), Bytes = stream.Length,
+            Shard = shard, First = lsn, Last = lsn, Marks = [history.Mark(lsn)], Terms = terms, FirstTime = history.Time(lsn),
+                LastTime = history.Time(lsn), Bytes = stream.Length,
         };
-        return Put(ArchiveObjectKind.Snapshot, ArchiveNames.Snapshot(shard, lsn, id), NodeA, encoding, [stream[..cut], stream[cut..]], [range]);
+        return Put(
+            ArchiveObjectKind.Snapshot, ArchiveNames.Snapshot(shard, lsn, id), NodeA, encoding, [stream[..cut], stream[cut..]], [range]);
     }
 
     public void Gap(int shard, long first, long last)
     {
         var value = new ArchiveObject
         {
-            Kind = ArchiveObjectKind.Gap, Name = ArchiveNames.Gap(shard, new Lsn(first), new Lsn(last)), ClusterId = ShardHistory.Cluster, Generation = Root.Generation, Node = NodeA, CreatedAt = 6,
+            Kind = ArchiveObjectKind.Gap, Name = ArchiveNames.Gap(shard, new Lsn(first), new Lsn(last)), ClusterId = ShardHistory.Cluster,
+                Generation = Root.Generation, Node = NodeA, CreatedAt = 6,
             Reason = "the archive was too far behind", Ranges = [new ArchiveRange { Shard = shard, First = new Lsn(first), Last = new Lsn(last), Marks = [], Terms = [], FirstTime = 1, LastTime = 2 }],
         };
         ArchiveUpload.PutAsync(store, Root.Path, value, [], Retries).GetAwaiter().GetResult();
@@ -112,7 +117,8 @@ internal sealed class ArchiveBench(MemoryObjectStore store, IReadOnlyDictionary<
             Sequence = 1, ClusterId = ShardHistory.Cluster, Generation = Root.Generation, ShardCount = count, CreatedAt = 7,
             HashSlots = [new(0, 8191, 0), new(8192, 16383, 1)], Settings = new Dictionary<string, string> { ["cluster.replicas"] = "3" },
         };
-        Assert.Equal(UploadOutcome.Stored, ArchiveUpload.PutOneAsync(store, Root.Path, info.Name, ObjectContent.FromBytes(info.Encode()), Retries).GetAwaiter().GetResult());
+        Assert.Equal(UploadOutcome.Stored, ArchiveUpload.PutOneAsync(store, Root.Path, info.Name, ObjectContent.FromBytes(info.Encode()),
+            Retries).GetAwaiter().GetResult());
     }
 
     public void Lease(Guid node, params ArchiveHead[] heads)
@@ -139,9 +145,11 @@ internal sealed class ArchiveBench(MemoryObjectStore store, IReadOnlyDictionary<
             {
                 var bytes = await ReadAsync(step.Object);
                 var content = new MemoryStream(bytes, (int)step.Range.Offset, (int)step.Range.Bytes);
-                RangeScan.Read(content, step.Range.Bytes, step.Range.Last, ShardHistory.Cluster, 0, step.Object.Name, null, (in RecordView record) =>
+                RangeScan.Read(
+                    content, step.Range.Bytes, step.Range.Last, ShardHistory.Cluster, 0, step.Object.Name, null, (in RecordView record) =>
                 {
-                    if (record.Lsn <= step.After || record.Lsn > step.Through || record.Lsn > (shard.Through ?? record.Lsn) || record.Timestamp > (shard.Time ?? long.MaxValue))
+                    if (record.Lsn <= step.After || record.Lsn > step.Through || record.Lsn > (shard.Through ?? record.Lsn)
+                        || record.Timestamp > (shard.Time ?? long.MaxValue))
                         return;
                     Assert.Equal(at.Next, record.Lsn);
                     Assert.True(record.Bytes.SequenceEqual(history.Record(record.Lsn)));
@@ -168,7 +176,8 @@ internal sealed class ArchiveBench(MemoryObjectStore store, IReadOnlyDictionary<
     }
 
     private static ArchiveRange Scan(byte[] file, Lsn last, long offset, long also) =>
-        RangeScan.Read(new MemoryStream(file), file.Length, last, ShardHistory.Cluster, offset, "made here", also == 0 ? [] : [new Lsn(also)]);
+        RangeScan.Read(
+            new MemoryStream(file), file.Length, last, ShardHistory.Cluster, offset, "made here", also == 0 ? [] : [new Lsn(also)]);
 
     private async Task<byte[]> ReadAsync(ArchiveObject value)
     {
@@ -183,7 +192,8 @@ internal sealed class ArchiveBench(MemoryObjectStore store, IReadOnlyDictionary<
         return plain.ToArray();
     }
 
-    private ArchiveObject Put(ArchiveObjectKind kind, string name, Guid node, ArchiveEncoding encoding, byte[][] plain, IReadOnlyList<ArchiveRange> ranges)
+    private ArchiveObject Put(
+        ArchiveObjectKind kind, string name, Guid node, ArchiveEncoding encoding, byte[][] plain, IReadOnlyList<ArchiveRange> ranges)
     {
         var files = new List<ArchiveFile>();
         var contents = new List<ObjectContent>();
@@ -197,7 +207,8 @@ internal sealed class ArchiveBench(MemoryObjectStore store, IReadOnlyDictionary<
 
         var value = new ArchiveObject
         {
-            Kind = kind, Name = name, ClusterId = ShardHistory.Cluster, Generation = Root.Generation, Node = node, CreatedAt = 5, Encoding = encoding,
+            Kind = kind, Name = name, ClusterId = ShardHistory.Cluster, Generation = Root.Generation, Node = node, CreatedAt = 5,
+                Encoding = encoding,
             PlainBytes = plain.Sum(static part => (long)part.Length), Files = files, Ranges = ranges,
         };
         ArchiveUpload.PutAsync(store, Root.Path, value, contents, Retries).GetAwaiter().GetResult();

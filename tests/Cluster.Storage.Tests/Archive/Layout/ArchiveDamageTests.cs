@@ -60,7 +60,9 @@ public sealed class ArchiveDamageTests
             var touched = Damage(bench, damage, name, names, random);
             var verified = await bench.VerifyAsync();
             foreach (var one in touched)
-                Assert.True(verified.Findings.Any(finding => Names(finding, one)), $"{damage} {one} is not named: {string.Join("; ", verified.Findings)}");
+                Assert.True(
+                    verified.Findings.Any(finding => Names(finding, one)),
+                    $"{damage} {one} is not named: {string.Join("; ", verified.Findings)}");
 
             // Restored records must be the committed ones. Anything else must be reported.
             var plan = RestorePlanner.Plan(verified.Shards, RestoreTarget.Latest);
@@ -80,7 +82,8 @@ public sealed class ArchiveDamageTests
     public async Task Records_lost_together_with_their_side_object_are_reported_as_a_hole()
     {
         var sound = ArchiveBench.Small(ArchiveEncoding.Lz4);
-        foreach (var side in sound.Store.Objects.Keys.Where(static name => name.EndsWith(ArchiveNames.SideSuffix, StringComparison.Ordinal)).ToList())
+        foreach (var side in sound.Store.Objects.Keys.Where(static name =>
+            name.EndsWith(ArchiveNames.SideSuffix, StringComparison.Ordinal)).ToList())
         {
             var bench = new ArchiveBench(sound.Store.Copy(), sound.Shards);
             var stem = side[..^ArchiveNames.SideSuffix.Length];
@@ -92,7 +95,8 @@ public sealed class ArchiveDamageTests
             foreach (var (shard, history) in bench.Shards)
             {
                 var isWhole = ends.TryGetValue(shard, out var end) && end == history.Last;
-                Assert.True(isWhole || verified.Findings.Any(finding => finding.Kind is ArchiveFindingKind.Hole && finding.Name == ArchiveNames.Shard(shard)), $"{side}: {shard}");
+                Assert.True(isWhole || verified.Findings.Any(finding =>
+                    finding.Kind is ArchiveFindingKind.Hole && finding.Name == ArchiveNames.Shard(shard)), $"{side}: {shard}");
             }
         }
     }
@@ -101,12 +105,14 @@ public sealed class ArchiveDamageTests
     public async Task A_side_object_with_a_valid_checksum_but_wrong_metadata_is_detected()
     {
         var bench = ArchiveBench.Small(ArchiveEncoding.Lz4);
-        var name = bench.Store.Objects.Keys.First(static name => name.Contains("/shard-0/", StringComparison.Ordinal) && name.EndsWith(".seg.lz4.side", StringComparison.Ordinal));
+        var name = bench.Store.Objects.Keys.First(static name =>
+            name.Contains("/shard-0/", StringComparison.Ordinal) && name.EndsWith(".seg.lz4.side", StringComparison.Ordinal));
         var below = name[ArchiveBench.Root.Path.Length..];
         var value = ArchiveObjectCodec.Decode(bench.Store.Objects[name], below);
         var range = value.Ranges[0];
         bench.Store.Place(name, ArchiveObjectCodec.Encode(value with { Ranges = [range with { LastTime = range.LastTime + 1 }] }));
-        Assert.Contains((await bench.VerifyAsync()).Findings, finding => finding.Kind == ArchiveFindingKind.Contradicted && finding.Name == value.Name);
+        Assert.Contains(
+            (await bench.VerifyAsync()).Findings, finding => finding.Kind == ArchiveFindingKind.Contradicted && finding.Name == value.Name);
     }
 
     [Fact]
@@ -115,7 +121,8 @@ public sealed class ArchiveDamageTests
         var bench = ArchiveBench.Small(ArchiveEncoding.Plain);
         var before = bench.Store.Objects;
         bench.Segment(0, ArchiveBench.NodeA, 1, 60, ArchiveEncoding.Plain);
-        var name = before.Keys.First(static name => name.EndsWith(".seg", StringComparison.Ordinal) && name.Contains("/shard-0/", StringComparison.Ordinal));
+        var name = before.Keys.First(
+            static name => name.EndsWith(".seg", StringComparison.Ordinal) && name.Contains("/shard-0/", StringComparison.Ordinal));
         bench.Store.Place(name, [1, 2, 3]);
         var error = Assert.Throws<ArchiveException>(() => bench.Segment(0, ArchiveBench.NodeA, 1, 60, ArchiveEncoding.Plain));
         Assert.Equal(name[ArchiveBench.Root.Path.Length..], error.Name);
@@ -162,7 +169,8 @@ public sealed class ArchiveDamageTests
         // unconfirmed.
         return ArchiveNames.KindOf(name) switch
         {
-            ArchiveNameKind.Side => finding.Kind == ArchiveFindingKind.WithoutSide && finding.Name.StartsWith(name[..^ArchiveNames.SideSuffix.Length], StringComparison.Ordinal),
+            ArchiveNameKind.Side => finding.Kind == ArchiveFindingKind.WithoutSide && finding.Name.StartsWith(
+                name[..^ArchiveNames.SideSuffix.Length], StringComparison.Ordinal),
             ArchiveNameKind.Gap => finding.Kind == ArchiveFindingKind.Hole,
             _ => finding.Kind == ArchiveFindingKind.Unconfirmed,
         };

@@ -21,7 +21,8 @@ public sealed class ArchiveDocumentTests
             var changed = (byte[])sound.Clone();
             var sealAgain = random.Next(2) == 0;
             for (var times = random.Next(1, 4); times > 0; times--)
-                changed[random.Next(sealAgain ? changed.Length - 66 : changed.Length)] = (byte)(random.Next(3) == 0 ? random.Next(256) : "0123456789-,[]{}\":x"[random.Next(19)]);
+                changed[random.Next(sealAgain ? changed.Length - 66 : changed.Length)] =
+                    (byte)(random.Next(3) == 0 ? random.Next(256) : "0123456789-,[]{}\":x"[random.Next(19)]);
             if (sealAgain)
                 changed = [.. changed[..^65], .. Encoding.ASCII.GetBytes(Convert.ToHexStringLower(System.Security.Cryptography.SHA256.HashData(changed.AsSpan(..^65)))), (byte)'\n'];
             if (changed.AsSpan().SequenceEqual(sound))
@@ -42,11 +43,14 @@ public sealed class ArchiveDocumentTests
     public void A_side_object_is_one_line_of_JSON_followed_by_its_SHA256()
     {
         var bench = ArchiveBench.Small(ArchiveEncoding.Plain);
-        var text = Encoding.UTF8.GetString(bench.Store.Objects.First(static item => item.Key.EndsWith(".seg.side", StringComparison.Ordinal)).Value);
+        var text = Encoding.UTF8.GetString(
+            bench.Store.Objects.First(static item => item.Key.EndsWith(".seg.side", StringComparison.Ordinal)).Value);
         var lines = text.Split('\n');
         Assert.Equal(3, lines.Length);
-        Assert.Equal(lines[1], Convert.ToHexStringLower(System.Security.Cryptography.SHA256.HashData(Encoding.UTF8.GetBytes(lines[0] + "\n"))));
-        Assert.StartsWith("""{"format":"cluster-archive-side","version":1,"kind":"segment","object":"shard-""", text, StringComparison.Ordinal);
+        Assert.Equal(
+            lines[1], Convert.ToHexStringLower(System.Security.Cryptography.SHA256.HashData(Encoding.UTF8.GetBytes(lines[0] + "\n"))));
+        Assert.StartsWith(
+            """{"format":"cluster-archive-side","version":1,"kind":"segment","object":"shard-""", text, StringComparison.Ordinal);
     }
 
     [Theory]

@@ -46,7 +46,9 @@ public sealed class ArchiveLeaseTests
         Assert.False(one.IsHeld);
         Assert.Equal(LeaseOutcome.Held, await Lease(2).RenewAsync([new ArchiveHead(3, new Lsn(9), 7)]));
         var document = ArchiveLeaseDocument.Decode(_store.Objects["root/" + ArchiveNames.Lease(Node)], ArchiveNames.Lease(Node));
-        Assert.Equal((new Guid(2, 0, 0, new byte[8]), 3, new ArchiveHead(3, new Lsn(9), 7)), (document.Process, document.Renewal, document.Heads[0]));
+        Assert.Equal(
+            (new Guid(2, 0, 0, new byte[8]), 3, new ArchiveHead(3, new Lsn(9), 7)),
+            (document.Process, document.Renewal, document.Heads[0]));
     }
 
     [Fact]

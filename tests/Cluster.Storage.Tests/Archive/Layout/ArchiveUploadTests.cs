@@ -27,7 +27,8 @@ public sealed class ArchiveUploadTests
         bench.Segment(0, ArchiveBench.NodeA, 1, 50, ArchiveEncoding.Lz4);
         Assert.Equal(content, store.Objects);
         store.Place(ArchiveBench.Root.Path + value.SideName, [1]);
-        Assert.Equal(value.SideName, Assert.Throws<ArchiveException>(() => bench.Segment(0, ArchiveBench.NodeA, 1, 50, ArchiveEncoding.Lz4)).Name);
+        Assert.Equal(
+            value.SideName, Assert.Throws<ArchiveException>(() => bench.Segment(0, ArchiveBench.NodeA, 1, 50, ArchiveEncoding.Lz4)).Name);
     }
 
     [Fact]
@@ -39,7 +40,9 @@ public sealed class ArchiveUploadTests
         Assert.Single(store.Objects);
         var verified = await bench.VerifyAsync();
         Assert.Equal((false, 0), (verified.IsSound, verified.Objects));
-        Assert.Contains(verified.Findings, static finding => finding is { Kind: Storage.Archive.Verify.ArchiveFindingKind.WithoutSide, IsNotice: true });
+        Assert.Contains(
+            verified.Findings,
+            static finding => finding is { Kind: Storage.Archive.Verify.ArchiveFindingKind.WithoutSide, IsNotice: true });
 
         store.Fault = null;
         bench.Segment(0, ArchiveBench.NodeA, 1, 50, ArchiveEncoding.Plain);

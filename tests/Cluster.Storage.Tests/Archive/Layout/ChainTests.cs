@@ -84,7 +84,8 @@ public sealed class ChainTests
     [Fact]
     public void A_missing_end_is_reported_as_a_hole()
     {
-        var shard = ChainBuilder.Build(0, [Fake(1, 1, 100, [])], [new ArchiveHead(0, new Lsn(130), 1), new ArchiveHead(1, new Lsn(500), 1)]);
+        var shard =
+            ChainBuilder.Build(0, [Fake(1, 1, 100, [])], [new ArchiveHead(0, new Lsn(130), 1), new ArchiveHead(1, new Lsn(500), 1)]);
         var hole = Assert.Single(shard.Holes);
         Assert.Equal((new Lsn(101), new Lsn(130), null), (hole.First, hole.Last, hole.Behind));
     }
@@ -103,7 +104,8 @@ public sealed class ChainTests
         for (var seed = 0; seed < 6; seed++)
         {
             var random = new Random(seed);
-            var objects = new List<ArchiveObject> { Fake(1, 1, 40, [90]), Fake(2, 41, 120, [90]), Fake(3, 121, 200, [90]), FakeSnapshot(90) };
+            var objects =
+                new List<ArchiveObject> { Fake(1, 1, 40, [90]), Fake(2, 41, 120, [90]), Fake(3, 121, 200, [90]), FakeSnapshot(90) };
             for (var i = 4; i < 12; i++)
             {
                 var first = random.Next(1, 190);
@@ -111,7 +113,8 @@ public sealed class ChainTests
             }
 
             var ends = Ends(objects);
-            while (objects.Where(value => ChainBuilder.CanSpare(0, objects, value)).OrderBy(_ => random.Next()).FirstOrDefault() is { } spare)
+            while (objects.Where(value => ChainBuilder.CanSpare(0, objects, value)).OrderBy(_ =>
+                random.Next()).FirstOrDefault() is { } spare)
             {
                 objects.Remove(spare);
                 var left = Ends(objects);
@@ -123,7 +126,8 @@ public sealed class ChainTests
             Assert.Empty(ChainBuilder.Build(0, objects).Holes);
         }
 
-        static Dictionary<Lsn, Lsn> Ends(List<ArchiveObject> objects) => ChainBuilder.Build(0, objects).Chains.ToDictionary(static chain => chain.StartMark.Lsn, static chain => chain.End);
+        static Dictionary<Lsn, Lsn> Ends(List<ArchiveObject> objects) =>
+            ChainBuilder.Build(0, objects).Chains.ToDictionary(static chain => chain.StartMark.Lsn, static chain => chain.End);
     }
 
     private static void AssertJoined(ArchiveChain chain)
@@ -166,7 +170,8 @@ public sealed class ChainTests
             Shard = 0,
             First = new Lsn(first),
             Last = new Lsn(last),
-            Marks = [.. ArchiveMarks.Positions(new Lsn(first - 1), new Lsn(last), also.Select(static lsn => new Lsn(lsn))).Select(lsn => new ArchiveMark(lsn, Digest(lsn.Value, lsn.Value < first ? 0 : salt)))],
+            Marks = [.. ArchiveMarks.Positions(new Lsn(first - 1), new Lsn(last), also.Select(static lsn => new Lsn(lsn))).Select(lsn =>
+                new ArchiveMark(lsn, Digest(lsn.Value, lsn.Value < first ? 0 : salt)))],
             Terms = [new TermStart(new Term(1), new Lsn(first))],
             FirstTime = first * 10,
             LastTime = last * 10,

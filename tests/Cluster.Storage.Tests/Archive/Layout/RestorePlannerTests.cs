@@ -13,7 +13,8 @@ public sealed class RestorePlannerTests
         var bench = ArchiveBench.Small(ArchiveEncoding.Plain);
         var shards = (await bench.VerifyAsync()).Shards;
         var possible = RestorePlanner.Possible(shards)!.Value;
-        var moments = bench.Shards.Values.SelectMany(static history => Enumerable.Range(1, (int)history.Last.Value).Select(lsn => history.Time(new Lsn(lsn)))).Distinct().Order().ToList();
+        var moments = bench.Shards.Values.SelectMany(static history =>
+            Enumerable.Range(1, (int)history.Last.Value).Select(lsn => history.Time(new Lsn(lsn)))).Distinct().Order().ToList();
         var restored = 0;
         foreach (var moment in moments.Where((_, i) => i % 16 == 0).SelectMany(static moment => new[] { moment - 1, moment, moment + 1 }))
         {
@@ -59,7 +60,8 @@ public sealed class RestorePlannerTests
         }
 
         Assert.Null(await resolver.TimeOfAsync(shards.Single(static shard => shard.Shard == 1), new Lsn(60)));
-        Assert.Equal(bench.Shards[1].Time(new Lsn(90)), await resolver.TimeOfAsync(shards.Single(static shard => shard.Shard == 1), new Lsn(90)));
+        Assert.Equal(
+            bench.Shards[1].Time(new Lsn(90)), await resolver.TimeOfAsync(shards.Single(static shard => shard.Shard == 1), new Lsn(90)));
     }
 
     [Fact]

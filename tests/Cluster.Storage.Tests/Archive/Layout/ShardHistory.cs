@@ -64,7 +64,8 @@ internal sealed class ShardHistory
     public byte[] File(Lsn first, Lsn last)
     {
         var target = new MemoryStream();
-        var header = new SegmentHeader(Shard, (ulong)first.Value * 77, first, Mark(first - 1).Digest, Term(first - 1), Cluster, 1_700_000_000_000_000);
+        var header = new SegmentHeader(
+            Shard, (ulong)first.Value * 77, first, Mark(first - 1).Digest, Term(first - 1), Cluster, 1_700_000_000_000_000);
         using var writer = new RecordFileWriter(target, header);
         for (var lsn = first; lsn <= last; lsn = lsn.Next)
         {

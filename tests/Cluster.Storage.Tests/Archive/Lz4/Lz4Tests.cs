@@ -170,7 +170,9 @@ public sealed class Lz4Tests
         if (random.Next(4) == 0)
             bytes = bytes[..random.Next(bytes.Length)];
         for (var times = random.Next(1, 4); times > 0 && bytes.Length > 0; times--)
-            bytes[random.Next(random.Next(2) == 0 ? Math.Min(bytes.Length, 60) : bytes.Length)] = random.Next(2) == 0 ? (byte)255 : (byte)random.Next(256);
+            bytes[random.Next(random.Next(2) == 0 ? Math.Min(bytes.Length, 60) : bytes.Length)] = random.Next(2) == 0
+                ? (byte)255
+                : (byte)random.Next(256);
         return bytes;
     }
 }

@@ -57,7 +57,8 @@ public sealed class ArchiveRestoreTests
         archive.Tick();
         archive.Upload(asTail: false);
         archive.Finish();
-        var error = await Assert.ThrowsAsync<RestoreRefusedException>(() => ArchiveRestore.RunAsync(archive.Options("late"), RestoreRequest.AtTime(archive.Now + 1)));
+        var error = await Assert.ThrowsAsync<RestoreRefusedException>(() =>
+            ArchiveRestore.RunAsync(archive.Options("late"), RestoreRequest.AtTime(archive.Now + 1)));
         Assert.Contains(RestorePlanner.Moment(archive.Now), error.Message, StringComparison.Ordinal);
         Assert.False(File.Exists(Path.Combine(archive.Folder, "late", RestoreMark.FileName)));
     }
@@ -146,7 +147,8 @@ public sealed class ArchiveRestoreTests
             var points = new CrashAt(at);
             try
             {
-                await ArchiveRestore.RunAsync(options with { Environment = options.Environment with { CrashPoints = points } }, RestoreRequest.Latest);
+                await ArchiveRestore.RunAsync(
+                    options with { Environment = options.Environment with { CrashPoints = points } }, RestoreRequest.Latest);
                 break;
             }
             catch (SimulatedCrashException)
@@ -155,7 +157,8 @@ public sealed class ArchiveRestoreTests
             }
 
             if (File.Exists(Path.Combine(options.Folder, RestoreMark.FileName)))
-                Assert.Contains("restore", Assert.Throws<UnfinishedRestoreException>(() => RestoreMark.CheckWhole(archive.Environment.Files, options.Folder)).Message, StringComparison.Ordinal);
+                Assert.Contains("restore", Assert.Throws<UnfinishedRestoreException>(() =>
+                    RestoreMark.CheckWhole(archive.Environment.Files, options.Folder)).Message, StringComparison.Ordinal);
             else
                 Assert.False(File.Exists(Path.Combine(options.Folder, "node.state")), points.Last);
             var report = await ArchiveRestore.RunAsync(options, RestoreRequest.Latest);
@@ -213,7 +216,8 @@ public sealed class ArchiveRestoreTests
                 store.Place(other, content);
 
             archive.Store = store;
-            var verified = await Storage.Archive.Verify.ArchiveVerifier.VerifyAsync(store, RealArchive.Root, new() { Retries = ArchiveBench.Retries, Identities = [ArchiveBench.Identity] });
+            var verified = await Storage.Archive.Verify.ArchiveVerifier.VerifyAsync(
+                store, RealArchive.Root, new() { Retries = ArchiveBench.Retries, Identities = [ArchiveBench.Identity] });
             Assert.NotEmpty(verified.Findings);
             var folder = $"{damage}-{names.IndexOf(name)}";
             try
@@ -257,7 +261,8 @@ public sealed class ArchiveRestoreTests
         else
             store.Place(tail, damage == "missing" ? null : store.Objects[tail][..^1]);
 
-        var refused = await Assert.ThrowsAsync<RestoreRefusedException>(() => ArchiveRestore.RunAsync(archive.Options("refused"), RestoreRequest.Latest));
+        var refused = await Assert.ThrowsAsync<RestoreRefusedException>(() =>
+            ArchiveRestore.RunAsync(archive.Options("refused"), RestoreRequest.Latest));
         Assert.Contains("--accept-gap", refused.Message, StringComparison.Ordinal);
         Assert.Contains(".tail.lz4", refused.Message, StringComparison.Ordinal);
         if (damage != "unreadable")

@@ -47,7 +47,9 @@ public sealed class ArchiveStandbyTests
         archive.Store = new MemoryObjectStore(); // the archive is gone
         var cluster = ArchiveStandby.OpenAsCluster(options);
         Assert.Equal(archive.Model(), archive.Restored(new RestoreReport(cluster, [new(0, default), new(1, default)], [], 0), "standby"));
-        Assert.Contains("not a standby", Assert.Throws<RestoreFolderException>(() => ArchiveStandby.OpenAsCluster(options)).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "not a standby", Assert.Throws<RestoreFolderException>(() => ArchiveStandby.OpenAsCluster(options)).Message,
+            StringComparison.Ordinal);
     }
 
     [Fact]

@@ -38,7 +38,8 @@ internal sealed class RealArchive : IDisposable
         Folder = Directory.CreateTempSubdirectory("restore-").FullName;
         foreach (var shard in shards)
         {
-            _shards[shard] = RestoringShard.Open(Path.Combine(Folder, $"source-{shard}"), shard, Cluster, Environment, isLasting: false, default);
+            _shards[shard] =
+                RestoringShard.Open(Path.Combine(Folder, $"source-{shard}"), shard, Cluster, Environment, isLasting: false, default);
             _archived[shard] = Lsn.None;
             _keys[shard] = [];
         }
@@ -143,7 +144,8 @@ internal sealed class RealArchive : IDisposable
     }
 
     /// <summary>What the shards hold now.</summary>
-    public string Model() => Describe(_keys.Where(static item => item.Key >= 0).ToDictionary(static item => item.Key, static item => item.Value.ToDictionary(static key => key.Key, static key => key.Value.Value)));
+    public string Model() => Describe(_keys.Where(static item => item.Key >= 0).ToDictionary(static item => item.Key,
+        static item => item.Value.ToDictionary(static key => key.Key, static key => key.Value.Value)));
 
     /// <summary>Uploads the new records as one segment per shard, or as one shared tail.</summary>
     public void Upload(bool asTail)
@@ -155,17 +157,20 @@ internal sealed class RealArchive : IDisposable
             if (open.Last == _archived[shard])
                 continue;
             var file = FileOf(open, _archived[shard]);
-            var range = RangeScan.Read(new MemoryStream(file), file.Length, open.Last, Cluster, asTail ? offset : 0, "made here", [_archived[shard]]);
+            var range = RangeScan.Read(
+                new MemoryStream(file), file.Length, open.Last, Cluster, asTail ? offset : 0, "made here", [_archived[shard]]);
             range = RaisesStamps ? range with { Jumps = null } : range;
             offset += file.Length;
             parts.Add((range, file));
             _archived[shard] = open.Last;
             if (!asTail)
-                Put(ArchiveObjectKind.Segment, ArchiveNames.Segment(shard, new Term(1), range.First, range.Last, Encoding), [file], [range]);
+                Put(ArchiveObjectKind.Segment, ArchiveNames.Segment(shard, new Term(1), range.First, range.Last, Encoding), [file],
+                    [range]);
         }
 
         if (asTail && parts.Count > 0)
-            Put(ArchiveObjectKind.Tail, ArchiveNames.Tail(Node, ++_sequence, Encoding), [parts.SelectMany(static part => part.File).ToArray()], [.. parts.Select(static part => part.Range)]);
+            Put(ArchiveObjectKind.Tail, ArchiveNames.Tail(Node, ++_sequence, Encoding),
+                [parts.SelectMany(static part => part.File).ToArray()], [.. parts.Select(static part => part.Range)]);
     }
 
     /// <summary>Uploads everything again, as one segment per shard.</summary>
@@ -195,7 +200,8 @@ internal sealed class RealArchive : IDisposable
             Shard = shard, First = manifest.Last, Last = manifest.Last, Marks = [new(manifest.Last, manifest.Digest)],
             Terms = manifest.Timeline, FirstTime = _stamp, LastTime = _stamp, Bytes = bytes.Length,
         };
-        Put(ArchiveObjectKind.Snapshot, ArchiveNames.Snapshot(shard, manifest.Last, manifest.Id), [bytes[..(bytes.Length / 3)], bytes[(bytes.Length / 3)..]], [range]);
+        Put(ArchiveObjectKind.Snapshot, ArchiveNames.Snapshot(shard, manifest.Last, manifest.Id),
+            [bytes[..(bytes.Length / 3)], bytes[(bytes.Length / 3)..]], [range]);
         _archived[shard] = open.Last;
     }
 
@@ -211,7 +217,8 @@ internal sealed class RealArchive : IDisposable
             .GetResult();
         var lease = new ArchiveLeaseDocument
         {
-            Node = Node, Process = Guid.Empty, Renewal = 1, DurationMs = 30_000, RenewedAt = 8, Heads = [.. _shards.Select(item => new ArchiveHead(item.Key, item.Value.Last, item.Value.Store.Digest))],
+            Node = Node, Process = Guid.Empty, Renewal = 1, DurationMs = 30_000, RenewedAt = 8,
+                Heads = [.. _shards.Select(item => new ArchiveHead(item.Key, item.Value.Last, item.Value.Store.Digest))],
         };
         Store.PutAsync(Place.Path + lease.Name, ObjectContent.FromBytes(lease.Encode()), PutCondition.None).GetAwaiter().GetResult();
     }
@@ -305,7 +312,8 @@ internal sealed class RealArchive : IDisposable
             var record = reader.Current;
             if (record.Lsn > after)
             {
-                writer ??= new RecordFileWriter(target, new SegmentHeader(open.Store.Log.Shard, (ulong)record.Lsn.Value, record.Lsn, digest, term, Cluster, 1));
+                writer ??= new RecordFileWriter(
+                    target, new SegmentHeader(open.Store.Log.Shard, (ulong)record.Lsn.Value, record.Lsn, digest, term, Cluster, 1));
                 writer.Append(record);
             }
 
@@ -325,7 +333,9 @@ internal sealed class RealArchive : IDisposable
         foreach (var part in plain)
         {
             var stored = new MemoryStream();
-            files.Add(ArchiveContent.Encode(new MemoryStream(part), stored, kind == ArchiveObjectKind.Snapshot ? ArchiveNames.SnapshotPart(name, files.Count, Encoding) : name, Encoding, [ArchiveBench.Identity.Recipient]));
+            files.Add(ArchiveContent.Encode(new MemoryStream(part), stored,
+                kind == ArchiveObjectKind.Snapshot ? ArchiveNames.SnapshotPart(name, files.Count, Encoding) : name, Encoding,
+                [ArchiveBench.Identity.Recipient]));
             contents.Add(ObjectContent.FromBytes(stored.ToArray()));
         }
 
@@ -357,6 +367,7 @@ internal sealed class RealArchive : IDisposable
             return BinaryPrimitives.ReadUInt16LittleEndian(payload) + 1;
         }
 
-        public void Found(RestoredCluster cluster, StorageEnvironment environment, string folder) => File.WriteAllText(Path.Combine(folder, FileName), "");
+        public void Found(RestoredCluster cluster, StorageEnvironment environment, string folder) =>
+            File.WriteAllText(Path.Combine(folder, FileName), "");
     }
 }

@@ -30,7 +30,8 @@ public abstract class ObjectStoreConformance
             var bytes = ArchiveSamples.Bytes(random, length);
             var name = $"round/trip-{length}";
             Assert.Null(await store.FindAsync(name));
-            Assert.Equal(ObjectStoreProblem.NotFound, (await Assert.ThrowsAsync<ObjectStoreException>(() => store.OpenAsync(name))).Problem);
+            Assert.Equal(
+                ObjectStoreProblem.NotFound, (await Assert.ThrowsAsync<ObjectStoreException>(() => store.OpenAsync(name))).Problem);
             var put = await store.PutAsync(name, ObjectContent.FromBytes(bytes), PutCondition.None);
             Assert.True(put.Written);
             var found = await store.FindAsync(name);
@@ -47,7 +48,9 @@ public abstract class ObjectStoreConformance
                 Assert.Equal(bytes[offset..], rest.ToArray());
             }
 
-            Assert.Equal(ObjectStoreProblem.Invalid, (await Assert.ThrowsAsync<ObjectStoreException>(() => store.OpenAsync(name, length + 1))).Problem);
+            Assert.Equal(
+                ObjectStoreProblem.Invalid,
+                (await Assert.ThrowsAsync<ObjectStoreException>(() => store.OpenAsync(name, length + 1))).Problem);
             await store.PutAsync(name, ObjectContent.FromBytes([7]), PutCondition.None);
             Assert.Equal([7], await ReadAsync(store, name));
             await store.DeleteAsync(name);
@@ -75,10 +78,12 @@ public abstract class ObjectStoreConformance
             await File.WriteAllBytesAsync(path, new byte[1000]);
             var announced = ObjectContent.FromBytes(new byte[1000]);
             await File.WriteAllBytesAsync(path, [.. new byte[999], 1]);
-            var error = await Assert.ThrowsAsync<ObjectStoreException>(() => store.PutAsync("other", ObjectContent.FromFile(path, 1000, announced.Sha256), PutCondition.None));
+            var error = await Assert.ThrowsAsync<ObjectStoreException>(() =>
+                store.PutAsync("other", ObjectContent.FromFile(path, 1000, announced.Sha256), PutCondition.None));
             Assert.Equal(ObjectStoreProblem.Mismatch, error.Problem);
             await File.WriteAllBytesAsync(path, new byte[999]);
-            await Assert.ThrowsAsync<ObjectStoreException>(() => store.PutAsync("other", ObjectContent.FromFile(path, 1000, announced.Sha256), PutCondition.None));
+            await Assert.ThrowsAsync<ObjectStoreException>(() =>
+                store.PutAsync("other", ObjectContent.FromFile(path, 1000, announced.Sha256), PutCondition.None));
             Assert.Null(await store.FindAsync("other"));
         }
         finally
@@ -131,7 +136,8 @@ public abstract class ObjectStoreConformance
     {
         if (store.Protections.Creates)
         {
-            var created = await Task.WhenAll(Enumerable.Range(0, 8).Select(i => store.PutAsync("race/create", ObjectContent.FromBytes([(byte)i]), PutCondition.IfAbsent)));
+            var created = await Task.WhenAll(Enumerable.Range(0,
+                8).Select(i => store.PutAsync("race/create", ObjectContent.FromBytes([(byte)i]), PutCondition.IfAbsent)));
             var winner = Assert.Single(Enumerable.Range(0, 8), i => created[i].Written);
             Assert.Equal([(byte)winner], await ReadAsync(store, "race/create"));
         }
@@ -139,7 +145,8 @@ public abstract class ObjectStoreConformance
         if (store.Protections.Replaces)
         {
             var old = await store.PutAsync("race/replace", ObjectContent.FromBytes([99]), PutCondition.None);
-            var replaced = await Task.WhenAll(Enumerable.Range(0, 8).Select(i => store.PutAsync("race/replace", ObjectContent.FromBytes([(byte)i]), PutCondition.IfTag(old.Tag!))));
+            var replaced = await Task.WhenAll(Enumerable.Range(0,
+                8).Select(i => store.PutAsync("race/replace", ObjectContent.FromBytes([(byte)i]), PutCondition.IfTag(old.Tag!))));
             var winner = Assert.Single(Enumerable.Range(0, 8), i => replaced[i].Written);
             Assert.Equal([(byte)winner], await ReadAsync(store, "race/replace"));
         }

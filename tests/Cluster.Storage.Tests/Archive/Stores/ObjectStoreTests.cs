@@ -92,12 +92,14 @@ public sealed class FolderStoreTests : ObjectStoreConformance, IDisposable
 
     [Fact]
     public void A_missing_parent_folder_is_reported_as_not_found() =>
-        Assert.Equal(ObjectStoreProblem.NotFound, Assert.Throws<ObjectStoreException>(() => FolderObjectStore.Open("/nowhere/at/all")).Problem);
+        Assert.Equal(
+            ObjectStoreProblem.NotFound, Assert.Throws<ObjectStoreException>(() => FolderObjectStore.Open("/nowhere/at/all")).Problem);
 }
 
 public sealed class RetryTests
 {
-    private static readonly RetryPolicy Policy = new() { Attempts = 4, Delay = TimeSpan.FromMilliseconds(1), AttemptTimeout = TimeSpan.FromMilliseconds(60) };
+    private static readonly RetryPolicy Policy =
+        new() { Attempts = 4, Delay = TimeSpan.FromMilliseconds(1), AttemptTimeout = TimeSpan.FromMilliseconds(60) };
 
     [Fact]
     public async Task A_put_recognizes_its_own_object_after_a_lost_response()
@@ -132,7 +134,8 @@ public sealed class RetryTests
     public async Task A_permanent_error_is_not_retried(StoreFault fault, ObjectStoreProblem problem)
     {
         var store = new MemoryObjectStore { Fault = (_, _) => fault };
-        var error = await Assert.ThrowsAsync<ObjectStoreException>(() => new RetryingObjectStore(store, Policy).PutAsync("a", ObjectContent.FromBytes([1]), PutCondition.None));
+        var error = await Assert.ThrowsAsync<ObjectStoreException>(() =>
+            new RetryingObjectStore(store, Policy).PutAsync("a", ObjectContent.FromBytes([1]), PutCondition.None));
         Assert.Equal((problem, 1), (error.Problem, store.Calls));
     }
 

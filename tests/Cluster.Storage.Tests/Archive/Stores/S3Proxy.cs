@@ -141,7 +141,8 @@ internal sealed class S3Proxy : IDisposable
         foreach (string name in request.Headers)
         {
             var value = request.Headers[name];
-            if (name is "Content-Length" or "Transfer-Encoding" or "Connection" or "Expect" || (_conditions && name is "If-Match" or "If-None-Match"))
+            if (name is "Content-Length" or "Transfer-Encoding" or "Connection" or "Expect"
+                || (_conditions && name is "If-Match" or "If-None-Match"))
                 continue;
             if (!forward.Headers.TryAddWithoutValidation(name, value))
                 forward.Content?.Headers.TryAddWithoutValidation(name, value);
@@ -162,7 +163,8 @@ internal sealed class S3Proxy : IDisposable
 
     private void Note(HttpListenerRequest request, HttpResponseMessage response)
     {
-        if (!response.IsSuccessStatusCode || request.Url!.Query.Contains("partNumber", StringComparison.Ordinal) || request.Url.Query.Contains("uploads", StringComparison.Ordinal))
+        if (!response.IsSuccessStatusCode || request.Url!.Query.Contains("partNumber", StringComparison.Ordinal)
+            || request.Url.Query.Contains("uploads", StringComparison.Ordinal))
             return;
         if (request.HttpMethod == "DELETE")
             _tags.TryRemove(request.Url.AbsolutePath, out _);
@@ -185,12 +187,15 @@ internal sealed class S3Proxy : IDisposable
         foreach (var (name, values) in response.Headers.Concat(response.Content.Headers))
         {
             if (name is not ("Content-Length" or "Transfer-Encoding" or "Connection" or "Keep-Alive"))
-                context.Response.Headers[name] = fault == S3Fault.WrongTag && name == "ETag" ? "\"00000000000000000000000000000000\"" : string.Join(", ", values);
+                context.Response.Headers[name] = fault == S3Fault.WrongTag && name == "ETag"
+                    ? "\"00000000000000000000000000000000\""
+                    : string.Join(", ", values);
         }
 
         if (context.Request.HttpMethod == "HEAD")
         {
-            context.Response.Headers["Content-Length"] = (response.Content.Headers.ContentLength ?? 0).ToString(CultureInfo.InvariantCulture);
+            context.Response.Headers["Content-Length"] = (response.Content.Headers.ContentLength ?? 0)
+                .ToString(CultureInfo.InvariantCulture);
             context.Response.Close();
             return;
         }
@@ -210,7 +215,8 @@ internal sealed class S3Proxy : IDisposable
 
     private static void Answer(HttpListenerContext context, int status, string code)
     {
-        var body = System.Text.Encoding.UTF8.GetBytes($"<?xml version=\"1.0\"?><Error><Code>{code}</Code><Message>{code}</Message></Error>");
+        var body =
+            System.Text.Encoding.UTF8.GetBytes($"<?xml version=\"1.0\"?><Error><Code>{code}</Code><Message>{code}</Message></Error>");
         context.Response.StatusCode = status;
         context.Response.ContentType = "application/xml";
         context.Response.ContentLength64 = body.Length;

@@ -70,7 +70,8 @@ internal sealed class S3Server : IDisposable
         process.OutputDataReceived += (_, line) =>
         {
             var text = line.Data ?? "";
-            if (text.Contains("listening", StringComparison.OrdinalIgnoreCase) && int.TryParse(text[(text.LastIndexOf(':') + 1)..], out var port))
+            if (text.Contains("listening", StringComparison.OrdinalIgnoreCase)
+                && int.TryParse(text[(text.LastIndexOf(':') + 1)..], out var port))
                 listening.TrySetResult(port);
         };
         process.ErrorDataReceived += static (_, _) => { };

@@ -5,7 +5,8 @@ namespace Cluster.Storage.Tests.Archive.Stores;
 
 public sealed class S3StoreTests(S3Servers servers) : ObjectStoreConformance, IClassFixture<S3Servers>
 {
-    private static readonly RetryPolicy Fast = new() { Attempts = 6, Delay = TimeSpan.FromMilliseconds(1), DelayMax = TimeSpan.FromMilliseconds(20) };
+    private static readonly RetryPolicy Fast =
+        new() { Attempts = 6, Delay = TimeSpan.FromMilliseconds(1), DelayMax = TimeSpan.FromMilliseconds(20) };
 
     protected override int LargeBytes => (2 << 20) + 1;
 

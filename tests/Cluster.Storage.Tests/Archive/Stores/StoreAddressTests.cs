@@ -9,7 +9,9 @@ public sealed class StoreAddressTests
     public void Bucket_and_folder_addresses_are_parsed()
     {
         var address = StoreAddress.Parse("s3://backups/a/b/?endpoint=https%3A%2F%2Fminio%3A9000&region=eu-west-1&path-style=off");
-        Assert.Equal(("backups", "a/b", "eu-west-1", false), (address.Bucket!.Bucket, address.Prefix, address.Bucket.Region, address.Bucket.PathStyle));
+        Assert.Equal(
+            ("backups", "a/b", "eu-west-1", false),
+            (address.Bucket!.Bucket, address.Prefix, address.Bucket.Region, address.Bucket.PathStyle));
         Assert.Equal(new Uri("https://minio:9000"), address.Bucket.Endpoint);
         Assert.Equal("/var/backup", StoreAddress.Parse("file:///var/backup").Folder);
         Assert.Equal("/var/backup", StoreAddress.Parse("/var/backup/").Folder!.TrimEnd('/'));

@@ -8,7 +8,8 @@ namespace Cluster.Storage.Tests.Archive.Upload;
 /// <summary>Runs the archiver against each kind of store.</summary>
 public sealed class ArchiverStoreTests(S3Servers servers) : IClassFixture<S3Servers>
 {
-    private static readonly RetryPolicy Fast = new() { Attempts = 3, Delay = TimeSpan.FromMilliseconds(1), DelayMax = TimeSpan.FromMilliseconds(20) };
+    private static readonly RetryPolicy Fast =
+        new() { Attempts = 3, Delay = TimeSpan.FromMilliseconds(1), DelayMax = TimeSpan.FromMilliseconds(20) };
 
     [Fact]
     public async Task An_archive_written_to_a_folder_can_be_restored()

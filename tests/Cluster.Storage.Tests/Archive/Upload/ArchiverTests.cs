@@ -13,7 +13,8 @@ public sealed class ArchiverTests
     [Fact]
     public async Task The_archive_stays_complete_through_failovers_store_faults_merges_and_snapshots()
     {
-        var lives = int.Parse(Environment.GetEnvironmentVariable("CLUSTER_ARCHIVE_LIVES") ?? "12", System.Globalization.CultureInfo.InvariantCulture);
+        var lives = int.Parse(
+            Environment.GetEnvironmentVariable("CLUSTER_ARCHIVE_LIVES") ?? "12", System.Globalization.CultureInfo.InvariantCulture);
         for (var seed = 1; seed <= lives; seed++)
         {
             try
@@ -97,7 +98,8 @@ public sealed class ArchiverTests
             await Assert.ThrowsAsync<ObjectStoreException>(() => archiver.UploadTailsAsync(CancellationToken.None));
             await Assert.ThrowsAsync<ObjectStoreException>(() => archiver.UploadSegmentsAsync(CancellationToken.None));
             var status = archiver.Describe()[0];
-            Assert.True(status is { GapRecords: >= 100, GapBytes: > 0, HeldBytes: > 0 } && status.GapAge >= TimeSpan.FromSeconds(19), $"{status}");
+            Assert.True(
+                status is { GapRecords: >= 100, GapBytes: > 0, HeldBytes: > 0 } && status.GapAge >= TimeSpan.FromSeconds(19), $"{status}");
             bench.Store.Fault = null;
             await bench.CatchUpAsync(archiver, shard);
         }
@@ -119,7 +121,9 @@ public sealed class ArchiverTests
         bench.Time.Advance(TimeSpan.FromSeconds(9));
         shard.Write(1);
         var behind = await UploadAsync();
-        Assert.True(behind.Age - before.Age < TimeSpan.FromSeconds(1) && behind.Lag - before.Lag < TimeSpan.FromSeconds(1), $"{before}, then {behind}");
+        Assert.True(
+            behind.Age - before.Age < TimeSpan.FromSeconds(1) && behind.Lag - before.Lag < TimeSpan.FromSeconds(1),
+            $"{before}, then {behind}");
 
         async Task<(TimeSpan Age, TimeSpan Lag)> UploadAsync()
         {
@@ -141,7 +145,8 @@ public sealed class ArchiverTests
         bench.Store.Fault = (operation, name) =>
         {
             // The first name already holds other content.
-            if (operation == "put" && name.Contains("wal-0000000000000001", StringComparison.Ordinal) && !bench.Store.Objects.ContainsKey(name))
+            if (operation == "put" && name.Contains("wal-0000000000000001", StringComparison.Ordinal)
+                && !bench.Store.Objects.ContainsKey(name))
                 bench.Store.Place(name, [1, 2, 3]);
             return StoreFault.None;
         };
@@ -171,7 +176,8 @@ public sealed class ArchiverTests
         await bench.CatchUpAsync(archiver, shard);
         var verified = await bench.VerifyAsync();
         Assert.Contains(verified.Findings, static finding => finding.Kind == Storage.Archive.Verify.ArchiveFindingKind.RecordedGap);
-        Assert.DoesNotContain(verified.Findings, static finding => finding.Kind is Storage.Archive.Verify.ArchiveFindingKind.Hole or Storage.Archive.Verify.ArchiveFindingKind.NoStart);
+        Assert.DoesNotContain(verified.Findings, static finding =>
+            finding.Kind is Storage.Archive.Verify.ArchiveFindingKind.Hole or Storage.Archive.Verify.ArchiveFindingKind.NoStart);
         Assert.Equal(shard.Source.Committed, verified.Shards.Single(static chains => chains.Shard == 0).Newest!.End);
     }
 
@@ -195,7 +201,8 @@ public sealed class ArchiverTests
         await bench.CatchUpAsync(archiver, shard);
         var verified = await bench.VerifyAsync();
         Assert.Contains(verified.Findings, static finding => finding.Kind == Storage.Archive.Verify.ArchiveFindingKind.RecordedGap);
-        Assert.DoesNotContain(verified.Findings, static finding => finding.Kind is Storage.Archive.Verify.ArchiveFindingKind.Hole or Storage.Archive.Verify.ArchiveFindingKind.NoStart);
+        Assert.DoesNotContain(verified.Findings, static finding =>
+            finding.Kind is Storage.Archive.Verify.ArchiveFindingKind.Hole or Storage.Archive.Verify.ArchiveFindingKind.NoStart);
     }
 
     [Theory]
@@ -242,7 +249,9 @@ public sealed class ArchiverTests
         shard.Write(3);
         second.Lead([shard.Source]);
         await second.TakeOverAsync(CancellationToken.None);
-        Assert.Equal(ObjectStoreProblem.Denied, (await Assert.ThrowsAsync<ObjectStoreException>(() => second.UploadTailsAsync(CancellationToken.None))).Problem);
+        Assert.Equal(
+            ObjectStoreProblem.Denied,
+            (await Assert.ThrowsAsync<ObjectStoreException>(() => second.UploadTailsAsync(CancellationToken.None))).Problem);
         await first.ReleaseAsync(CancellationToken.None);
         await bench.CatchUpAsync(second, shard);
         await bench.AssertRestoredAsync(shard);
@@ -340,7 +349,9 @@ public sealed class ArchiverTests
             var from = shard.Source.PointAt(new Lsn(first))!.Value;
             var through = new Lsn(first + 1 + (first * 5 % 60));
             using var target = new MemoryStream();
-            var said = RangeWriter.Write(target, 0, shard.Source, from, through, long.MaxValue, new FileStamp(ReplicatedShard.Cluster, 5, 6), new HashSet<Lsn> { new(first + 3) }, out var end);
+            var said = RangeWriter.Write(
+                target, 0, shard.Source, from, through, long.MaxValue, new FileStamp(ReplicatedShard.Cluster, 5, 6),
+                new HashSet<Lsn> { new(first + 3) }, out var end);
             Assert.Equal(shard.Source.PointAt(through), end);
             target.Position = 0;
             var found = RangeScan.Read(target, target.Length, through, ReplicatedShard.Cluster, 0, "made here", [new Lsn(first + 3)]);

@@ -59,7 +59,8 @@ public sealed class RetentionTests
         var policy = new RetentionPolicy { KeepFor = TimeSpan.Zero, SnapshotsMin = 1 };
         var clearing = new ArchiveClearing(bench.Store, UploadBench.Root, ArchiveBench.Retries with { Time = bench.Time });
         await bench.AdvanceAsync(archiver, TimeSpan.FromDays(400));
-        Assert.DoesNotContain((await clearing.PlanAsync(policy, CancellationToken.None)).Deletions, static value => value.Kind != ArchiveObjectKind.Tail);
+        Assert.DoesNotContain(
+            (await clearing.PlanAsync(policy, CancellationToken.None)).Deletions, static value => value.Kind != ArchiveObjectKind.Tail);
         await archiver.UploadSnapshotAsync(0, shard.Store.BeginSnapshot(), CancellationToken.None);
         shard.Write(3);
         await bench.CatchUpAsync(archiver, shard);
@@ -88,7 +89,9 @@ public sealed class RetentionTests
     public async Task Content_with_an_unreadable_side_object_is_kept(bool snapshot)
     {
         await using var bench = new UploadBench();
-        var upload = snapshot ? ArchiveNames.Snapshot(0, new Lsn(9), Guid.NewGuid()) : ArchiveNames.Segment(0, new Term(1), Lsn.First, new Lsn(9), ArchiveEncoding.Lz4);
+        var upload = snapshot
+            ? ArchiveNames.Snapshot(0, new Lsn(9), Guid.NewGuid())
+            : ArchiveNames.Segment(0, new Term(1), Lsn.First, new Lsn(9), ArchiveEncoding.Lz4);
         var content = snapshot ? ArchiveNames.SnapshotPart(upload, 0, ArchiveEncoding.Lz4) : upload;
         bench.Store.Place(UploadBench.Root.Path + content, [1]);
         bench.Store.Place(UploadBench.Root.Path + upload + ArchiveNames.SideSuffix, [1, 2, 3]);
@@ -102,7 +105,9 @@ public sealed class RetentionTests
         await using var bench = new UploadBench();
         var upload = ArchiveNames.Snapshot(0, new Lsn(9), Guid.NewGuid());
         var part = 0;
-        await ClearDailyAsync(bench, 4, () => bench.Store.Place(UploadBench.Root.Path + ArchiveNames.SnapshotPart(upload, part++, ArchiveEncoding.Plain), [1]));
+        await ClearDailyAsync(
+            bench, 4,
+            () => bench.Store.Place(UploadBench.Root.Path + ArchiveNames.SnapshotPart(upload, part++, ArchiveEncoding.Plain), [1]));
         Assert.Equal(4, bench.Store.Objects.Count);
     }
 

@@ -45,7 +45,8 @@ public sealed class TailFailureTests
                 Assert.Null(shards[1].TailProblem);
             }
 
-            foreach (var (name, content) in store.Objects.Where(static item => item.Key.EndsWith(ArchiveNames.SideSuffix, StringComparison.Ordinal)))
+            foreach (var (name,
+                content) in store.Objects.Where(static item => item.Key.EndsWith(ArchiveNames.SideSuffix, StringComparison.Ordinal)))
             {
                 var value = ArchiveObjectCodec.Decode(content, name[UploadBench.Root.Path.Length..]);
                 using var stored = new MemoryStream(store.Objects[UploadBench.Root.Path + value.Name]);

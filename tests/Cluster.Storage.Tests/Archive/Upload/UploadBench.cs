@@ -43,7 +43,8 @@ internal sealed class UploadBench : IAsyncDisposable
     /// <param name="folder">The node's data folder; a new one if omitted.</param>
     public async Task<NodeArchiver> StartAsync(int node, string? folder = null)
     {
-        var retries = new RetryPolicy { Attempts = 2, Delay = TimeSpan.FromMilliseconds(1), DelayMax = TimeSpan.FromMilliseconds(2), Time = Time };
+        var retries =
+            new RetryPolicy { Attempts = 2, Delay = TimeSpan.FromMilliseconds(1), DelayMax = TimeSpan.FromMilliseconds(2), Time = Time };
         var archiver = new NodeArchiver(new ArchiverOptions
         {
             Open = _ => Task.FromResult<IObjectStore>(new RetryingObjectStore(Remote ?? Store, retries)),
@@ -82,7 +83,9 @@ internal sealed class UploadBench : IAsyncDisposable
         }
 
         await archiver.MergeTailsAsync(CancellationToken.None);
-        Assert.All(archiver.Describe(), static status => Assert.Equal((ShardArchiveState.Archiving, 0L, null), (status.State, status.GapRecords, status.Problem)));
+        Assert.All(
+            archiver.Describe(),
+            static status => Assert.Equal((ShardArchiveState.Archiving, 0L, null), (status.State, status.GapRecords, status.Problem)));
         await archiver.RenewLeaseAsync(CancellationToken.None);
     }
 
@@ -93,7 +96,8 @@ internal sealed class UploadBench : IAsyncDisposable
         await archiver.RenewLeaseAsync(CancellationToken.None);
     }
 
-    public async Task<ArchiveVerification> VerifyAsync() => await ArchiveVerifier.VerifyAsync(Remote ?? Store, Place, new ArchiveVerifyOptions { Identities = [ArchiveBench.Identity], Retries = ArchiveBench.Retries });
+    public async Task<ArchiveVerification> VerifyAsync() => await ArchiveVerifier.VerifyAsync(
+        Remote ?? Store, Place, new ArchiveVerifyOptions { Identities = [ArchiveBench.Identity], Retries = ArchiveBench.Retries });
 
     /// <summary>Asserts that the archive is intact and that its newest chain holds the committed records.</summary>
     public async Task AssertRestoredAsync(ReplicatedShard shard)
@@ -113,7 +117,8 @@ internal sealed class UploadBench : IAsyncDisposable
                 var plain = new MemoryStream();
                 await decoded.Plain.CopyToAsync(plain);
                 plain.Position = step.Range.Offset;
-                RangeScan.Read(plain, step.Range.Bytes, step.Range.Last, ReplicatedShard.Cluster, 0, step.Object.Name, null, (in RecordView record) =>
+                RangeScan.Read(
+                    plain, step.Range.Bytes, step.Range.Last, ReplicatedShard.Cluster, 0, step.Object.Name, null, (in RecordView record) =>
                 {
                     if (record.Lsn <= step.After || record.Lsn > step.Through)
                         return;

@@ -111,9 +111,11 @@ internal sealed class HintBench(LogBench bench) : IDisposable
 
     public HintBench Restart(int seed = 1, bool powerLoss = false) => new(Bench.Restart(seed, powerLoss));
 
-    public string[] HintFiles => [.. Bench.Files.ListFiles(LogBench.Folder).Where(static name => name.EndsWith(".hint", StringComparison.Ordinal)).Order()];
+    public string[] HintFiles =>
+        [.. Bench.Files.ListFiles(LogBench.Folder).Where(static name => name.EndsWith(".hint", StringComparison.Ordinal)).Order()];
 
-    public string[] SealedSegments => [.. Bench.Files.ListFiles(LogBench.Folder).Where(static name => name.EndsWith(".seg", StringComparison.Ordinal)).Order()];
+    public string[] SealedSegments =>
+        [.. Bench.Files.ListFiles(LogBench.Folder).Where(static name => name.EndsWith(".seg", StringComparison.Ordinal)).Order()];
 
     /// <summary>The recovered state as text.</summary>
     public string Describe()

@@ -144,7 +144,8 @@ public sealed class HintTests
             bench ??= written;
             var bytes = bench.Bench.Files.ReadAll(path);
             BinaryPrimitives.WriteUInt16LittleEndian(bytes.AsSpan(8), 1);
-            BinaryPrimitives.WriteUInt32LittleEndian(bytes.AsSpan(4), Cluster.Storage.Checksums.Crc32C.Compute(bytes.AsSpan(8, HintHeader.Bytes - 8)));
+            BinaryPrimitives.WriteUInt32LittleEndian(
+                bytes.AsSpan(4), Cluster.Storage.Checksums.Crc32C.Compute(bytes.AsSpan(8, HintHeader.Bytes - 8)));
             using var file = bench.Bench.Files.Open(path, Files.FileOpening.Replace);
             file.Write(0, bytes);
         }
@@ -166,7 +167,9 @@ public sealed class HintTests
             for (var changes = random.Next(1, 4); changes > 0; changes--)
                 bytes[HintHeader.Bytes + random.Next(bytes.Length - HintHeader.Bytes)] = (byte)random.Next(256);
             var length = bytes.Length - HintHeader.Bytes - HintReader.BlockHeadBytes;
-            BinaryPrimitives.WriteUInt32LittleEndian(bytes.AsSpan(HintHeader.Bytes + 4), HintWriter.Checksum(0, bytes.AsSpan(HintHeader.Bytes + HintReader.BlockHeadBytes, length)));
+            BinaryPrimitives.WriteUInt32LittleEndian(
+                bytes.AsSpan(HintHeader.Bytes + 4),
+                HintWriter.Checksum(0, bytes.AsSpan(HintHeader.Bytes + HintReader.BlockHeadBytes, length)));
             if (random.Next(3) == 0)
                 (header with { Entries = random.Next(), Blocks = random.Next(5), BlockBytes = random.NextInt64() }).Write(bytes);
             using (var file = written.Bench.Files.Open(path, Files.FileOpening.Replace))
@@ -208,7 +211,8 @@ public sealed class HintTests
             Assert.Equal(expected, next.Describe());
             next.Idle();
             Assert.Equal(next.SealedSegments.Length, next.HintFiles.Length);
-            Assert.DoesNotContain(next.Bench.Files.ListFiles(LogBench.Folder), static name => name.EndsWith(".tmp", StringComparison.Ordinal));
+            Assert.DoesNotContain(
+                next.Bench.Files.ListFiles(LogBench.Folder), static name => name.EndsWith(".tmp", StringComparison.Ordinal));
         }
 
         Assert.Superset(new HashSet<string> { "hint.written", "hint.renamed" }, points);
@@ -218,7 +222,8 @@ public sealed class HintTests
     public void A_failed_hint_write_does_not_stop_the_shard()
     {
         using var bench = HintBench.Filled(7, commit: false);
-        bench.Bench.Files.Fault = static operation => operation.Path.Contains(".hint", StringComparison.Ordinal) && operation.Name == "write"
+        bench.Bench.Files.Fault = static operation =>
+            operation.Path.Contains(".hint", StringComparison.Ordinal) && operation.Name == "write"
             ? new StorageFailedException(StorageFailure.NoSpace, "write", operation.Path, 28)
             : null;
         bench.Store.AdvanceCommit(bench.Store.LastLsn);

@@ -25,7 +25,8 @@ public sealed class ParallelOpeningTests : ILogListener, IDisposable
         {
             for (var i = 0; i < 2 * Keys; i++)
             {
-                while (!store.AppendPut(new Term(1), 1, SessionStamp.None, BitConverter.GetBytes(i % Keys), new byte[i % 90], i % 3 == 0 ? i + 1 : 0).Appended)
+                while (!store.AppendPut(new Term(1), 1, SessionStamp.None, BitConverter.GetBytes(i % Keys), new byte[i % 90],
+                    i % 3 == 0 ? i + 1 : 0).Appended)
                     Commit(store);
                 if (i % 7 == 0)
                     store.AppendDelete(new Term(1), 1, SessionStamp.None, BitConverter.GetBytes(i / 2));
@@ -126,7 +127,8 @@ public sealed class ParallelOpeningTests : ILogListener, IDisposable
     private string Describe(bool parallel, bool hints)
     {
         using var store = Open(parallel, hints);
-        var text = new System.Text.StringBuilder($"{store.Count} {store.ExpiringCount} {store.EarliestExpiry} {store.LastLsn} {store.CommitLsn} {store.Digest} ");
+        var text = new System.Text.StringBuilder(
+            $"{store.Count} {store.ExpiringCount} {store.EarliestExpiry} {store.LastLsn} {store.CommitLsn} {store.Digest} ");
         for (var key = 0; key < Keys; key++)
             text.Append($"{store.FindCommitted(BitConverter.GetBytes(key))} ");
         Close(store);

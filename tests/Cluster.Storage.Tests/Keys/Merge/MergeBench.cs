@@ -69,5 +69,6 @@ internal static class MergeBench
         return bench;
     }
 
-    public static string[] DataFiles(HintBench bench) => [.. bench.Bench.Files.ListFiles(LogBench.Folder).Where(DataFileInfo.IsName).Order(StringComparer.Ordinal)];
+    public static string[] DataFiles(HintBench bench) =>
+        [.. bench.Bench.Files.ListFiles(LogBench.Folder).Where(DataFileInfo.IsName).Order(StringComparer.Ordinal)];
 }

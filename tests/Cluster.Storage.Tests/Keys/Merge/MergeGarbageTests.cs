@@ -97,7 +97,8 @@ public class MergeGarbageTests
     {
         using var bench = Opened();
         Fill(bench);
-        bench.Bench.Files.Fault = static operation => operation.Name == "delete" && operation.Path.Contains("wal-", StringComparison.Ordinal)
+        bench.Bench.Files.Fault = static operation =>
+            operation.Name == "delete" && operation.Path.Contains("wal-", StringComparison.Ordinal)
             ? new StorageFailedException(StorageFailure.NotWritable, "delete", operation.Path)
             : null;
         MergeBench.Settle(bench, new Lsn(long.MaxValue));
@@ -137,13 +138,15 @@ public class MergeGarbageTests
     {
         using var bench = Opened();
         Fill(bench);
-        bench.Bench.Files.Fault = static operation => operation.Name == "write" && operation.Path.Contains("data-", StringComparison.Ordinal)
+        bench.Bench.Files.Fault = static operation =>
+            operation.Name == "write" && operation.Path.Contains("data-", StringComparison.Ordinal)
             ? new StorageFailedException(StorageFailure.NoSpace, "write", operation.Path)
             : null;
         MergeBench.Settle(bench, new Lsn(long.MaxValue));
         Assert.Null(bench.Store.Manifest);
         Assert.Null(bench.Store.MergeStatus.Failure);
-        Assert.DoesNotContain(bench.Bench.Files.ListFiles(LogBench.Folder), static name => name.StartsWith("data-", StringComparison.Ordinal));
+        Assert.DoesNotContain(
+            bench.Bench.Files.ListFiles(LogBench.Folder), static name => name.StartsWith("data-", StringComparison.Ordinal));
         bench.Bench.Files.Fault = null;
         MergeBench.Settle(bench, new Lsn(long.MaxValue));
         Assert.NotNull(bench.Store.Manifest);
@@ -154,7 +157,8 @@ public class MergeGarbageTests
     public void A_nearly_full_disk_is_freed_by_smaller_merges()
     {
         var log = new LogBench(3) { SegmentBytes = 1 << 20 };
-        using var space = log.Space = SpaceGuard.Open(LogBench.Root, new SpaceLimits { LowBytes = 0, HighBytes = 0, ReserveBytes = 0 }, log.Environment);
+        using var space = log.Space =
+            SpaceGuard.Open(LogBench.Root, new SpaceLimits { LowBytes = 0, HighBytes = 0, ReserveBytes = 0 }, log.Environment);
         using var bench = new HintBench(log).Open(merge: new MergeOptions { MinBytes = 1, BytesPerSecond = 1 << 30 });
         bench.Store.ReleaseBelow(Lsn.First);
 
@@ -210,7 +214,8 @@ public class MergeGarbageTests
             bench.Idle();
         Assert.True(bench.Store.MergeStatus.Running);
         bench.Close();
-        Assert.DoesNotContain(bench.Bench.Files.ListFiles(LogBench.Folder), static name => name.StartsWith("data-", StringComparison.Ordinal));
+        Assert.DoesNotContain(
+            bench.Bench.Files.ListFiles(LogBench.Folder), static name => name.StartsWith("data-", StringComparison.Ordinal));
         using var again = bench.Restart().Open(merge: MergeBench.Eager);
         MergeBench.Settle(again, new Lsn(long.MaxValue));
         Assert.NotNull(again.Store.Manifest);
@@ -265,7 +270,8 @@ public class MergeGarbageTests
     }
 
     private static HintBench Opened(bool slow = false) =>
-        new HintBench(new LogBench(3) { SegmentBytes = 6000 }).Open(merge: slow ? MergeBench.Eager with { BytesPerSecond = 1, Ratio = 0.85 } : MergeBench.Eager);
+        new HintBench(new LogBench(3) { SegmentBytes = 6000 })
+            .Open(merge: slow ? MergeBench.Eager with { BytesPerSecond = 1, Ratio = 0.85 } : MergeBench.Eager);
 
     /// <summary>Something stays alive in every segment.</summary>
     private const int Filled = 36 + 60;
@@ -277,7 +283,8 @@ public class MergeGarbageTests
         Commit(bench);
     }
 
-    private static void Put(HintBench bench, int key) => bench.Store.AppendPut(bench.Bench.Term, 1, SessionStamp.None, BitConverter.GetBytes(key), new byte[150]);
+    private static void Put(HintBench bench, int key) =>
+        bench.Store.AppendPut(bench.Bench.Term, 1, SessionStamp.None, BitConverter.GetBytes(key), new byte[150]);
 
     private static void Commit(HintBench bench)
     {

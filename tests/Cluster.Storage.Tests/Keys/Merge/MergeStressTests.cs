@@ -31,7 +31,8 @@ public sealed class MergeStressTests : IDisposable, ILogListener
         using var stop = new CancellationTokenSource();
         var reads = new long[3];
         var readers = Enumerable.Range(0, reads.Length).Select(index => Task.Factory.StartNew(
-            () => Read(store, index, reads, stop.Token), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default)).ToArray();
+            () => Read(store, index, reads, stop.Token), CancellationToken.None, TaskCreationOptions.LongRunning,
+            TaskScheduler.Default)).ToArray();
 
         var random = new Random(7);
         var version = 0L;

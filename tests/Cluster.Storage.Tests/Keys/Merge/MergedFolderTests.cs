@@ -45,14 +45,16 @@ public class MergedFolderTests
         foreach (var name in before)
         {
             // A segment that is wholly merged may have been released as well.
-            var mayBeMissing = SegmentName.TryParse(name, out var segment) && segment.IsSealed && segment.Last <= bench.Store.Manifest!.MergedThrough;
+            var mayBeMissing = SegmentName.TryParse(name, out var segment) && segment.IsSealed
+                && segment.Last <= bench.Store.Manifest!.MergedThrough;
             if (mayBeMissing || name.EndsWith(SegmentName.HintSuffix, StringComparison.Ordinal))
                 continue;
             using var without = new HintBench(new LogBench(2, bench.Bench.Files.Fork(), bench.Bench.Time) { SegmentBytes = 6000 });
             without.Bench.Files.Delete(Path.Combine(LogBench.Folder, name));
             Assert.ThrowsAny<StorageException>(() => without.Open());
             Assert.False(LogVerifier.Verify(without.Bench.Files, LogBench.Folder).Opens, name);
-            Assert.Equal(before.Where(other => other != name), without.Bench.Files.ListFiles(LogBench.Folder).Order(StringComparer.Ordinal));
+            Assert.Equal(
+                before.Where(other => other != name), without.Bench.Files.ListFiles(LogBench.Folder).Order(StringComparer.Ordinal));
         }
     }
 
@@ -70,7 +72,8 @@ public class MergedFolderTests
                 var bit = random.NextInt64(bits);
                 bench.Bench.Files.FlipBit(path, bit);
                 Assert.NotNull(LogVerifier.Verify(bench.Bench.Files, LogBench.Folder).ManifestDamage);
-                Assert.False(StorageDump.Write(bench.Bench.Files, path, TextWriter.Null, records: true) && name == ShardManifestFile.FileName);
+                Assert.False(
+                    StorageDump.Write(bench.Bench.Files, path, TextWriter.Null, records: true) && name == ShardManifestFile.FileName);
                 bench.Bench.Files.FlipBit(path, bit);
             }
         }
@@ -81,7 +84,8 @@ public class MergedFolderTests
     {
         using var bench = MergeBench.Merged().Close();
         var before = bench.Bench.Files.ListFiles(LogBench.Folder).Order().ToArray();
-        foreach (var (name, bit) in MergeBench.DataFiles(bench).Select(static name => (name, 8L * 150)).Append((ShardManifestFile.FileName, 8L * 60)))
+        foreach (var (name,
+            bit) in MergeBench.DataFiles(bench).Select(static name => (name, 8L * 150)).Append((ShardManifestFile.FileName, 8L * 60)))
         {
             using var damaged = new HintBench(new LogBench(2, bench.Bench.Files.Fork(), bench.Bench.Time) { SegmentBytes = 6000 });
             damaged.Bench.Files.FlipBit(Path.Combine(LogBench.Folder, name), bit);
@@ -124,7 +128,8 @@ public class MergedFolderTests
     {
         using var bench = MergeBench.Merged(release: false).Close();
         var last = bench.Store.LastLsn;
-        var open = bench.Bench.Files.ListFiles(LogBench.Folder).Single(static name => name.EndsWith(SegmentName.OpenSuffix, StringComparison.Ordinal));
+        var open = bench.Bench.Files.ListFiles(LogBench.Folder)
+            .Single(static name => name.EndsWith(SegmentName.OpenSuffix, StringComparison.Ordinal));
         // In the last batches, which the manifest knows as committed and synced.
         bench.Bench.Files.FlipBit(Path.Combine(LogBench.Folder, open), 8L * (SegmentHeader.Bytes + 80));
         Assert.Throws<WalCorruptException>(() => bench.Restart().Open());

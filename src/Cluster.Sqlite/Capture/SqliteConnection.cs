@@ -7,6 +7,8 @@ internal sealed class SqliteException(string path, int code, string reason) : IO
 {
     /// <summary>SQLite's result code.</summary>
     public int Code { get; } = code;
+
+    public bool IsDamage => Code is raw.SQLITE_IOERR or raw.SQLITE_CORRUPT or raw.SQLITE_NOTADB;
 }
 
 /// <summary>A connection through the process's one SQLite library. Two libraries in a process would release each other's locks.</summary>

@@ -1,0 +1,267 @@
+using System.Diagnostics;
+using System.Globalization;
+using Cluster.Storage.Sqlite;
+
+namespace Cluster.Sqlite.Capture;
+
+/// <summary>
+/// Takes the committed changes out of a live database without writing to it. Calls block, and only one may run at a time.
+///
+/// Invariants:
+/// I1. A read transaction, the pin, is open at or before the captured position. The next pin is taken before a capture reads the
+///     wal-index. The previous pin is released only after the change is stored.
+/// I2. No checkpoint backfills past a reader, and the WAL restarts only when all of it is backfilled. So by I1, new salts mean that
+///     the previous WAL was captured to its end.
+/// I3. Only frames that the wal-index lists are read. A killed writer can leave a valid commit after them, which SQLite overwrites.
+/// I4. A position from before the first pin is used only if the WAL still holds its frames. Otherwise the capture is a full copy.
+/// </summary>
+internal sealed class DatabaseCapture : IDisposable
+{
+    /// <summary>A TRUNCATE checkpoint blocks writers while it waits. If a writer got in first, it waits for the pin in vain.</summary>
+    private static readonly TimeSpan TruncateTimeout = TimeSpan.FromMilliseconds(100);
+
+    private readonly string _path;
+    private readonly TimeSpan _busyTimeout;
+    private readonly (ulong Database, ulong Wal, ulong Index) _inodes;
+    private SqliteConnection _pin;
+    private SqliteConnection _spare;
+    private SqliteConnection? _writer;
+    private CapturePosition? _position;
+    private WalIndex _index;
+    private bool _isPinned;
+
+    /// <summary>A lower bound of the pin's frame.</summary>
+    private uint _pinnedFrames;
+
+    private DatabaseCapture(string path, TimeSpan busyTimeout, CapturePosition? resume)
+    {
+        (_path, _busyTimeout, _position) = (path, busyTimeout, resume);
+        try
+        {
+            _pin = Connect();
+            _spare = Connect();
+            PageSize = int.Parse(_pin.Execute("PRAGMA page_size")!, CultureInfo.InvariantCulture);
+            _inodes = ReadInodes();
+        }
+        catch
+        {
+            _pin?.Dispose();
+            _spare?.Dispose();
+            throw;
+        }
+    }
+
+    public int PageSize { get; }
+
+    /// <summary>The frames in the WAL at the last capture; 0 if all were backfilled, because the next write then restarts it.</summary>
+    public uint WalFrames => _index.Backfilled == _index.Frames ? 0 : _index.Frames;
+
+    public long WalFileBytes => new FileInfo(_pin.FilePath + "-wal") is { Exists: true } wal ? wal.Length : 0;
+
+    public long DatabaseBytes => (long)(_position?.Pages ?? 0) * PageSize;
+
+    /// <summary>One of the database's files was deleted or replaced. This instance would see no further change.</summary>
+    public bool IsReplaced => ReadInodes() != _inodes;
+
+    /// <summary>Switches the database to WAL mode.</summary>
+    public static DatabaseCapture Open(string path, TimeSpan busyTimeout, CapturePosition? resume = null) => new(path, busyTimeout, resume);
+
+    /// <summary>Declares that the target has the present content.</summary>
+    public void AssumeCaptured() => Capture(static _ => { });
+
+    /// <summary>Makes the next capture a full copy.</summary>
+    public void ForgetPosition() => _position = null;
+
+    /// <summary>False if nothing was committed since the last capture. If <paramref name="store"/> throws, the position stays.</summary>
+    public bool Capture(Action<DatabaseChange> store)
+    {
+        try
+        {
+            uint framesBefore = _spare.File.ReadWalIndex()?.Frames ?? 0;
+            BeginRead();
+            var change = FindChange();
+            if (change is not null)
+            {
+                store(change);
+                _position = change.Position;
+            }
+
+            (_pin, _spare, _isPinned) = (_spare, _pin, true); // I1
+            _pinnedFrames = Math.Min(framesBefore, _index.Frames);
+            return change is not null;
+        }
+        finally
+        {
+            _spare.Rollback();
+        }
+    }
+
+    /// <summary>Captures, and returns all pages at that commit. Another thread can read them until the reader is disposed.</summary>
+    public (DatabaseChange Pages, IDisposable Reader) Snapshot(Action<DatabaseChange> store)
+    {
+        var reader = Connect();
+        try
+        {
+            reader.SkipCheckpointOnClose();
+            reader.BeginRead();
+            Capture(store);
+            return (ChangeOf(reader, _index.Backfilled, 0, "snapshot"), reader);
+        }
+        catch
+        {
+            reader.Dispose();
+            throw;
+        }
+    }
+
+    /// <summary>Backfills the WAL so that the next write restarts it. False if other connections prevent that.</summary>
+    /// <param name="truncate">Also waits for readers, with writers blocked, and then empties the file.</param>
+    /// <param name="store">Gets what was committed since the last capture. Writers may be blocked while it runs.</param>
+    public bool Checkpoint(bool truncate, Action<DatabaseChange> store)
+    {
+        if (!_isPinned) Capture(store);
+
+        // Most frames are backfilled while writers go on. If an older reader prevents even that, blocking them gains nothing.
+        var index = Backfill();
+        if (!truncate && !(index?.Backfilled >= _pinnedFrames)) return false;
+        if (IsComplete(index)) Capture(store);
+        else if (!BackfillWithWritersBlocked(truncate, store)) return false;
+        if (!truncate) return true;
+
+        _spare.SetBusyTimeout(TruncateTimeout);
+        try
+        {
+            return _spare.Execute("PRAGMA wal_checkpoint(TRUNCATE)") == "0";
+        }
+        finally
+        {
+            _spare.SetBusyTimeout(_busyTimeout);
+        }
+    }
+
+    /// <summary>Closes without the checkpoint that the last connection makes. The WAL may no longer belong to the file.</summary>
+    public void Abandon()
+    {
+        _pin.SkipCheckpointOnClose();
+        Dispose();
+    }
+
+    public void Dispose()
+    {
+        _writer?.Dispose();
+        _spare.Dispose();
+        _pin.Dispose();
+    }
+
+    private static bool IsComplete(WalIndex? index) => index is { } known && known.Backfilled == known.Frames;
+
+    /// <summary>An inode is not reused while its file is open.</summary>
+    private (ulong, ulong, ulong) ReadInodes() =>
+        (FileStatus.Of(_path).Inode, FileStatus.Of(_pin.FilePath + "-wal").Inode, FileStatus.Of(_pin.FilePath + "-shm").Inode);
+
+    private bool BackfillWithWritersBlocked(bool waitForReaders, Action<DatabaseChange> store)
+    {
+        var writer = _writer ??= Connect();
+        writer.SetBusyTimeout(TimeSpan.Zero);
+        if (!Poll(() => writer.TryExecute("BEGIN IMMEDIATE"))) return false;
+        try
+        {
+            return waitForReaders ? Poll(Attempt) : Attempt();
+        }
+        finally
+        {
+            writer.Rollback();
+        }
+
+        bool Attempt()
+        {
+            Capture(store);
+            if (!IsComplete(Backfill())) return false;
+
+            // A reader that starts on a backfilled WAL does not prevent its restart.
+            Capture(store);
+            return true;
+        }
+    }
+
+    private WalIndex? Backfill()
+    {
+        // The result is "busy" while another connection runs a checkpoint.
+        Poll(() => _spare.Execute("PRAGMA wal_checkpoint(PASSIVE)") == "0");
+        return _spare.File.ReadWalIndex();
+    }
+
+    /// <summary>SQLite's own busy handler backs off to 100 ms, and so rarely finds a gap between busy writers.</summary>
+    private bool Poll(Func<bool> attempt)
+    {
+        long start = Stopwatch.GetTimestamp();
+        while (!attempt())
+        {
+            if (Stopwatch.GetElapsedTime(start) >= _busyTimeout) return false;
+            Thread.Sleep(1);
+        }
+
+        return true;
+    }
+
+    private void BeginRead()
+    {
+        WalIndex? index;
+        do
+        {
+            // SQLite repairs a torn header here, or fails.
+            _spare.BeginRead();
+            index = _spare.File.ReadWalIndex();
+        }
+        while (index is null);
+        _index = index.Value;
+    }
+
+    private DatabaseChange? FindChange()
+    {
+        if (_position is not { } last) return FullCopy("there is no earlier position");
+        if (last.Inode != _inodes.Database) return FullCopy("the database file was replaced");
+        if (!_isPinned && !IsInWal(last)) return FullCopy("the WAL was reset while the database was not being replicated"); // I4
+        if (WalFrames > 0 && WalFileBytes < SqliteWalReader.OffsetAfter(_index.Frames, PageSize))
+            throw new InvalidDataException($"{_pin.FilePath}-wal was truncated outside SQLite");
+
+        uint after = last.Salt == _index.Salt ? last.Frames : 0; // I2
+        if (after > _index.Frames) return FullCopy("the WAL lost committed frames");
+        return after == _index.Frames ? null : ChangeOf(_spare, after, last.Pages, null);
+    }
+
+    private bool IsInWal(CapturePosition position)
+    {
+        if (position.Frames == 0 || position.Frames > _index.Frames || position.Salt != _index.Salt) return false;
+        using var wal = DatabaseChange.OpenWal(_spare);
+        return SqliteWalReader.Open(wal) is { } reader && reader.TrySkipTo(position.Frames) && reader.Checksum == position.Checksum;
+    }
+
+    private DatabaseChange FullCopy(string reason) => ChangeOf(_spare, _index.Backfilled, 0, reason);
+
+    private DatabaseChange ChangeOf(SqliteConnection reader, uint afterFrame, uint knownPages, string? fullCopyReason)
+    {
+        uint pages = _index.Frames > 0 ? _index.Pages : uint.Parse(reader.Execute("PRAGMA page_count")!, CultureInfo.InvariantCulture);
+        var position = new CapturePosition(_index.Salt, _index.Frames, _index.Checksum, pages, _inodes.Database); // I3
+        return new(reader, afterFrame, knownPages) { PageSize = PageSize, Position = position, FullCopyReason = fullCopyReason };
+    }
+
+    private SqliteConnection Connect()
+    {
+        var connection = SqliteConnection.Open(_path, _busyTimeout);
+        try
+        {
+            connection.PersistWal();
+            if (connection.Execute("PRAGMA journal_mode=wal") != "wal") throw new IOException($"{_path} cannot be switched to WAL mode");
+
+            // The first read opens the WAL and its index.
+            connection.Execute("PRAGMA schema_version");
+            return connection;
+        }
+        catch
+        {
+            connection.Dispose();
+            throw;
+        }
+    }
+}

@@ -1,0 +1,84 @@
+using System.Buffers;
+using Cluster.Storage.Sqlite;
+
+namespace Cluster.Sqlite.Capture;
+
+/// <summary>
+/// The pages that changed between two commits, or all pages at one commit. They are readable while the connection's read transaction
+/// is open. That transaction began at or before the commit, so checkpoints only write pages that are read from the WAL here.
+/// </summary>
+/// <param name="reader">Holds the read transaction.</param>
+/// <param name="afterFrame">Frames up to here are captured already or, for a full copy, are in the database file.</param>
+/// <param name="knownPages">Pages above this number are included even if they have no frame.</param>
+internal sealed class DatabaseChange(SqliteConnection reader, uint afterFrame, uint knownPages)
+{
+    public required int PageSize { get; init; }
+
+    public required CapturePosition Position { get; init; }
+
+    /// <summary>Null for a delta.</summary>
+    public required string? FullCopyReason { get; init; }
+
+    /// <summary>The size of the database in pages.</summary>
+    public uint Commit => Position.Pages;
+
+    public long WalBytes => (long)(Position.Frames - afterFrame) * (SqliteWalReader.FrameHeaderBytes + PageSize);
+
+    public static FileStream OpenWal(SqliteConnection connection) =>
+        new(connection.FilePath + "-wal", FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete, bufferSize: 0);
+
+    /// <summary>In ascending order, without the lock page. The pages count only if this method returns.</summary>
+    /// <exception cref="InvalidDataException">The WAL does not hold the frames that SQLite published.</exception>
+    public void ReadPages(Action<uint, ReadOnlySpan<byte>> page)
+    {
+        using var wal = OpenWal(reader);
+        var map = new WalPageMap(wal, PageSize, afterFrame, Position.Frames);
+        if (!map.TryLoad(Position.Salt, Position.Checksum)) throw Overwritten(wal);
+
+        var file = reader.File;
+        uint lockPage = LtxFormat.LockPage(PageSize);
+        byte[] buffer = ArrayPool<byte>.Shared.Rent(DatabaseFile.ReadBytesMax);
+        for (uint number = 1; ;)
+        {
+            uint inWal = map.Seek(number);
+            number = Math.Min(inWal, Math.Max(number, knownPages + 1));
+            if (number > Commit) break;
+            int count = (int)Math.Clamp(Math.Min(inWal, Commit + 1) - number, 1, DatabaseFile.ReadBytesMax / PageSize);
+            if (number == inWal) map.ReadCurrent(buffer.AsSpan(0, PageSize));
+            else file.Read(buffer.AsSpan(0, count * PageSize), (number - 1L) * PageSize);
+            for (int i = 0; i < count; i++, number++)
+            {
+                if (number != lockPage) page(number, buffer.AsSpan(i * PageSize, PageSize));
+            }
+        }
+
+        ArrayPool<byte>.Shared.Return(buffer);
+
+        // The first capture after a resume may read backfilled frames, which no lock protects. A restart rewrites the header first.
+        wal.Position = 0;
+        if (WalBytes > 0 && SqliteWalReader.Open(wal)?.Salt != Position.Salt) throw Overwritten(wal);
+    }
+
+    public void WriteLtx(
+        Stream to, ulong minTxId, ulong maxTxId, DateTimeOffset time, string? temporaryFolder = null,
+        Action<uint, ReadOnlySpan<byte>>? observe = null)
+    {
+        var header = new LtxHeader
+        {
+            PageSize = PageSize,
+            Commit = Commit,
+            MinTxId = new TxId(minTxId),
+            MaxTxId = new TxId(maxTxId),
+            Timestamp = time,
+            WalOffset = SqliteWalReader.OffsetAfter(afterFrame, PageSize),
+            WalSize = WalBytes,
+            WalSalt1 = (uint)(Position.Salt >> 32),
+            WalSalt2 = (uint)Position.Salt,
+        };
+        using var encoder = new LtxEncoder(to, header, temporaryFolder: temporaryFolder);
+        ReadPages(observe + encoder.WritePage);
+        encoder.Finish();
+    }
+
+    private static InvalidDataException Overwritten(FileStream wal) => new($"{wal.Name} was overwritten or truncated");
+}

@@ -1,0 +1,138 @@
+using Cluster.Sqlite.Capture;
+using Cluster.Storage.Sqlite;
+using Microsoft.Extensions.Logging;
+
+namespace Cluster.Sqlite;
+
+/// <summary>Moves a database's commits into its staging folder and decides when to checkpoint. Calls block; they are thread-safe.</summary>
+internal sealed class DatabaseMonitor(string path, StagingFolder staging, SqliteReplicatorOptions options, ReplicationCounters counters)
+    : IDisposable
+{
+    /// <summary>Every attempt to truncate blocks writers while a long reader is open.</summary>
+    private static readonly TimeSpan TruncateRetryInterval = TimeSpan.FromSeconds(30);
+
+    private readonly Lock _lock = new();
+    private readonly TimeProvider _time = options.Time;
+    private DatabaseCapture? _capture;
+    private long _checkpointedAt = options.Time.GetTimestamp();
+    private long? _truncateFailedAt;
+    private long _capturedTicks;
+    private bool _isMissing;
+    private bool _isDisposed;
+
+    /// <summary>A transaction id keeps its meaning while this count stays the same.</summary>
+    public int Rebases { get; private set; }
+
+    /// <summary>Every commit from before this time is staged or uploaded. Null: none is known to be.</summary>
+    public DateTimeOffset? CapturedAt => Volatile.Read(ref _capturedTicks) is > 0 and var ticks ? new(ticks, TimeSpan.Zero) : null;
+
+    /// <summary>False if the database does not exist yet, or the replica's position is still unknown.</summary>
+    public bool Capture() => Run(capture =>
+    {
+        long now = _time.GetUtcNow().UtcTicks;
+        counters.Syncs.Measure(() => capture.Capture(Stage));
+        Volatile.Write(ref _capturedTicks, now);
+        (counters.DatabaseBytes, counters.WalFileBytes) = (capture.DatabaseBytes, capture.WalFileBytes);
+        return true;
+    });
+
+    public bool CheckpointIfDue() => Run(capture =>
+    {
+        bool truncate = IsOversized(capture) && (_truncateFailedAt is not { } at || _time.GetElapsedTime(at) >= TruncateRetryInterval);
+        bool isOld = options.CheckpointInterval > TimeSpan.Zero && _time.GetElapsedTime(_checkpointedAt) >= options.CheckpointInterval;
+        if (!truncate && capture.WalFrames < (isOld ? 1 : options.CheckpointPages)) return false;
+
+        var counter = truncate ? counters.TruncateCheckpoints : counters.PassiveCheckpoints;
+        bool isDone = counter.Measure(() => capture.Checkpoint(truncate, Stage));
+        _checkpointedAt = _time.GetTimestamp();
+        if (truncate) _truncateFailedAt = isDone ? null : _checkpointedAt;
+        if (truncate && !isDone) options.Logger.LogWarning("{Path}: an open transaction prevents truncating the WAL", path);
+        return isDone;
+    });
+
+    public DatabaseSnapshot? OpenSnapshot() => Run(capture =>
+    {
+        var (pages, reader) = capture.Snapshot(Stage);
+        return new DatabaseSnapshot(pages, reader) { TxId = staging.Position!.TxId, Time = _time.GetUtcNow(), Rebases = Rebases };
+    });
+
+    public void Rebase(TxId txId, long millis)
+    {
+        lock (_lock)
+        {
+            _capture?.ForgetPosition();
+            Volatile.Write(ref _capturedTicks, 0);
+            Rebases++;
+            staging.Rebase(txId, millis);
+        }
+    }
+
+    public void Dispose()
+    {
+        lock (_lock)
+        {
+            _isDisposed = true;
+            Close();
+        }
+    }
+
+    private T? Run<T>(Func<DatabaseCapture, T> operation)
+    {
+        lock (_lock)
+        {
+            ObjectDisposedException.ThrowIf(_isDisposed, typeof(SqliteReplicator));
+            for (bool isRetry = false; ; isRetry = true)
+            {
+                try
+                {
+                    return Open() is { } capture ? operation(capture) : default;
+                }
+                catch (Exception e) when (e is InvalidDataException || (e is SqliteException { IsDamage: true } && _capture is not null))
+                {
+                    // SQLite rebuilds the wal-index once all connections are closed.
+                    _capture?.Abandon();
+                    _capture = null;
+                    if (e is InvalidDataException) staging.ForgetWal();
+                    if (isRetry) throw;
+                    options.Logger.LogWarning("{Path}: {Reason}; reopening the database", path, e.Message);
+                }
+                catch when (_capture is not null && IsOversized(_capture))
+                {
+                    // A replicator that cannot stage must not grow the WAL without limit.
+                    Close();
+                    throw;
+                }
+            }
+        }
+    }
+
+    private DatabaseCapture? Open()
+    {
+        if (_capture is { IsReplaced: true }) throw new InvalidDataException("the database, its WAL or its index was deleted or replaced");
+        if (_capture is not null || staging.Position is not { } position) return _capture;
+
+        // The application may still want to choose the page size of an empty file.
+        bool wasMissing = _isMissing;
+        _isMissing = new FileInfo(path) is not { Exists: true, Length: > 0 };
+        if (_isMissing && !wasMissing) options.Logger.LogInformation("{Path}: waiting for the database to be created", path);
+        return _isMissing ? null : _capture = DatabaseCapture.Open(path, options.BusyTimeout, position.Wal);
+    }
+
+    private void Close()
+    {
+        _capture?.Dispose();
+        _capture = null;
+    }
+
+    private bool IsOversized(DatabaseCapture capture) =>
+        options.TruncatePages > 0 && capture.WalFileBytes >= SqliteWalReader.OffsetAfter((uint)options.TruncatePages, capture.PageSize);
+
+    private void Stage(DatabaseChange change)
+    {
+        if (!staging.Add(change, _time.GetUtcNow())) return;
+        counters.CapturedWalBytes += change.WalBytes;
+        if (change.FullCopyReason is not { } reason) return;
+        counters.FullCopies++;
+        options.Logger.LogInformation("{Path}: transaction {TxId} is a full copy: {Reason}", path, staging.Position!.TxId, reason);
+    }
+}

@@ -1,0 +1,171 @@
+using Cluster.Storage.Sqlite;
+using Microsoft.Extensions.Logging;
+
+namespace Cluster.Sqlite;
+
+/// <summary>
+/// Uploads the staged files in order.
+///
+/// Invariants:
+/// I1. A delta follows only the file that it was captured after. If the replica ends with any other file, or a staged file is lost,
+///     the uploader rebases: the next transaction id follows the replica's newest and is a full copy.
+/// I2. A rebase can reuse transaction ids, so it never overlaps a compaction or a snapshot.
+/// </summary>
+internal sealed class ReplicaUploader(
+    string path, IReplicaStore store, StagingFolder staging, DatabaseMonitor monitor, SqliteReplicatorOptions options)
+{
+    /// <summary>Listing a bucket costs a request, so background uploads compare positions only this often.</summary>
+    private readonly TimeSpan _compareInterval = TimeSpan.FromSeconds(store.Type == "file" ? 0 : 10);
+    private readonly SemaphoreSlim _uploading = new(1);
+    private long? _comparedAt;
+    private long _syncedTicks;
+    private bool _isChecked;
+
+    /// <summary>I2. Its holder must not wait for an upload.</summary>
+    public SemaphoreSlim RebaseLock { get; } = new(1);
+
+    public DateTimeOffset? LastSyncAt => Volatile.Read(ref _syncedTicks) is > 0 and var ticks ? new(ticks, TimeSpan.Zero) : null;
+
+    public async Task CheckStoreAsync(CancellationToken cancellation)
+    {
+        if (!_isChecked) await store.CheckAsync(cancellation).ConfigureAwait(false);
+        _isChecked = true;
+    }
+
+    /// <summary>Returns when the replica has all that was captured before the call.</summary>
+    /// <param name="compare">Checks the replica's position even if that was done recently.</param>
+    /// <param name="cancellation">Ends the upload.</param>
+    public async Task UploadAsync(bool compare, CancellationToken cancellation)
+    {
+        using var scope = await SemaphoreScope.EnterAsync(_uploading, cancellation).ConfigureAwait(false);
+        try
+        {
+            await CheckStoreAsync(cancellation).ConfigureAwait(false);
+            if (compare || IsComparisonDue()) await CompareAsync(cancellation).ConfigureAwait(false);
+            if (await TryUploadPendingAsync(cancellation).ConfigureAwait(false)) return;
+
+            options.Logger.LogWarning("{Path}: a file that waited for upload is missing or damaged", path);
+            await RebaseAsync(cancellation).ConfigureAwait(false);
+            if (!await TryUploadPendingAsync(cancellation).ConfigureAwait(false))
+                throw new IOException($"the files in {options.MetaPathOf(path)} do not read back as they were written");
+        }
+        catch
+        {
+            // The failed upload may have arrived.
+            _comparedAt = null;
+            throw;
+        }
+    }
+
+    private bool IsComparisonDue() =>
+        _comparedAt is not { } at || staging.Position is not { } local
+        || (local.ReplicatedTxId < local.TxId && options.Time.GetElapsedTime(at) >= _compareInterval);
+
+    private async Task<bool> TryUploadPendingAsync(CancellationToken cancellation)
+    {
+        // A rebase has dropped what the caller captured.
+        if (staging.Position is { Wal: null } rebased && rebased.TxId == rebased.ReplicatedTxId) monitor.Capture();
+        var capturedAt = monitor.CapturedAt;
+        var local = staging.Position!;
+        for (var txId = local.ReplicatedTxId.Next; txId <= local.TxId; txId = txId.Next)
+        {
+            if (staging.Verify(txId) is not { } header) return false;
+            var file = await store.UploadAsync(0, staging.PathOf(txId), cancellation).ConfigureAwait(false);
+            staging.MarkReplicated(txId, header.Timestamp.ToUnixTimeMilliseconds());
+            options.Logger.LogDebug("{Path}: uploaded transaction {TxId}, {Bytes} bytes", path, txId, file.Bytes);
+        }
+
+        if (capturedAt is { } time) Volatile.Write(ref _syncedTicks, time.UtcTicks);
+        return true;
+    }
+
+    private async Task CompareAsync(CancellationToken cancellation)
+    {
+        // Every writer adds to level 0 first. The other levels matter only after a break, or if level 0 was emptied.
+        bool isOurs = _comparedAt is not null
+            && await TryContinueAsync(await FindNewestAsync(0, cancellation).ConfigureAwait(false), cancellation).ConfigureAwait(false);
+        if (!isOurs)
+        {
+            var newest = await FindNewestAsync(LtxFileInfo.SnapshotLevel, cancellation).ConfigureAwait(false);
+            if (!await TryContinueAsync(newest, cancellation).ConfigureAwait(false))
+            {
+                if (staging.Position is { } local)
+                {
+                    options.Logger.LogWarning(
+                        "{Path}: {Replica} ends at {Newest}, not with the last upload ({TxId}). It lost files or has a second writer",
+                        path, store.Address, newest?.MaxTxId ?? TxId.Zero, local.ReplicatedTxId);
+                }
+
+                await RebaseAsync(cancellation).ConfigureAwait(false);
+            }
+        }
+
+        _comparedAt = options.Time.GetTimestamp();
+    }
+
+    private async Task<bool> TryContinueAsync(LtxFileInfo? newest, CancellationToken cancellation)
+    {
+        if (staging.Position is not { } local) return false;
+        if (newest is null) return local.ReplicatedTxId.IsZero;
+        var txId = newest.MaxTxId;
+        if (txId < local.ReplicatedTxId || txId > local.TxId) return false;
+        if (txId == local.ReplicatedTxId)
+            return await HasTimestampAsync(newest, local.ReplicatedMillis, cancellation).ConfigureAwait(false);
+
+        // Either the reply to our upload was lost, or another writer took this transaction id.
+        if (staging.Verify(txId) is not { } ours) return false;
+        long millis = ours.Timestamp.ToUnixTimeMilliseconds();
+        bool isOurs = newest.Level == 0 && store.CanRead
+            ? await ReadHeaderAsync(newest, cancellation).ConfigureAwait(false) == ours
+            : await HasTimestampAsync(newest, millis, cancellation).ConfigureAwait(false);
+        if (!isOurs) return false;
+        staging.MarkReplicated(txId, millis);
+        return true;
+    }
+
+    private async Task<bool> HasTimestampAsync(LtxFileInfo file, long millis, CancellationToken cancellation)
+    {
+        long stored = (await store.GetTimestampAsync(file, cancellation).ConfigureAwait(false)).ToUnixTimeMilliseconds();
+        if (stored == millis) return true;
+
+        // Some file systems round times to one or two seconds, and some copies lose them. The header has the exact one.
+        if (!store.CanRead) return stored % 1000 == 0 && Math.Abs(stored - millis) < 2000;
+        return (await ReadHeaderAsync(file, cancellation).ConfigureAwait(false))?.Timestamp.ToUnixTimeMilliseconds() == millis;
+    }
+
+    private async Task<LtxHeader?> ReadHeaderAsync(LtxFileInfo file, CancellationToken cancellation)
+    {
+        try
+        {
+            using var stream = await store.OpenAsync(file, cancellation).ConfigureAwait(false);
+            return LtxHeader.Read(stream);
+        }
+        catch (Exception e) when (FileDamage.Is(e))
+        {
+            return null;
+        }
+    }
+
+    private async Task RebaseAsync(CancellationToken cancellation)
+    {
+        using var scope = await SemaphoreScope.EnterAsync(RebaseLock, cancellation).ConfigureAwait(false);
+        var newest = await FindNewestAsync(LtxFileInfo.SnapshotLevel, cancellation).ConfigureAwait(false);
+        var time = newest is null ? DateTimeOffset.UnixEpoch : await store.GetTimestampAsync(newest, cancellation).ConfigureAwait(false);
+        monitor.Rebase(newest?.MaxTxId ?? TxId.Zero, time.ToUnixTimeMilliseconds());
+    }
+
+    /// <summary>Among equals the lowest level wins, because a snapshot has a timestamp of its own.</summary>
+    private async Task<LtxFileInfo?> FindNewestAsync(int levelMax, CancellationToken cancellation)
+    {
+        LtxFileInfo? newest = null;
+        for (int level = 0; level <= levelMax; level++)
+        {
+            foreach (var file in await store.ListAsync(level, cancellation).ConfigureAwait(false))
+            {
+                if (newest is null || file.MaxTxId > newest.MaxTxId) newest = file;
+            }
+        }
+
+        return newest;
+    }
+}

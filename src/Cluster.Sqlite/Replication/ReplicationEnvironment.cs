@@ -1,0 +1,41 @@
+namespace Cluster.Sqlite;
+
+/// <summary>The variables of <see cref="SqliteReplicator.StartFromEnvironmentAsync"/>. The defaults are Hanzo Replicate's.</summary>
+internal static class ReplicationEnvironment
+{
+    /// <summary>Null if no target is set.</summary>
+    public static (ReplicaOptions Target, SqliteReplicatorOptions Options)? Read(
+        Func<string, string?> environment, SqliteReplicatorOptions options)
+    {
+        string? url = Get("URL"), endpoint = Get("S3_ENDPOINT");
+        if (url is null && endpoint is null) return null;
+        var target = url is not null ? ReplicaOptions.Parse(url) : new ReplicaOptions
+        {
+            Bucket = Get("S3_BUCKET") ?? "replicate",
+            Path = Get("S3_PATH") ?? System.Net.Dns.GetHostName(),
+            Region = Get("S3_REGION") ?? "us-central1",
+        };
+        target = WithKeys(target, environment) with
+        {
+            Endpoint = target.Endpoint ?? endpoint,
+            Region = target.Region ?? Get("S3_REGION"),
+            AccessKeyId = target.AccessKeyId ?? Get("S3_ACCESS_KEY"),
+            SecretAccessKey = target.SecretAccessKey ?? Get("S3_SECRET_KEY"),
+        };
+        if (Get("SYNC_INTERVAL") is not { } text) return (target, options);
+        if (!GoDuration.TryParse(text, out var interval) || interval == TimeSpan.Zero)
+            throw new FormatException($"REPLICATE_SYNC_INTERVAL: expected a duration such as 1s or 500ms, got '{text}'");
+        return (target, options with { SyncInterval = interval, MonitorInterval = new[] { interval, options.MonitorInterval }.Min() });
+
+        string? Get(string name) => ValueOf(environment, name);
+    }
+
+    public static ReplicaOptions WithKeys(ReplicaOptions target, Func<string, string?> environment) => target with
+    {
+        AgeRecipients = ValueOf(environment, "AGE_RECIPIENT") is { } recipient ? [recipient] : [],
+        AgeIdentities = ValueOf(environment, "AGE_IDENTITY") is { } identity ? [identity] : [],
+    };
+
+    private static string? ValueOf(Func<string, string?> environment, string name) =>
+        environment("REPLICATE_" + name)?.Trim() is { Length: > 0 } value ? value : null;
+}

@@ -1,0 +1,305 @@
+using System.Threading.Channels;
+using Cluster.Sqlite.Capture;
+using Cluster.Storage;
+using Cluster.Storage.Archive.Stores;
+using Microsoft.Extensions.Logging;
+
+namespace Cluster.Sqlite;
+
+/// <summary>
+/// Replicates one SQLite database in the background. This process and others keep using the database as usual.
+/// Failures after the start are retried and shown in <see cref="Status"/>. All members are thread-safe.
+/// </summary>
+public sealed class SqliteReplicator : IAsyncDisposable
+{
+    private readonly string _path;
+    private readonly SqliteReplicatorOptions _options;
+    private readonly StagingFolder _staging;
+    private readonly DatabaseMonitor _monitor;
+    private readonly ReplicaUploader _uploader;
+    private readonly ReplicaMaintenance _maintenance;
+    private readonly LeaseKeeper? _lease;
+    private readonly RetryLoop _captureLoop;
+    private readonly RetryLoop _uploadLoop;
+    private readonly RetryLoop _maintenanceLoop;
+    private readonly Channel<bool> _captured = Channel.CreateBounded<bool>(1);
+    private readonly CancellationTokenSource _stopping = new();
+
+    /// <summary>Cancelled after the final sync, which needs the lease and should not repeat an upload that is under way.</summary>
+    private readonly CancellationTokenSource _closing = new();
+    private readonly SemaphoreSlim _syncing = new(1);
+    private readonly List<Task> _loops = [];
+    private IReplicaStore? _ownedStore;
+    private int _comparedAcquisitions;
+    private Task? _stop;
+
+    private SqliteReplicator(string path, IReplicaStore store, SqliteReplicatorOptions options)
+    {
+        (_path, _options) = (path, options);
+        _lease = options.LeaseDuration > TimeSpan.Zero ? new LeaseKeeper(path, store, options) : null;
+        _staging = new StagingFolder(options.MetaPathOf(path));
+        _monitor = new DatabaseMonitor(path, _staging, options, Counters);
+        _uploader = new ReplicaUploader(path, store, _staging, _monitor, options);
+        _maintenance = new ReplicaMaintenance(path, store, _monitor, _uploader, options, Counters);
+        _captureLoop = new RetryLoop(path, "capture", options);
+        _uploadLoop = new RetryLoop(path, "upload", options);
+        _maintenanceLoop = new RetryLoop(path, "maintenance", options);
+    }
+
+    /// <summary>The present state. Reading it does no I/O.</summary>
+    public SqliteReplicationStatus Status
+    {
+        get
+        {
+            var position = _staging.Position;
+            var error = _captureLoop.Error ?? _uploadLoop.Error ?? _maintenanceLoop.Error;
+            return new(position?.TxId ?? default, position?.ReplicatedTxId ?? default, _uploader.LastSyncAt, error);
+        }
+    }
+
+    internal ReplicationCounters Counters { get; } = new();
+
+    /// <summary>Starts to replicate to a folder, a file:// URL or an s3:// URL. The database need not exist yet.</summary>
+    /// <exception cref="StorageException">The target or its keys are wrong. A target that is only unreachable is retried.</exception>
+    /// <exception cref="IOException">The file is not a database, or it is already being replicated.</exception>
+    public static Task<SqliteReplicator> StartAsync(
+        string path, string target, SqliteReplicatorOptions? options = null, CancellationToken cancellation = default) =>
+        StartAsync(path, ReplicaOptions.Parse(target), options, cancellation);
+
+    /// <summary>Starts to replicate to a target with its own credentials or with encryption.</summary>
+    public static async Task<SqliteReplicator> StartAsync(
+        string path, ReplicaOptions target, SqliteReplicatorOptions? options = null, CancellationToken cancellation = default)
+    {
+        ArgumentNullException.ThrowIfNull(target);
+        options ??= new SqliteReplicatorOptions();
+        var store = ReplicaStore.Open(target with { TemporaryFolder = target.TemporaryFolder ?? options.MetaPathOf(path) });
+        try
+        {
+            var replicator = await StartAsync(path, store, options, cancellation).ConfigureAwait(false);
+            replicator._ownedStore = store;
+            return replicator;
+        }
+        catch
+        {
+            await store.DisposeAsync().ConfigureAwait(false);
+            throw;
+        }
+    }
+
+    /// <summary>Starts to replicate to a store that the caller disposes after the replicator.</summary>
+    public static async Task<SqliteReplicator> StartAsync(
+        string path, IReplicaStore target, SqliteReplicatorOptions? options = null, CancellationToken cancellation = default)
+    {
+        ArgumentException.ThrowIfNullOrWhiteSpace(path);
+        ArgumentNullException.ThrowIfNull(target);
+        (options ??= new SqliteReplicatorOptions()).Validate();
+        path = Path.GetFullPath(path);
+        if (Directory.Exists(path) || (new FileInfo(path) is { Exists: true, Length: > 0 } && !SqliteConnection.IsDatabase(path)))
+            throw new IOException($"{path} is not a SQLite database");
+
+        var replicator = new SqliteReplicator(path, target, options);
+        try
+        {
+            await replicator.PrepareAsync(target, cancellation).ConfigureAwait(false);
+            replicator.StartLoops();
+            return replicator;
+        }
+        catch
+        {
+            await replicator.CloseAsync().ConfigureAwait(false);
+            throw;
+        }
+    }
+
+    /// <summary>Starts with the REPLICATE_* variables. Null if neither REPLICATE_URL nor REPLICATE_S3_ENDPOINT is set.</summary>
+    /// <exception cref="FormatException">A variable has an invalid value.</exception>
+    public static async Task<SqliteReplicator?> StartFromEnvironmentAsync(
+        string path, SqliteReplicatorOptions? options = null, CancellationToken cancellation = default) =>
+        ReplicationEnvironment.Read(Environment.GetEnvironmentVariable, options ?? new()) is var (target, settings)
+            ? await StartAsync(path, target, settings, cancellation).ConfigureAwait(false)
+            : null;
+
+    /// <summary>Returns when every commit from before the call is durable in the replica. Throws if this attempt fails.</summary>
+    /// <exception cref="FileNotFoundException">The database does not exist.</exception>
+    public Task<SqliteReplicationStatus> SyncAsync(CancellationToken cancellation = default) => SyncAsync(wait: true, cancellation);
+
+    /// <summary>Makes a final sync and closes the database. Cancelling abandons that sync.</summary>
+    /// <exception cref="IOException">The final sync failed. The next start uploads what is missing.</exception>
+    public Task StopAsync(CancellationToken cancellation = default)
+    {
+        lock (_loops) return _stop ??= Task.Run(() => SyncAndCloseAsync(cancellation), CancellationToken.None);
+    }
+
+    /// <summary>Like <see cref="StopAsync"/>, but a failed final sync is only logged.</summary>
+    public async ValueTask DisposeAsync()
+    {
+        try
+        {
+            await StopAsync().ConfigureAwait(false);
+        }
+        catch (IOException e)
+        {
+            _options.Logger.LogError("{Reason}", e.Message);
+        }
+    }
+
+    /// <summary>Without <paramref name="wait"/> it only captures.</summary>
+    internal async Task<SqliteReplicationStatus> SyncAsync(bool wait, CancellationToken cancellation)
+    {
+        using var scope = await SemaphoreScope.EnterAsync(wait ? _syncing : null, cancellation).ConfigureAwait(false);
+        ObjectDisposedException.ThrowIf(_closing.IsCancellationRequested, this);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellation, _closing.Token);
+        bool exists = await Task.Run(() => TrySyncAsync(wait, either.Token), cancellation).ConfigureAwait(false);
+        return exists ? Status : throw new FileNotFoundException($"{_path} does not exist or is empty", _path);
+    }
+
+    /// <summary>Closes without a final sync.</summary>
+    internal Task AbortAsync()
+    {
+        lock (_loops) return _stop ??= Task.Run(CloseAsync);
+    }
+
+    internal bool CheckpointIfDue() => _monitor.CheckpointIfDue();
+
+    internal Task SnapshotAsync(CancellationToken cancellation) => WriteAsync(_maintenance.SnapshotAsync, cancellation);
+
+    internal Task EnforceRetentionAsync(CancellationToken cancellation) => WriteAsync(_maintenance.EnforceRetentionAsync, cancellation);
+
+    /// <summary>Returns the time until the next job is due.</summary>
+    internal async Task<TimeSpan> MaintainAsync()
+    {
+        if (_uploader.LastSyncAt is null) return TimeSpan.FromSeconds(1);
+        await WriteAsync(token => _maintenance.RunDueJobsAsync(Status.ReplicatedTxId, token), _stopping.Token).ConfigureAwait(false);
+        return _maintenance.UntilNextJob;
+    }
+
+    private async Task PrepareAsync(IReplicaStore store, CancellationToken cancellation)
+    {
+        if (_options.RestoreIfMissing && !File.Exists(_path))
+        {
+            var plan = await SqliteRestore.RestoreAsync(store, _path, new() { IfReplicaExists = true }, cancellation).ConfigureAwait(false);
+            if (plan is not null) _options.Logger.LogInformation("{Path}: restored transaction {TxId}", _path, plan.TxId);
+        }
+
+        try
+        {
+            await _uploader.CheckStoreAsync(cancellation).ConfigureAwait(false);
+            if (_lease is not null) await _lease.RenewAsync(cancellation).ConfigureAwait(false);
+        }
+        catch (Exception e)
+            when (e is LeaseException or ObjectStoreException and ({ MayPass: true } or { Problem: ObjectStoreProblem.Full }))
+        {
+            _options.Logger.LogWarning("{Path}: cannot write to the replica yet: {Reason}", _path, e.Message);
+        }
+
+        _options.Logger.LogInformation("{Path}: replicating to {Replica}", _path, store.Address);
+        if (!store.CanRead) _options.Logger.LogWarning("{Path}: compaction is off, because there is no age identity", _path);
+    }
+
+    private void StartLoops()
+    {
+        if (_lease is not null) _loops.Add(_lease.KeepAsync(_closing.Token));
+        if (_options.IsManual) return;
+        _loops.Add(_captureLoop.Start(Capture, _options.MonitorInterval, _stopping.Token));
+        _loops.Add(_uploadLoop.Start(Upload, _options.SyncInterval, _stopping.Token));
+        _loops.Add(_maintenanceLoop.Start(MaintainAsync, TimeSpan.FromSeconds(1), _stopping.Token));
+
+        Task<TimeSpan> Capture()
+        {
+            try
+            {
+                if (_monitor.Capture()) _monitor.CheckpointIfDue();
+                return Task.FromResult(_options.MonitorInterval);
+            }
+            finally
+            {
+                // Also after a failure: uploads free space on a full disk.
+                _captured.Writer.TryWrite(true);
+            }
+        }
+
+        async Task<TimeSpan> Upload()
+        {
+            if (_uploadLoop.Error is null) await _captured.Reader.ReadAsync(_stopping.Token).ConfigureAwait(false);
+            await UploadAsync(compare: false, _closing.Token).ConfigureAwait(false);
+            return _options.SyncInterval > _options.MonitorInterval ? _options.SyncInterval : TimeSpan.Zero;
+        }
+    }
+
+    /// <summary>False if there is no database.</summary>
+    private async Task<bool> TrySyncAsync(bool wait, CancellationToken cancellation)
+    {
+        // The first transaction id comes from the replica.
+        if (_staging.Position is null) await UploadAsync(compare: true, cancellation).ConfigureAwait(false);
+        bool exists = _monitor.Capture();
+        _captureLoop.ClearError();
+        if (!wait)
+        {
+            _captured.Writer.TryWrite(true);
+            return exists;
+        }
+
+        await UploadAsync(compare: true, cancellation).ConfigureAwait(false);
+        _uploadLoop.ClearError();
+        return exists;
+    }
+
+    private Task UploadAsync(bool compare, CancellationToken cancellation) => WriteAsync(async token =>
+    {
+        int acquisitions = _lease?.Acquisitions ?? 0;
+        await _uploader.UploadAsync(compare || acquisitions != _comparedAcquisitions, token).ConfigureAwait(false);
+        _comparedAcquisitions = acquisitions;
+        await _maintenance.AuditAfterRebaseAsync(token).ConfigureAwait(false);
+    }, cancellation);
+
+    private Task WriteAsync(Func<CancellationToken, Task> write, CancellationToken cancellation) =>
+        _lease?.RunAsync(write, cancellation) ?? write(cancellation);
+
+    private async Task SyncAndCloseAsync(CancellationToken cancellation)
+    {
+        await _stopping.CancelAsync().ConfigureAwait(false);
+        bool retries = _options.ShutdownSyncTimeout > TimeSpan.Zero;
+        using var timeout = new CancellationTokenSource(retries ? _options.ShutdownSyncTimeout : Timeout.InfiniteTimeSpan, _options.Time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellation, timeout.Token);
+        var failure = Status.Error;
+        try
+        {
+            do
+            {
+                try
+                {
+                    await TrySyncAsync(wait: true, either.Token).ConfigureAwait(false);
+                    return;
+                }
+                catch (Exception e)
+                {
+                    if (e is not OperationCanceledException) failure = e;
+                    if (!retries || e is LeaseException) break;
+                }
+
+                await Task.Delay(_options.ShutdownSyncInterval, _options.Time, either.Token)
+                    .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            }
+            while (!either.IsCancellationRequested);
+
+            string reason = cancellation.IsCancellationRequested ? "shutdown sync interrupted" : failure?.Message ?? "timeout";
+            throw new IOException($"{_path}: the final sync failed, so the replica may lack the last commits: {reason}", failure);
+        }
+        finally
+        {
+            await CloseAsync().ConfigureAwait(false);
+        }
+    }
+
+    private async Task CloseAsync()
+    {
+        await _stopping.CancelAsync().ConfigureAwait(false);
+        await _closing.CancelAsync().ConfigureAwait(false);
+        await Task.WhenAll(_loops).ConfigureAwait(false);
+        using var scope = await SemaphoreScope.EnterAsync(_syncing, CancellationToken.None).ConfigureAwait(false);
+        if (_lease is not null) await _lease.ReleaseAsync().ConfigureAwait(false);
+        _monitor.Dispose();
+        _staging.Dispose();
+        if (_ownedStore is not null) await _ownedStore.DisposeAsync().ConfigureAwait(false);
+    }
+}

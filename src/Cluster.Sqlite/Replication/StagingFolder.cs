@@ -1,0 +1,168 @@
+using System.Runtime.InteropServices;
+using Cluster.Sqlite.Capture;
+using Cluster.Storage.Files;
+using Cluster.Storage.Sqlite;
+using Microsoft.Win32.SafeHandles;
+
+namespace Cluster.Sqlite;
+
+/// <summary>
+/// A database's meta folder: its position, and the level-0 files that wait for upload. One process holds it at a time.
+///
+/// Invariants:
+/// I1. A file is complete before the position includes it, and is deleted after the position records its upload.
+///     A crash between two steps leaves a file outside the position's range, which the next start deletes.
+/// I2. Files are not synced, because writers may be waiting. They are verified before upload, and a damaged one leads to a rebase.
+/// I3. A rebase is synced before transaction ids are reused, so an old position never describes new files.
+/// </summary>
+internal sealed class StagingFolder : IDisposable
+{
+    private const int Unlock = 8;
+
+    private readonly PosixFileLayer _files = new();
+    private readonly Lock _saving = new();
+    private readonly string _pending;
+    private readonly SafeFileHandle _file;
+    private volatile LocalPosition? _position;
+
+    /// <exception cref="IOException">Another replicator holds the folder.</exception>
+    public StagingFolder(string folder)
+    {
+        _pending = Path.Join(folder, "pending");
+        _files.CreateFolder(_pending);
+        _file = PosixFileLayer.OpenHandle(PositionPath(folder), Libc.O_RDWR | Libc.O_CREAT);
+        try
+        {
+            if (Libc.Lock(_file, Libc.LOCK_EX | Libc.LOCK_NB) != 0)
+            {
+                throw Marshal.GetLastPInvokeError() == Libc.EAGAIN
+                    ? new IOException($"{folder} is in use: this database is already being replicated")
+                    : Libc.LastError("lock", folder);
+            }
+
+            _position = Read(_file);
+            DeleteStaleFiles();
+        }
+        catch
+        {
+            _file.Dispose();
+            throw;
+        }
+    }
+
+    /// <summary>Null until the first rebase.</summary>
+    public LocalPosition? Position => _position;
+
+    /// <summary>Reads the position of a folder that another process may hold.</summary>
+    public static LocalPosition? Peek(string folder)
+    {
+        if (!new PosixFileLayer().FileExists(PositionPath(folder))) return null;
+        using var file = PosixFileLayer.OpenHandle(PositionPath(folder), Libc.O_RDONLY);
+        return Read(file);
+    }
+
+    public string PathOf(TxId txId) => Path.Join(_pending, LtxFormat.FileName(txId, txId));
+
+    /// <summary>Stores the change as the next transaction. False for a full copy that equals the previous transaction.</summary>
+    public bool Add(DatabaseChange change, DateTimeOffset time)
+    {
+        var last = _position!;
+        var txId = last.TxId.Next;
+        ulong digest = 0;
+        bool isAdded = false;
+        _files.CreateFolder(_pending);
+        try
+        {
+            using (var handle = PosixFileLayer.OpenHandle(PathOf(txId), Libc.O_RDWR | Libc.O_CREAT | Libc.O_TRUNC))
+            using (var file = new FileStream(handle, FileAccess.Write, bufferSize: 0))
+                change.WriteLtx(file, txId.Value, txId.Value, time, _pending, change.FullCopyReason is null ? null : Digest);
+            bool isNew = digest == 0 || digest != last.Digest;
+            lock (_saving) Save(_position! with { TxId = isNew ? txId : last.TxId, Wal = change.Position, Digest = digest });
+            return isAdded = isNew;
+        }
+        finally
+        {
+            if (!isAdded) File.Delete(PathOf(txId));
+        }
+
+        // The multiplication keeps equal changes of two pages from cancelling, as they do in LTX's own database checksum.
+        void Digest(uint number, ReadOnlySpan<byte> page) =>
+            digest = (ulong.RotateLeft(digest, 29) ^ LtxChecksum.OfPage(number, page)) * 0x9E3779B97F4A7C15;
+    }
+
+    /// <summary>The header of a pending file. Null if the file is missing or damaged (I2).</summary>
+    public LtxHeader? Verify(TxId txId)
+    {
+        try
+        {
+            using var file = File.OpenRead(PathOf(txId));
+            var header = LtxDecoder.Verify(file);
+            return header.MinTxId == txId && header.MaxTxId == txId ? header : null;
+        }
+        catch (Exception e) when (e is LtxException or FileNotFoundException or DirectoryNotFoundException)
+        {
+            return null;
+        }
+    }
+
+    public void MarkReplicated(TxId txId, long millis)
+    {
+        var first = _position!.ReplicatedTxId.Next;
+        lock (_saving) Save(_position with { ReplicatedTxId = txId, ReplicatedMillis = millis });
+        for (var done = first; done <= txId; done = done.Next) File.Delete(PathOf(done));
+    }
+
+    public void ForgetWal()
+    {
+        lock (_saving) Save(_position! with { Wal = null });
+    }
+
+    /// <summary>Drops the pending files. The next transaction follows the replica's newest and is a full copy.</summary>
+    public void Rebase(TxId txId, long millis)
+    {
+        lock (_saving) Save(new LocalPosition(txId, txId, millis, null, 0));
+        RandomAccess.FlushToDisk(_file); // I3
+        DeleteStaleFiles();
+    }
+
+    public void Reset()
+    {
+        RandomAccess.SetLength(_file, 0);
+        _position = null;
+        DeleteStaleFiles();
+    }
+
+    public void Dispose()
+    {
+        // A child process shares the descriptor between fork and exec. Closing alone would leave the lock with it.
+        if (!_file.IsClosed) _ = Libc.Lock(_file, Unlock);
+        _file.Dispose();
+    }
+
+    private static string PositionPath(string folder) => Path.Join(folder, "position");
+
+    private static LocalPosition? Read(SafeFileHandle file)
+    {
+        Span<byte> bytes = stackalloc byte[LocalPosition.Bytes];
+        return LocalPosition.Read(bytes[..RandomAccess.Read(file, bytes, 0)]);
+    }
+
+    /// <summary>Overwrites in place, so that uploads can free space on a full disk.</summary>
+    private void Save(LocalPosition position)
+    {
+        Span<byte> bytes = stackalloc byte[LocalPosition.Bytes];
+        position.Write(bytes);
+        RandomAccess.Write(_file, bytes, 0);
+        _position = position;
+    }
+
+    private void DeleteStaleFiles()
+    {
+        _files.CreateFolder(_pending);
+        foreach (string path in Directory.EnumerateFiles(_pending))
+        {
+            if (!LtxFormat.TryParseFileName(Path.GetFileName(path), out _, out var txId)) continue;
+            if (_position is null || txId <= _position.ReplicatedTxId || txId > _position.TxId) File.Delete(path);
+        }
+    }
+}

@@ -1,0 +1,147 @@
+using Cluster.Sqlite.Capture;
+using Cluster.Storage.Archive.Stores;
+using Xunit;
+
+namespace Cluster.Sqlite.Tests;
+
+public class ReplicatorRecoveryTests : ReplicatorTestBase
+{
+    [Fact]
+    public async Task A_restart_uploads_the_pending_files_and_continues_with_a_delta()
+    {
+        var first = await StartAsync();
+        await WriteAsync(first, 3, upload: false);
+        Database.Close();
+        await first.AbortAsync();
+
+        await using var second = await StartAsync();
+        Assert.Equal((4ul, 0), (await WriteAsync(second), second.Counters.FullCopies));
+        Assert.Empty(Directory.GetFiles(Path.Join(Meta, "pending")));
+        await AssertRestoresAsync();
+    }
+
+    [Fact]
+    public async Task An_unchanged_database_without_a_WAL_is_not_uploaded_again()
+    {
+        Database.Close();
+        for (int i = 0; i < 3; i++) await (await StartAsync()).StopAsync();
+        Assert.Equal("0:1-1", await FilesAsync());
+        LiveDatabase.Shell(Database.Path, "INSERT INTO t(v) VALUES(1)");
+        await (await StartAsync()).StopAsync();
+        await AssertRestoresAsync();
+    }
+
+    [Theory]
+    [InlineData("meta folder deleted")]
+    [InlineData("position damaged")]
+    [InlineData("pending file damaged")]
+    [InlineData("pending file deleted")]
+    [InlineData("replica deleted")]
+    [InlineData("replica lost its last file")]
+    [InlineData("replica lost a middle and its last file")]
+    [InlineData("another writer added a file")]
+    [InlineData("database replaced")]
+    [InlineData("WAL deleted")]
+    [InlineData("WAL truncated")]
+    public async Task The_next_sync_after_a_fault_restores_to_the_database(string fault)
+    {
+        foreach (bool restarts in (bool[])[false, true])
+        {
+            Database.Run("PRAGMA wal_checkpoint(TRUNCATE)");
+            await using var first = await StartAsync();
+            ulong last = await WriteAsync(first, 4);
+            await WriteAsync(first, 2, upload: false);
+            if (restarts) await first.AbortAsync();
+            Time.Advance(TimeSpan.FromSeconds(1));
+            await InjectAsync(fault, last);
+
+            await using var second = restarts ? await StartAsync() : first;
+            await second.SyncAsync();
+            await AssertRestoresAsync();
+            await WriteAsync(second);
+            await AssertRestoresAsync();
+        }
+    }
+
+    [Fact]
+    public async Task An_upload_whose_reply_was_lost_causes_no_full_copy()
+    {
+        await using var store = new UnreliableStore(Replica);
+        await using var replicator = await SqliteReplicator.StartAsync(Database.Path, store, Manual);
+        await WriteAsync(replicator);
+        store.LosesReplies = true;
+        await Assert.ThrowsAsync<ObjectStoreException>(() => WriteAsync(replicator));
+        store.LosesReplies = false;
+        Assert.Equal((3ul, 1), (await WriteAsync(replicator), replicator.Counters.FullCopies));
+        await AssertRestoresAsync();
+    }
+
+    [Fact]
+    public async Task A_replica_that_Litestream_wrote_is_continued()
+    {
+        string source = Path.Join(AppContext.BaseDirectory, "fixtures", "ltx-v3-block", "replica");
+        foreach (string file in Directory.GetFiles(source, "*.ltx", SearchOption.AllDirectories))
+        {
+            string copy = Path.Join(Replica, Path.GetRelativePath(source, file));
+            Directory.CreateDirectory(Path.GetDirectoryName(copy)!);
+            File.Copy(file, copy);
+        }
+
+        await using var replicator = await StartAsync();
+        Assert.Equal(0xful, await WriteAsync(replicator, 2));
+        await AssertRestoresAsync();
+        await replicator.MaintainAsync();
+        Assert.Contains("1:13-15", await FilesAsync());
+    }
+
+    [Fact]
+    public void The_position_file_keeps_its_bytes_and_any_damage_is_detected()
+    {
+        byte[] golden = File.ReadAllBytes(Path.Join(AppContext.BaseDirectory, "fixtures", "position-v1", "position"));
+        var wal = new CapturePosition(0x1122334455667788, 40, 0x99aabbccddeeff00, 12, 4711);
+        var position = new LocalPosition(new(7), new(5), 1798151485123, wal, 0x0123456789abcdef);
+        byte[] written = new byte[LocalPosition.Bytes];
+        position.Write(written);
+        Assert.Equal(golden, written);
+        Assert.Equal(position, LocalPosition.Read(golden));
+        for (int i = 0; i < golden.Length; i++)
+        {
+            Assert.Null(LocalPosition.Read(golden.AsSpan(0, i)));
+            while (++written[i] != golden[i]) Assert.Null(LocalPosition.Read(written));
+        }
+    }
+
+    private async Task InjectAsync(string fault, ulong last)
+    {
+        string pending = Path.Join(Meta, "pending", Path.GetFileName(Level0File(last + 1)));
+        switch (fault)
+        {
+            case "meta folder deleted": Directory.Delete(Meta, recursive: true); break;
+            case "position damaged": LiveDatabase.Shell(":memory:", $"SELECT writefile('{Meta}/position', randomblob(76))"); break;
+            case "pending file damaged": File.WriteAllBytes(pending, File.ReadAllBytes(pending)[..^1]); break;
+            case "pending file deleted": File.Delete(pending); break;
+            case "replica deleted": Directory.Delete(Replica, recursive: true); break;
+            case "replica lost its last file": File.Delete(Level0File(last)); break;
+            case "replica lost a middle and its last file":
+                File.Delete(Level0File(last));
+                File.Delete(Level0File(last - 2));
+                break;
+            case "another writer added a file":
+                using (var other = new LiveDatabase()) await (await SqliteReplicator.StartAsync(other.Path, Replica, Manual)).StopAsync();
+                break;
+            case "database replaced":
+                Database.Delete();
+                Database.Run("PRAGMA page_size=1024; CREATE TABLE t(v)");
+                break;
+            case "WAL deleted":
+                Database.Close();
+                File.Delete(Database.Path + "-wal");
+                File.Delete(Database.Path + "-shm");
+                break;
+            default:
+                Database.Close();
+                File.WriteAllBytes(Database.Path + "-wal", []);
+                break;
+        }
+    }
+}

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using Cluster.Actors.Membership;
 using Cluster.Node.CommandLine.Archive;
+using Cluster.Node.CommandLine.Sqlite;
 using Cluster.Node.Configuration;
 using Cluster.Node.Hosting;
 using Cluster.Storage;
@@ -12,6 +13,8 @@ internal static class ClusterProgram
 {
     public static async Task<int> RunAsync(string[] arguments, TextWriter output, TextWriter errors)
     {
+        if (arguments is ["help", .. var topic]) arguments = [.. topic, "--help"];
+        if (arguments is [SqliteVerb.Name, ..]) return await SqliteVerb.RunAsync(arguments, output, errors).ConfigureAwait(false);
         if (WithVerb(arguments)[0] == "node") Preloading.Begin();
         var root = new RootCommand("A sharded, replicated, durable store that speaks the Redis protocol.") { HelpName = "cluster" };
         root.Add(NodeVerb.Create());
@@ -24,16 +27,15 @@ internal static class ClusterProgram
         root.Add(WalVerb.Create());
         root.Add(ArchiveVerb.Create());
         root.Add(SlotVerb.Create());
+        root.Add(SqliteVerb.CreateEmpty());
         foreach (var verb in ClusterVerbs.Create()) root.Add(verb);
         root.Add(VersionVerb.Create());
-        if (arguments is ["help", .. var topic]) arguments = [.. topic, "--help"];
         if (UsageError.OfVerbs(root, arguments) is { } unknown) return Refuse(errors, unknown);
         var parsed = root.Parse(WithVerb(arguments), new ParserConfiguration { ResponseFileTokenReplacer = null });
         if (parsed.Errors.Count > 0) return Refuse(errors, UsageError.Of(parsed));
         try
         {
-            var invocation = new InvocationConfiguration { EnableDefaultExceptionHandler = false, ProcessTerminationTimeout = null, Output = output, Error = errors };
-            return await parsed.InvokeAsync(invocation).ConfigureAwait(false);
+            return await parsed.InvokeAsync(InvocationOf(output, errors)).ConfigureAwait(false);
         }
         catch (Exception e) when (e is SettingsException or DataFolderInUseException or NodeRefusedException or NewerBuildException
             or PlatformNotSupportedException)
@@ -47,6 +49,9 @@ internal static class ClusterProgram
             return ExitCode.Failed;
         }
     }
+
+    public static InvocationConfiguration InvocationOf(TextWriter output, TextWriter errors) =>
+        new() { EnableDefaultExceptionHandler = false, ProcessTerminationTimeout = null, Output = output, Error = errors };
 
     /// <summary>The default verb is `node`.</summary>
     private static string[] WithVerb(string[] arguments)

@@ -22,14 +22,17 @@ internal static class UsageError
         return null;
     }
 
+    public static string OfOption(Command command, string option)
+    {
+        var names = command.Options.Where(known => !known.Hidden).Select(known => known.Name).Append("--help");
+        return $"unknown option '{option}'.{Suggestion(Nearest(option.Split('=')[0], names))} {Help(command)}";
+    }
+
     public static string Of(ParseResult parsed)
     {
         var command = parsed.CommandResult.Command;
         if (parsed.UnmatchedTokens.FirstOrDefault(token => token.StartsWith("--", StringComparison.Ordinal)) is { } option)
-        {
-            var names = command.Options.Where(known => !known.Hidden).Select(known => known.Name).Append("--help");
-            return $"unknown option '{option}'.{Suggestion(Nearest(option.Split('=')[0], names))} {Help(command)}";
-        }
+            return OfOption(command, option);
 
         // Prefer the error that quotes the user's input.
         string cause = command.Action is null

@@ -45,6 +45,9 @@ internal sealed class PrometheusWriter(IBufferWriter<byte> to)
 
     public void Sample(string label, string labelValue, double value) => Line($"{_name}{{{label}=\"{Escape(labelValue)}\"}}", value);
 
+    public void Sample(string label, string labelValue, string label2, string label2Value, double value) =>
+        Line($"{_name}{{{label}=\"{Escape(labelValue)}\",{label2}=\"{Escape(label2Value)}\"}}", value);
+
     public void Sample(string label, long labelValue, string label2, string label2Value, double value) =>
         Line(string.Create(CultureInfo.InvariantCulture, $"{_name}{{{label}=\"{labelValue}\",{label2}=\"{Escape(label2Value)}\"}}"), value);
 

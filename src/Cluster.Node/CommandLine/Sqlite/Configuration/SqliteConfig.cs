@@ -1,0 +1,99 @@
+using System.Net;
+using Cluster.Node.Configuration;
+using Cluster.Sqlite;
+using Microsoft.Extensions.Logging;
+
+namespace Cluster.Node.CommandLine.Sqlite;
+
+/// <summary>The content of a litestream.yml. Paths are absolute.</summary>
+internal sealed record SqliteConfig
+{
+    public const string DefaultSocketPath = "/var/run/replicate.sock";
+
+    public IReadOnlyList<DatabaseConfig> Databases { get; init; } = [];
+
+    public IReadOnlyList<FolderConfig> Folders { get; init; } = [];
+
+    /// <summary>For a database that is registered at run time.</summary>
+    public SqliteReplicatorOptions Defaults { get; init; } = new();
+
+    /// <summary>Completes the URL of such a database with the top-level credentials and keys.</summary>
+    public Func<string, ReplicaOptions> ReplicaOf { get; init; } = ReplicaSettings.ParseUrl;
+
+    public IPEndPoint? MetricsAddress { get; init; }
+
+    /// <summary>Null: there is no control socket.</summary>
+    public string? SocketPath { get; init; }
+
+    public UnixFileMode SocketMode { get; init; } = UnixFileMode.UserRead | UnixFileMode.UserWrite;
+
+    public Uri? HeartbeatUrl { get; init; }
+
+    public TimeSpan HeartbeatInterval { get; init; } = TimeSpan.FromMinutes(5);
+
+    public string? Exec { get; init; }
+
+    public LogLevel LogLevel { get; init; } = LogLevel.Information;
+
+    public bool LogsJson { get; init; }
+
+    public bool LogsToStandardError { get; init; }
+
+    /// <summary>One line for each key that is ignored.</summary>
+    public IReadOnlyList<string> Warnings { get; init; } = [];
+
+    /// <summary>Strips sqlite:// and sqlite3://, expands ~ and makes the path absolute.</summary>
+    public static string ExpandPath(string path)
+    {
+        if (path.Split("://", 2) is ["sqlite" or "sqlite3", var rest]) path = rest;
+        if (path.Length == 0 || path.Contains('\0')) throw new SettingsException($"expected a path, got '{path}'");
+        if (path is "~" or ['~', '/', ..]) path = Environment.GetFolderPath(Environment.SpecialFolder.UserProfile) + path[1..];
+        return Path.TrimEndingDirectorySeparator(Path.GetFullPath(path));
+    }
+
+    /// <summary>The listed databases and those that are in the folders now.</summary>
+    public IEnumerable<DatabaseConfig> Discover() => Databases
+        .Concat(Folders.SelectMany(folder => folder.Candidates().Where(FolderConfig.IsDatabase).Select(folder.DatabaseAt)))
+        .DistinctBy(database => database.Path);
+
+    /// <summary>Rejects a folder that would never yield a database, and databases that would overwrite each other's files.</summary>
+    public List<DatabaseConfig> DiscoverForWriting()
+    {
+        List<DatabaseConfig> found = [];
+        foreach (var database in Discover())
+        {
+            database.RejectSharing(found);
+            found.Add(database);
+        }
+
+        return Folders.FirstOrDefault(folder => !folder.Watch && !found.Exists(database => folder.Covers(database.Path))) is { } empty
+            ? throw new SettingsException($"no SQLite database in {empty.Root.Path} matches the pattern; `watch: true` waits for some")
+            : found;
+    }
+
+    /// <summary>The file need not exist.</summary>
+    public DatabaseConfig Find(string path)
+    {
+        path = ExpandPath(path);
+        return Databases.FirstOrDefault(database => database.Path == path)
+            ?? Folders.FirstOrDefault(folder => folder.Covers(path))?.DatabaseAt(path)
+            ?? throw new SettingsException($"database not found in config: {path}");
+    }
+}
+
+internal sealed record DatabaseConfig(string Path, ReplicaOptions Replica, SqliteReplicatorOptions Options)
+{
+    public string MetaPath => Options.MetaPathOf(Path);
+
+    private (string? Endpoint, string? Bucket, string Path) Location => (Replica.Endpoint, Replica.Bucket, Replica.Path.TrimEnd('/'));
+
+    public void RejectSharing(IEnumerable<DatabaseConfig> others)
+    {
+        foreach (var other in others)
+        {
+            if (other.Location == Location) throw new SettingsException($"{other.Path} and {Path} have the same replica, {Replica}");
+            if (Options.MetaPath is not null && other.Options.MetaPath == Options.MetaPath)
+                throw new SettingsException($"{other.Path} and {Path} have the same meta-path");
+        }
+    }
+}

@@ -1,0 +1,109 @@
+using System.CommandLine;
+using System.Net.Sockets;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Cluster.Node.Configuration;
+using Cluster.Sqlite;
+
+namespace Cluster.Node.CommandLine.Sqlite;
+
+/// <summary>The verbs that send one request to the control socket of a running replicator.</summary>
+internal static class ControlVerbs
+{
+    /// <summary>The server's own timeout comes first, because its reply names the cause.</summary>
+    private const int GraceSeconds = 5;
+
+    public static Command[] Create()
+    {
+        var wait = new Option<bool>("--wait") { Description = "Returns only when the replica has every earlier commit." };
+        var replica = new Option<string>("--replica") { Description = "A folder, file:// or s3://.", HelpName = "URL", Required = true };
+        return
+        [
+            Post(new("sync", "Syncs a database now.") { wait }, (parsed, body) => body["wait"] = parsed.GetValue(wait)),
+            Post(new("start", "Resumes the replication of a stopped database.")),
+            Post(new("stop", "Makes a final sync and closes a database.")),
+            Post(new("register", "Adds a database until the replicator exits.") { replica }, (parsed, body) =>
+                body["replica_url"] = Absolute(parsed.GetValue(replica)!)),
+            Post(new("unregister", "Stops a database and removes it from the list.")),
+            Get(new("list", "Lists the databases of the running replicator."), reply =>
+                [["path", "status", "last sync"], .. reply["databases"]!.AsArray().Select(RowOf)]),
+            Get(new("info", "Prints the version, process id and uptime of the running replicator."), reply =>
+                [.. reply.Select(field => new[] { field.Key, $"{field.Value}" })]),
+        ];
+    }
+
+    private static string Absolute(string replica) => ReplicaOptions.IsUrl(replica) ? replica : SqliteConfig.ExpandPath(replica);
+
+    private static string[] RowOf(JsonNode? database) =>
+        [$"{database!["path"]}", $"{database["status"]}", database["last_sync_at"]?.ToString() ?? "never"];
+
+    private static Command Post(Command command, Action<ParseResult, JsonObject>? addFields = null)
+    {
+        var path = new Argument<string>("DB") { Description = "The path of the database." };
+        command.Add(path);
+        var (socket, timeout) = AddSocketOptions(command, ControlApi.DefaultTimeoutSeconds);
+        command.SetAction(async parsed =>
+        {
+            var body = new JsonObject { ["path"] = SqliteConfig.ExpandPath(parsed.GetValue(path)!) };
+            body["timeout"] = parsed.GetValue(timeout);
+            addFields?.Invoke(parsed, body);
+            var reply = await SendAsync(parsed.GetValue(socket)!, command.Name, body, parsed.GetValue(timeout)).ConfigureAwait(false);
+            parsed.InvocationConfiguration.Output.WriteLine(GoJson.Format(reply, indented: true));
+        });
+        return command;
+    }
+
+    private static Command Get(Command command, Func<JsonObject, string[][]> table)
+    {
+        var json = new Option<bool>("--json") { Description = "Prints the reply as JSON." };
+        command.Add(json);
+        var (socket, timeout) = AddSocketOptions(command, 10);
+        command.SetAction(async parsed =>
+        {
+            var reply = await SendAsync(parsed.GetValue(socket)!, command.Name, null, parsed.GetValue(timeout)).ConfigureAwait(false);
+            if (parsed.GetValue(json)) parsed.InvocationConfiguration.Output.WriteLine(GoJson.Format(reply, indented: true));
+            else TextTable.Write(parsed.InvocationConfiguration.Output, table(reply));
+        });
+        return command;
+    }
+
+    private static (Option<string> Socket, Option<int> Timeout) AddSocketOptions(Command command, int seconds)
+    {
+        var socket = new Option<string>("--socket")
+        {
+            Description = "The control socket.",
+            HelpName = "PATH",
+            DefaultValueFactory = _ => SqliteConfig.DefaultSocketPath,
+        };
+        var timeout = new Option<int>("--timeout") { Description = "In seconds.", DefaultValueFactory = _ => seconds };
+        command.Add(socket);
+        command.Add(timeout);
+        return (socket, timeout);
+    }
+
+    private static async Task<JsonObject> SendAsync(string path, string route, JsonObject? body, int seconds)
+    {
+        if (seconds is < 1 or > ControlApi.TimeoutSecondsMax)
+            throw new SettingsException($"-timeout: expected 1 to {ControlApi.TimeoutSecondsMax} seconds, got {seconds}");
+        path = SqliteConfig.ExpandPath(path);
+        using var client = ControlSocket.CreateClient(path);
+        client.Timeout = TimeSpan.FromSeconds(body is null ? seconds : seconds + GraceSeconds);
+        using var request = new HttpRequestMessage(body is null ? HttpMethod.Get : HttpMethod.Post, route);
+        if (body is not null) request.Content = new StringContent(GoJson.Format(body), null, "application/json");
+        try
+        {
+            using var response = await client.SendAsync(request).ConfigureAwait(false);
+            var reply = JsonNode.Parse(await response.Content.ReadAsStringAsync().ConfigureAwait(false)) as JsonObject ?? [];
+            return response.IsSuccessStatusCode ? reply : throw new IOException($"{route} failed: {reply["error"]}");
+        }
+        catch (HttpRequestException e) when (e.InnerException is SocketException cause)
+        {
+            string reason = Path.Exists(path) ? cause.Message : "it does not exist";
+            throw new IOException($"cannot connect to {path}: {reason}. Is `sqlite replicate` running with -socket or socket.enabled?");
+        }
+        catch (Exception e) when (e is HttpRequestException or JsonException or TaskCanceledException)
+        {
+            throw new IOException($"no valid reply from {path}: {(e is TaskCanceledException ? "timeout" : e.GetBaseException().Message)}");
+        }
+    }
+}

@@ -149,7 +149,7 @@ public sealed class VerifyVerbTests : IDisposable, ILogListener, IRecordReplay
         var (code, text) = await Run();
         Assert.Equal(0, code);
         Assert.DoesNotContain("MISSING", text);
-        Assert.Matches("shard-0000.evidence-00000000000000ff: a discarded replica.*\nshard-0000.incoming: .*begun anew\nshard-0001.install: .*the next opening finishes that\nshard-0001.replaced: .*deleted when", text);
+        Assert.Matches("shard-0000.evidence-00000000000000ff: a discarded replica.*\nshard-0000.incoming: .*the transfer will restart\nshard-0001.install: .*the next start completes the installation\nshard-0001.replaced: .*deleted once", text);
 
         Flip(Path.Combine(_folder.Path, "shard-0001.install"), 30);
         (code, text) = await Run();

@@ -7,11 +7,11 @@ using Cluster.Storage.Files;
 namespace Cluster.Storage.Archive.Stores;
 
 /// <summary>
-/// Objects as files of a folder, also of one that is mounted from elsewhere.
-/// A put writes a temporary file, syncs it, gives it its name (by rename, or by a hard link if the name must be free), and syncs the folder. What a crash leaves: before the
-/// name a file in <c>.tmp</c>, which a later opening deletes when it is a day old; with the name the whole object. If the folder's sync fails the
-/// name is taken back, so that the next attempt makes everything anew: nothing that a failed sync may have lost is ever relied upon.
-/// Replacing under a condition is decided under a lock of the file system, which holds between the processes of one machine, and between machines as far as the mount passes it on.
+/// Stores objects as files in a local or mounted folder. A put writes and syncs a temporary file, renames it (or hard-links it if the name
+/// must be new), and syncs the folder.
+/// A crash leaves either the complete object or a file in <c>.tmp</c>, which a later open deletes once it is a day old. If the folder sync
+/// fails, the name is removed so that the retry starts over and relies on nothing that may be lost. Conditional replacement uses a file
+/// lock, which works across machines only if the mount supports it.
 /// </summary>
 public sealed class FolderObjectStore : IObjectStore
 {
@@ -19,7 +19,7 @@ public sealed class FolderObjectStore : IObjectStore
     private const string LockName = ".lock";
     private const int CopyBytes = 256 << 10;
 
-    /// <summary>Tags are hashes of contents: objects that are replaced are small.</summary>
+    /// <summary>Tags are content hashes. That is cheap because only small objects are ever replaced.</summary>
     private const long TaggedBytesMax = 1 << 20;
 
     private static readonly TimeSpan TemporaryAgeMax = TimeSpan.FromDays(1);
@@ -80,7 +80,9 @@ public sealed class FolderObjectStore : IObjectStore
         });
     }
 
-    /// <summary>Touches nothing: a read-only mount will do. Throws <see cref="ObjectStoreException"/> if the folder is not there.</summary>
+    /// <summary>
+    /// Writes nothing, so a read-only mount is enough. Throws <see cref="ObjectStoreException"/> if the folder does not exist.
+    /// </summary>
     public static FolderObjectStore OpenForReading(string root)
     {
         root = Path.GetFullPath(root);
@@ -176,7 +178,7 @@ public sealed class FolderObjectStore : IObjectStore
         }
         catch (FileNotFoundException)
         {
-            return null; // deleted since
+            return null; // deleted concurrently
         }
     }
 
@@ -227,7 +229,7 @@ public sealed class FolderObjectStore : IObjectStore
         file.Sync();
     }
 
-    /// <summary>Each folder's name is durable in its parent before anything lies in it.</summary>
+    /// <summary>Makes each folder's name durable before anything is stored in it.</summary>
     private void CreateFolders(string name)
     {
         for (var slash = name.IndexOf('/', StringComparison.Ordinal); slash >= 0; slash = name.IndexOf('/', slash + 1))
@@ -333,7 +335,7 @@ public sealed class FolderObjectStore : IObjectStore
         }
     }
 
-    /// <summary>Null if the file is no longer there: a store that is being written to deletes objects while they are listed.</summary>
+    /// <summary>Returns null if the file was deleted during the listing, which is normal in a live store.</summary>
     private static long? LengthOf(FileInfo file)
     {
         try

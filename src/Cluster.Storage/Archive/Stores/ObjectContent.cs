@@ -3,7 +3,7 @@ using System.Security.Cryptography;
 namespace Cluster.Storage.Archive.Stores;
 
 /// <summary>
-/// What is to be put: its length and SHA-256 are known before, and it can be opened again for every attempt. A store publishes nothing else under the name.
+/// Content to upload, with a known length and SHA-256. It can be reopened for each attempt. A store publishes only matching bytes.
 /// </summary>
 public sealed class ObjectContent
 {
@@ -26,15 +26,15 @@ public sealed class ObjectContent
     public static ObjectContent FromBytes(byte[] bytes) =>
         new(bytes.Length, SHA256.HashData(bytes), () => new MemoryStream(bytes, writable: false));
 
-    /// <summary>The first bytes of an array that nobody changes until the put is over; their hash is known from writing them.</summary>
+    /// <summary>A prefix of an array with a known hash. The array must not change until the put completes.</summary>
     public static ObjectContent FromBuffer(byte[] buffer, int length, ReadOnlyMemory<byte> sha256) =>
         new(length, sha256.ToArray(), () => new MemoryStream(buffer, 0, length, writable: false));
 
-    /// <summary>A file that nobody changes any more; its length and hash are known from writing it.</summary>
+    /// <summary>A file with a known length and hash. The file must not change.</summary>
     public static ObjectContent FromFile(string path, long length, ReadOnlyMemory<byte> sha256) =>
         new(length, sha256.ToArray(), () => new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.Read, bufferSize: 1));
 
-    /// <summary>A new stream at its beginning; it can seek.</summary>
+    /// <summary>Opens a new seekable stream at the start of the content.</summary>
     public Stream Open() => _open();
 
     /// <summary>Reads the content once to hash it. Blocks.</summary>

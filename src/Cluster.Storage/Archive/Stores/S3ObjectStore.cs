@@ -6,9 +6,9 @@ using Amazon.S3.Model;
 namespace Cluster.Storage.Archive.Stores;
 
 /// <summary>
-/// Objects in a bucket. What the server does for us is found out at the opening by trying it (<see cref="S3Probe"/>): many take a
-/// condition or a checksum and ignore it. An object in parts appears when the parts are put together, so O1 holds for it too.
-/// A crash leaves an upload that was not completed, which the bucket's life-cycle rule should remove.
+/// Stores objects in a bucket. <see cref="S3Probe"/> tests the server on open, because many servers accept a condition or checksum and then
+/// ignore it. A multipart object appears only on completion, so O1 holds for it too. A crash leaves an incomplete upload, which a bucket
+/// lifecycle rule should remove.
 /// </summary>
 public sealed class S3ObjectStore : IObjectStore
 {
@@ -31,7 +31,7 @@ public sealed class S3ObjectStore : IObjectStore
 
     internal S3Dialect Dialect { get; set; }
 
-    /// <summary>Connects, and tries out what the server can. Throws <see cref="ObjectStoreException"/>.</summary>
+    /// <summary>Connects and probes the server's capabilities. Throws <see cref="ObjectStoreException"/>.</summary>
     public static async Task<S3ObjectStore> OpenAsync(S3Options options, CancellationToken cancellation = default)
     {
         var store = OpenForReading(options);
@@ -47,7 +47,7 @@ public sealed class S3ObjectStore : IObjectStore
         }
     }
 
-    /// <summary>Writes nothing, not even to try the server out, and connects with the first request: for whoever only reads, with credentials that allow no more.</summary>
+    /// <summary>Skips the probe and connects on the first request, so read-only credentials are enough.</summary>
     public static S3ObjectStore OpenForReading(S3Options options) => new(options);
 
     public Task<PutResult> PutAsync(string name, ObjectContent content, PutCondition condition, CancellationToken cancellation = default)
@@ -151,7 +151,7 @@ public sealed class S3ObjectStore : IObjectStore
             if (page.IsTruncated != true)
                 yield break;
 
-            // A server that repeats itself must not turn us in a circle.
+            // A repeated continuation token must not cause an endless loop.
             if (page.NextContinuationToken is null || page.NextContinuationToken == request.ContinuationToken)
                 throw new ObjectStoreException(ObjectStoreProblem.Unavailable, "list", prefix, "the server does not say where its listing goes on");
             request.ContinuationToken = page.NextContinuationToken;
@@ -188,12 +188,12 @@ public sealed class S3ObjectStore : IObjectStore
         return ValueTask.CompletedTask;
     }
 
-    // MD5 is what servers compute of themselves; against an attacker the side objects' SHA-256 stands.
+    // Servers compute MD5, so it checks the transfer. Protection against tampering is left to the side objects' SHA-256.
 #pragma warning disable CA5351
     internal static byte[] Md5(Stream stream) => MD5.HashData(stream);
 #pragma warning restore CA5351
 
-    /// <summary>Throws what the SDK throws.</summary>
+    /// <summary>SDK exceptions propagate.</summary>
     internal Task<PutResult> PutWholeAsync(
         string name, ObjectContent content, byte[] md5, PutCondition condition, CancellationToken cancellation) => _connection.SendAsync(
         async client =>
@@ -218,7 +218,7 @@ public sealed class S3ObjectStore : IObjectStore
         },
         cancellation);
 
-    /// <summary>O2: a content that changed since it was announced does not leave.</summary>
+    /// <summary>O2: content that no longer matches its declared hash is not sent.</summary>
     private static byte[] CheckedMd5(string name, ObjectContent content)
     {
         using var body = content.Open();

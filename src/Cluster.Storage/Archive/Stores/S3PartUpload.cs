@@ -7,7 +7,7 @@ using Amazon.S3.Model;
 namespace Cluster.Storage.Archive.Stores;
 
 /// <summary>
-/// One object in parts. Each part has its own checksum and is retried alone. Nothing appears before the whole has its SHA-256.
+/// A multipart upload. Each part has its own checksum and is retried separately. The object is published only if its SHA-256 matches.
 /// </summary>
 internal sealed class S3PartUpload(
     S3ObjectStore store, S3Connection connection, S3Options options, string name, CancellationToken cancellation)
@@ -17,7 +17,7 @@ internal sealed class S3PartUpload(
 
     public async Task<PutResult> PutAsync(ObjectContent content, PutCondition condition)
     {
-        // An earlier attempt may have arrived. Looking saves sending all parts again.
+        // An earlier attempt may have succeeded. Checking first avoids resending all parts.
         if (!await HoldsAsync(condition).ConfigureAwait(false))
             return default;
         var start = new InitiateMultipartUploadRequest { BucketName = options.Bucket, Key = name };
@@ -29,7 +29,7 @@ internal sealed class S3PartUpload(
         {
             var parts = await PartsAsync(upload.UploadId, content).ConfigureAwait(false);
 
-            // Some servers hold conditions on a plain put only.
+            // Some servers enforce conditions only on single-part puts.
             if (await HoldsAsync(condition).ConfigureAwait(false))
                 result = await CompleteAsync(upload.UploadId, parts, condition).ConfigureAwait(false);
             return result;
@@ -73,7 +73,7 @@ internal sealed class S3PartUpload(
         }
         catch (AmazonS3Exception error) when (S3Errors.IsRefusedCondition(error))
         {
-            // The object may be ours, from a request whose answer was lost. The next attempt compares the contents.
+            // The object may be ours, from a request whose response was lost. The next attempt compares the contents.
             throw new ObjectStoreException(ObjectStoreProblem.Unavailable, "put", name, "the name was written during the upload", error);
         }
     }
@@ -153,7 +153,7 @@ internal sealed class S3PartUpload(
         }
     }
 
-    /// <summary>Frees what was sent. The failure that led here is the one to be told, whatever becomes of this: what stays costs space until the bucket's rule removes it.</summary>
+    /// <summary>Discards the uploaded parts. If that fails, they use space until a lifecycle rule removes them.</summary>
     private async Task AbortAsync(string uploadId)
     {
         try
@@ -165,7 +165,7 @@ internal sealed class S3PartUpload(
         catch (Exception error) when (error is AmazonServiceException or AmazonClientException or HttpRequestException or IOException
             or OperationCanceledException or TimeoutException or ObjectDisposedException)
         {
-            // Said above.
+            // The caller reports the original failure, which matters more.
         }
     }
 }

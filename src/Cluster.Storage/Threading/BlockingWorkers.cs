@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 
 namespace Cluster.Storage;
 
-/// <summary>Work that may block on the disk. It reports by itself (a message to an actor) and does not throw.</summary>
+/// <summary>Work that may block on the disk. It reports its own result, as a message to an actor, and does not throw.</summary>
 public interface IBlockingWork
 {
     void Run();
@@ -17,8 +17,8 @@ public interface IBlockingWorkers : IDisposable
 }
 
 /// <summary>
-/// The node's threads for reads that miss memory: a bounded number behind a bounded queue. Scans have threads and a queue of their own,
-/// so no read of a value or of the log waits for one. Owned by the host.
+/// A bounded thread pool with a bounded queue for reads that miss memory. Scans have their own threads and queue, so they never delay value
+/// or log reads. Owned by the host.
 /// </summary>
 public sealed class BlockingWorkers : IBlockingWorkers
 {
@@ -32,7 +32,7 @@ public sealed class BlockingWorkers : IBlockingWorkers
         _scans = Start("shard-scanner", Math.Max(1, threads / 2), Math.Max(1, queueMax / 4));
     }
 
-    /// <summary>False if too much waits already (or after the end): the caller refuses or tries again later.</summary>
+    /// <summary>Returns false if the queue is full or the pool is disposed. The caller then rejects the request or retries later.</summary>
     public bool TryRun(IBlockingWork work) => TryAdd(_reads, work);
 
     /// <summary>As <see cref="TryRun"/>, on the threads for scans.</summary>

@@ -367,7 +367,9 @@ public sealed class ShardLog
         _writer.Enqueue(
             new LogCommand(CommandTime.AtOnce, AfterAllAppended(), refusal => Finish(refusal, done, mayWait: false, _writer.SyncAll)));
 
-    /// <summary>Clears <see cref="LogRecoveryResult.MayHaveLostAcknowledged"/> durably, once a new incarnation was given. Any thread.</summary>
+    /// <summary>
+    /// Clears <see cref="LogRecoveryResult.MayHaveLostAcknowledged"/> durably, once a new incarnation was given. Any thread.
+    /// </summary>
     public void ClearDoubt(Action<Exception?> done) =>
         _writer.Enqueue(new LogCommand(CommandTime.AtOnce, AfterAllAppended(),
             refusal => Finish(refusal, done, mayWait: false, () => _writer.SaveState(doubtful: false))));

@@ -9,7 +9,7 @@ public partial class TidyTests
     private const int LinesMax = 500;
 
     [Fact]
-    public void A_file_holds_one_concept_and_so_has_an_end()
+    public void No_source_file_exceeds_the_line_limit()
     {
         foreach (string file in Product())
         {

@@ -3,10 +3,10 @@ using Cluster.Storage;
 
 namespace Cluster.Actors.Slots;
 
-/// <summary>Reads committed records for somebody outside the shard, from memory or disk, and answers by itself.</summary>
+/// <summary>Reads committed records from memory or disk for a caller outside the shard, and replies directly.</summary>
 internal sealed class RecordRead(int shard, ShardStore store, ReadRecords request, IShardMailbox asker) : IBlockingWork
 {
-    /// <summary>Whoever wants more asks again.</summary>
+    /// <summary>The limit per request.</summary>
     private const int BytesMax = 4 << 20;
 
     /// <summary>Read by the shard's actor, which makes this object.</summary>
@@ -29,7 +29,7 @@ internal sealed class RecordRead(int shard, ShardStore store, ReadRecords reques
         }
         catch (Exception e) when (e is StorageException or IOException or InvalidOperationException or OutOfMemoryException)
         {
-            // The shard's own actor hears of what is wrong with the storage, and says so.
+            // The shard's actor is notified of storage failures and logs them.
         }
 
         answer?.Dispose();

@@ -3,7 +3,7 @@ using Cluster.Storage;
 
 namespace Cluster.Actors.Slots;
 
-/// <summary>What a shard's actor answers that has no replica, or none that is running.</summary>
+/// <summary>The replies to slot requests when the shard has no running local replica.</summary>
 internal static class SlotRefusals
 {
     public static void Answer(object request, IShardMailbox asker, int shard, ShardCell cell)
@@ -13,7 +13,7 @@ internal static class SlotRefusals
             ReadRecords read => new CommittedRecords(shard, ReadVerdict.Unavailable, read.After, read.Tag),
             ListSlots list => new SlotList(shard, Leads: false, cell.Slots.Slots, list.Tag),
             SlotRequest other => new SlotAnswer(shard, SlotVerdict.NotLeader, null, cell.Leadership.Leader, other.Tag),
-            _ => throw new InvariantViolatedException($"{request.GetType().Name} is no request about slots"),
+            _ => throw new InvariantViolatedException($"{request.GetType().Name} is not a slot request"),
         };
         asker.Post(answer);
     }

@@ -88,7 +88,7 @@ internal sealed class Listeners : IAsyncDisposable
         return new Listeners(server, transports, owned, respOptions!.IPEndPoint!.Port, httpOptions!.IPEndPoint!.Port);
     }
 
-    /// <summary>Those that are connected stay.</summary>
+    /// <summary>Existing connections stay open.</summary>
     public ValueTask StopAcceptingClientsAsync() => _transports.StopAcceptingAsync();
 
     public async ValueTask DisposeAsync()

@@ -6,11 +6,12 @@ using Cluster.Node.Resp;
 namespace Cluster.Node.Http;
 
 /// <summary>
-/// The archive as all nodes together see it: each archives the shards that it leads, so an answer for operators, or an order, goes to all of them. A node that does not answer is named.
+/// Sends archive status and snapshot requests to all nodes, because each archives only the shards it leads. The response lists unreachable
+/// nodes.
 /// </summary>
 internal sealed class ArchiveGatherer(RespServices resp, SharedSecrets secrets) : IDisposable
 {
-    /// <summary>For other nodes: the node speaks and acts for itself alone.</summary>
+    /// <summary>Used between nodes: the request is not passed on.</summary>
     public const string LocalView = "?view=local";
 
     public const string StatusPath = "/api/archive";
@@ -21,9 +22,9 @@ internal sealed class ArchiveGatherer(RespServices resp, SharedSecrets secrets) 
 
     private readonly NodeHttp _http = new(secrets, Patience);
 
-    /// <param name="to">Gets {"nodes":[…]}.</param>
-    /// <param name="order">Everybody is to archive snapshots, and then say how he is.</param>
-    /// <param name="localOnly">Nobody else is asked.</param>
+    /// <param name="to">Receives {"nodes":[…]}.</param>
+    /// <param name="order">Requests snapshots before reporting the status.</param>
+    /// <param name="localOnly">Does not call other nodes.</param>
     public async Task WriteAsync(IBufferWriter<byte> to, bool order, bool localOnly)
     {
         if (order) resp.Backend?.Archive?.WantSnapshots();
@@ -56,7 +57,7 @@ internal sealed class ArchiveGatherer(RespServices resp, SharedSecrets secrets) 
 
     public void Dispose() => _http.Dispose();
 
-    /// <summary>The one node in the answer; null if there is none that can be read.</summary>
+    /// <summary>Returns the single node entry of the response, or null if it is unreadable.</summary>
     private async Task<byte[]?> AskAsync(string url, bool order)
     {
         try

@@ -9,8 +9,8 @@ using Microsoft.AspNetCore.Http;
 namespace Cluster.Node.Http;
 
 /// <summary>
-/// /api/slots: the replication slots of all shards, each as its leader knows it. /api/slots/NAME: POST creates, PUT advances, DELETE drops, on one shard (?shard=N) or on all; that goes to the
-/// shards' leaders, from any node, and may be repeated.
+/// /api/slots lists the replication slots as the shard leaders report them. On /api/slots/NAME, POST creates, PUT advances and DELETE drops
+/// a slot, on one shard (?shard=N) or all. These are idempotent, and any node forwards them to the leaders.
 /// </summary>
 internal sealed class SlotsEndpoint(RespServices resp, SharedSecrets secrets) : IDisposable
 {
@@ -22,7 +22,9 @@ internal sealed class SlotsEndpoint(RespServices resp, SharedSecrets secrets) : 
 
     public void Dispose() => _http.Dispose();
 
-    /// <summary>Of a request whose path begins with <see cref="Path"/>. The status, and the document in <paramref name="body"/>.</summary>
+    /// <summary>
+    /// Handles a request under <see cref="Path"/>. Returns the status and writes the document to <paramref name="body"/>.
+    /// </summary>
     public async Task<int> HandleAsync(HttpContext context, IBufferWriter<byte> body)
     {
         string name = context.Request.Path.Value![Path.Length..].TrimStart('/');
@@ -42,7 +44,7 @@ internal sealed class SlotsEndpoint(RespServices resp, SharedSecrets secrets) : 
         return await ChangeAsync(backend, context.Request.Query["shard"].ToString(), name, command, body).ConfigureAwait(false);
     }
 
-    /// <summary>On this node, and, unless it was another node that asked, on all others: each shard keeps to those of the node that leads it.</summary>
+    /// <summary>Sets the limits here and, unless a node sent the request, on all other nodes. A shard uses its leader's limits.</summary>
     private async Task<int> SetLimitsAsync(RespBackend backend, IQueryCollection query, IBufferWriter<byte> body)
     {
         if (!TryNumber(query, "maxRecords", out long records) || !TryNumber(query, "maxBytes", out long bytes) || !TryNumber(query, "maxIdle", out long idle) || idle > int.MaxValue || query["maxBytes"].Count == 0)
@@ -58,7 +60,8 @@ internal sealed class SlotsEndpoint(RespServices resp, SharedSecrets secrets) : 
                 if (!answers[i]) silent.Add(others[i].Name);
         }
 
-        if (silent.Count > 0) return Fail(body, StatusCodes.Status503ServiceUnavailable, $"not set on {string.Join(", ", silent)}: repeat it when they run");
+        if (silent.Count > 0) return Fail(body, StatusCodes.Status503ServiceUnavailable,
+            $"not set on {string.Join(", ", silent)}: repeat the request when these nodes are reachable");
         return await HistoryAsync(backend, body).ConfigureAwait(false);
     }
 
@@ -78,7 +81,7 @@ internal sealed class SlotsEndpoint(RespServices resp, SharedSecrets secrets) : 
     private async Task<int> HistoryAsync(RespBackend backend, IBufferWriter<byte> body)
     {
         if (backend.Slots is not { } manager || await manager.GetAsync().ConfigureAwait(false) is not { } settings)
-            return Fail(body, StatusCodes.Status503ServiceUnavailable, "the slot manager of this node does not answer now: try again");
+            return Fail(body, StatusCodes.Status503ServiceUnavailable, "this node's slot manager is not responding: try again");
         SlotsJson.Settings(body, resp.NodeName, settings);
         return StatusCodes.Status200OK;
     }
@@ -96,7 +99,7 @@ internal sealed class SlotsEndpoint(RespServices resp, SharedSecrets secrets) : 
 
         if (HttpMethods.IsPut(context.Request.Method))
         {
-            expected = "expected ?through=LSN, the newest record that the slot's holder does not need any more, and optionally &now=true";
+            expected = "expected ?through=LSN, the last record that the consumer no longer needs, and optionally &now=true";
             if (!TryNumber(query, "through", out long through) || query["through"].Count == 0) return false;
             command = SlotCommand.Advance(through, query["now"] == "true");
             return true;
@@ -110,7 +113,7 @@ internal sealed class SlotsEndpoint(RespServices resp, SharedSecrets secrets) : 
         return true;
     }
 
-    /// <summary>Missing: 0.</summary>
+    /// <summary>A missing parameter reads as 0.</summary>
     private static bool TryNumber(IQueryCollection query, string name, out long value)
     {
         value = 0;
@@ -155,7 +158,7 @@ internal sealed class SlotsEndpoint(RespServices resp, SharedSecrets secrets) : 
         var leaders = new Dictionary<Guid, Dictionary<int, JsonElement>?>();
         if (!localOnly)
         {
-            // Parked shards are published as of their last second awake, so what counts is who leads.
+            // A parked shard's published state dates from when it was last active, so ask its leader.
             var others = Enumerable.Range(0, directory.Shards).Select(s => directory[s].Leadership.Leader).Where(node => node is { } id && id != resp.NodeId).Select(node => node!.Value).Distinct().ToArray();
             var answers = await Task.WhenAll(others.Select(node => topology.Find(node) is { } view ? AskAsync(view.Http) : Task.FromResult<Dictionary<int, JsonElement>?>(null))).ConfigureAwait(false);
             for (int i = 0; i < others.Length; i++) leaders[others[i]] = answers[i];
@@ -176,7 +179,7 @@ internal sealed class SlotsEndpoint(RespServices resp, SharedSecrets secrets) : 
         json.WriteEndObject();
     }
 
-    /// <summary>The shards that the node leads; null if it is away, or of a version that speaks otherwise.</summary>
+    /// <summary>The shards that the node leads; null if it is unreachable or its response is incompatible.</summary>
     private async Task<Dictionary<int, JsonElement>?> AskAsync(string http)
     {
         try

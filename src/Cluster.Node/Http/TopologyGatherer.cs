@@ -7,20 +7,19 @@ using Cluster.Actors.Topology;
 namespace Cluster.Node.Http;
 
 /// <summary>
-/// The topology as all nodes together see it. A node knows its own replicas, and all replicas of the shards that it leads; of the rest
-/// it has hearsay. So an answer for operators asks every other node for its own view and lets each replica speak for itself; the
-/// leader of the highest term speaks for replicas whose node does not answer, and those do not count as replicating.
+/// Merges all nodes' views of the topology. A node has first-hand state only for its own replicas and the shards it leads, so each
+/// replica's state is taken from its own node. If that node is unreachable, the state comes from the leader with the highest term, and the
+/// replica does not count as replicating.
 /// </summary>
 internal sealed class TopologyGatherer(Guid self, ITopologyView local, SharedSecrets secrets) : IDisposable
 {
-    /// <summary>Path of a node's own view, for other nodes: it asks nobody else.</summary>
+    /// <summary>Used between nodes: returns the node's own view without calling others.</summary>
     public const string LocalView = "/api/topology?view=local";
 
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(1);
 
     private readonly NodeHttp _http = new(secrets, Patience);
 
-    /// <summary>Its connections to the other nodes.</summary>
     public HttpClient Client => _http.Client;
 
     public TopologyView Local => local.Current;
@@ -28,7 +27,7 @@ internal sealed class TopologyGatherer(Guid self, ITopologyView local, SharedSec
     public async Task<TopologyView> GatherAsync()
     {
         var own = local.Current;
-        // All of them: a node that the Akka cluster has given up may well be alive, and its replicas count.
+        // Ask every node: one that the Akka cluster has downed may be alive, and its replicas still count.
         var others = own.Nodes.Where(node => node.Id != self).ToArray();
         var answers = await Task.WhenAll(others.Select(AskAsync)).ConfigureAwait(false);
         var views = new Dictionary<Guid, TopologyView> { [self] = own };
@@ -83,7 +82,7 @@ internal sealed class TopologyGatherer(Guid self, ITopologyView local, SharedSec
         }
         catch (Exception e) when (e is HttpRequestException or OperationCanceledException or IOException or JsonException or KeyNotFoundException or InvalidOperationException or FormatException)
         {
-            return null; // away, or of a version that speaks otherwise
+            return null; // unreachable, or an incompatible version
         }
     }
 }

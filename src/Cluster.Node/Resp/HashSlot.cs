@@ -1,8 +1,8 @@
 namespace Cluster.Node.Resp;
 
 /// <summary>
-/// A key's bucket, 0 to 16383, exactly as Redis has it: CRC16/XMODEM of the key, or of the text between the first '{' and the
-/// first '}' after it if that text is not empty. Slots map to shards in equal ranges.
+/// A key's hash slot, 0 to 16383, as in Redis: CRC16/XMODEM of the key, or of the non-empty text between the first '{' and the next '}'.
+/// Hash slots map to shards in equal ranges.
 /// </summary>
 public static class HashSlot
 {

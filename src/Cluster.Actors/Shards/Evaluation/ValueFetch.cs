@@ -4,9 +4,8 @@ using Cluster.Storage.Keys;
 namespace Cluster.Actors.Shards;
 
 /// <summary>
-/// Reads values that commands of one batch need before they can be evaluated, on a thread that may block, and comes back to the shard as a
-/// message. It has its own copy of the keys: the batch may be answered meanwhile. What it brings belongs to the places that it read; whether
-/// these are still the newest is looked up again by whoever uses them.
+/// Reads the values that a batch needs on a blocking thread, then returns to the shard as a message. It copies the keys, because the batch
+/// may complete meanwhile. Results are keyed by location, and the user must check that they are still current.
 /// </summary>
 internal sealed class ValueFetch(ShardStore store) : IBlockingWork, IShardEvent
 {
@@ -24,7 +23,7 @@ internal sealed class ValueFetch(ShardStore store) : IBlockingWork, IShardEvent
     /// <summary>Bytes of keys and values.</summary>
     public long Bytes { get; private set; }
 
-    /// <summary>It has come back, or has not been sent.</summary>
+    /// <summary>The fetch has completed or was never started.</summary>
     public bool IsDone { get; set; }
 
     public HeldBatch? For { get; private set; }
@@ -43,7 +42,7 @@ internal sealed class ValueFetch(ShardStore store) : IBlockingWork, IShardEvent
         return true;
     }
 
-    /// <summary>False if the workers have too much to do.</summary>
+    /// <summary>Returns false if the workers' queue is full.</summary>
     public bool TryStart(HeldBatch target, IBlockingWorkers workers, IShardMailbox mailbox)
     {
         For = target;
@@ -71,7 +70,7 @@ internal sealed class ValueFetch(ShardStore store) : IBlockingWork, IShardEvent
         _mailbox!.Post(this);
     }
 
-    /// <summary>What the place held, if it was read: Copied or AnotherKey; null if it must be read again.</summary>
+    /// <summary>Copies the value at the location and returns Copied or AnotherKey. Returns null if it must be read again.</summary>
     public ValueReadOutcome? TryCopy(ValueLocation location, ReadOnlySpan<byte> key, Span<byte> to)
     {
         if (!_entries.TryGetValue(location, out var entry)) return null;
@@ -80,6 +79,6 @@ internal sealed class ValueFetch(ShardStore store) : IBlockingWork, IShardEvent
         return entry.Outcome is ValueReadOutcome.Copied or ValueReadOutcome.AnotherKey ? entry.Outcome : null;
     }
 
-    /// <summary>Gives the memory back. Only once it has come back, or was never sent.</summary>
+    /// <summary>Frees the memory. Must not be called while the fetch runs.</summary>
     public void Release() => _bytes.Reset();
 }

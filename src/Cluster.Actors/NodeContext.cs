@@ -39,7 +39,9 @@ public sealed class NodeContext
     /// <summary>The secrets with which nodes authenticate each other.</summary>
     public SharedSecrets Secrets { get; init; } = new();
 
-    /// <summary>Opens or creates the shards that a topology places on this node. Blocks; called once per process, off the dispatchers.</summary>
+    /// <summary>
+    /// Opens or creates the shards that a topology places on this node. Blocks; called once per process, off the dispatchers.
+    /// </summary>
     public required Func<TopologyContent, NodeShards> OpenShards { get; init; }
 
     internal NodeAddresses Addresses { get; } = new();

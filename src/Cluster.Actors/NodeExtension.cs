@@ -2,7 +2,9 @@ using Akka.Actor;
 
 namespace Cluster.Actors;
 
-/// <summary>Carries the node's context into actors that Akka creates by itself (the downing provider's). Set right after the system was created.</summary>
+/// <summary>
+/// Carries the node's context into actors that Akka creates by itself (the downing provider's). Set right after the system was created.
+/// </summary>
 public sealed class NodeExtension : IExtension
 {
     private volatile NodeContext? _context;

@@ -38,7 +38,9 @@ public sealed record Hello(
     public ClusterLineage Lineage => new(ClusterId, RecoveryGeneration, Recovery);
 }
 
-/// <summary>The peer's link wants a proof that the caller knows the shared secret (LinkTranscript). Answered with <see cref="HelloProof"/>.</summary>
+/// <summary>
+/// The peer's link wants a proof that the caller knows the shared secret (LinkTranscript). Answered with <see cref="HelloProof"/>.
+/// </summary>
 public sealed record HelloChallenge(long ProcessId, long Attempt, Guid Nonce) : IControlMessage;
 
 /// <param name="Proof">Hexadecimal.</param>

@@ -13,7 +13,9 @@ public enum NodeStatus
     Down,
 }
 
-/// <summary>A node with its status. Texts as in the topology: <c>Remote</c> a full Akka address, <c>Resp</c> and <c>Http</c> host:port.</summary>
+/// <summary>
+/// A node with its status. Texts as in the topology: <c>Remote</c> a full Akka address, <c>Resp</c> and <c>Http</c> host:port.
+/// </summary>
 public sealed record NodeView(Guid Id, string Name, string Remote, string Resp, string Http, string Region, NodeStatus Status)
 {
     /// <summary>The feature levels that it supports; null if it is unreachable.</summary>

@@ -107,8 +107,8 @@ internal sealed class HttpEndpoints(RespServices resp, NodeHealth health, Topolo
     }
 
     /// <summary>
-    /// Long poll for `?after=EPOCH`: waits for a newer topology for the `wait` seconds, at most 30. A lagging node never returns an older
-    /// topology, so the caller keeps its higher epoch. Returns false if a number is invalid.
+    /// Long poll for `?after=EPOCH`: waits for a newer topology for the `wait` seconds, at most 30. After a timeout a lagging node
+    /// may return an older epoch, which the caller must ignore. Returns false if a number is invalid.
     /// </summary>
     private async Task<bool> WaitAsync(HttpContext context)
     {

@@ -5,8 +5,8 @@ using Cluster.Actors.Wire;
 namespace Cluster.Actors.Membership;
 
 /// <summary>
-/// A node's self-description, exchanged between DiscoveryActor instances before and after it has a cluster. The receiver replies with its own
-/// unless <see cref="IsAnswer"/> is set.
+/// A node's self-description, exchanged between DiscoveryActor instances before and after it has a cluster. The receiver replies with its
+/// own unless <see cref="IsAnswer"/> is set.
 /// </summary>
 /// <param name="ProcessId">Random per process. Distinguishes a node from a second process on a copy of its folder.</param>
 /// <param name="StartedAt">µs since 1970. Of two processes with one identity, the later one exits.</param>

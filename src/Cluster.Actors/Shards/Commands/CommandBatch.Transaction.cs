@@ -6,7 +6,8 @@ namespace Cluster.Actors.Shards;
 public sealed partial class CommandBatch
 {
     /// <summary>
-    /// Begins a <see cref="CommandKind.Transaction"/>. Then follow that many <see cref="AddWatch"/> and one <see cref="EndTransaction"/>, before the next command begins.
+    /// Begins a <see cref="CommandKind.Transaction"/>. Then follow that many <see cref="AddWatch"/> and one <see cref="EndTransaction"/>,
+    /// before the next command begins.
     /// </summary>
     public int BeginTransaction(int watches, bool writes)
     {
@@ -36,7 +37,9 @@ public sealed partial class CommandBatch
         none?.Release();
     }
 
-    /// <summary>A reply made of the replies of a transaction's commands; the caller fills the span with what their <see cref="WriteReplies"/> gives.</summary>
+    /// <summary>
+    /// A reply made of the replies of a transaction's commands; the caller fills the span with what their <see cref="WriteReplies"/> gives.
+    /// </summary>
     internal Span<byte> SetArray(int index, int length)
     {
         var span = SetBulk(index, length);

@@ -78,7 +78,10 @@ public sealed partial class CommandBatch
         }
     }
 
-    /// <summary>Fills an empty batch with what <see cref="WriteCommands"/> wrote. Throws <see cref="CommandFormatException"/>; release the batch then.</summary>
+    /// <summary>
+    /// Fills an empty batch with what <see cref="WriteCommands"/> wrote. Throws <see cref="CommandFormatException"/>; release the batch
+    /// then.
+    /// </summary>
     public void ReadCommands(ReadOnlySpan<byte> from)
     {
         int arguments = ReadHead(from);
@@ -223,7 +226,9 @@ public sealed partial class CommandBatch
         }
     }
 
-    /// <summary>Takes the replies of the same batch from another node. Throws <see cref="CommandFormatException"/> and leaves no reply then.</summary>
+    /// <summary>
+    /// Takes the replies of the same batch from another node. Throws <see cref="CommandFormatException"/> and leaves no reply then.
+    /// </summary>
     public void ReadReplies(ReadOnlySpan<byte> from)
     {
         int bytes = ReadReplyHeads(from);

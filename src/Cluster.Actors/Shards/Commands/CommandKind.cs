@@ -6,7 +6,10 @@ public enum CommandKind : byte
     /// <summary>Key → bulk or nil.</summary>
     Get = 1,
 
-    /// <summary>Key, value, optionally <see cref="CommandFlags.IfAbsent"/> or <see cref="CommandFlags.IfPresent"/> → ok, or nil if the condition failed.</summary>
+    /// <summary>
+    /// Key, value, optionally <see cref="CommandFlags.IfAbsent"/> or <see cref="CommandFlags.IfPresent"/> → ok, or nil if the condition
+    /// failed.
+    /// </summary>
     Set = 2,
 
     /// <summary>Key → integer 1 or 0.</summary>
@@ -25,8 +28,8 @@ public enum CommandKind : byte
     FlushAll = 7,
 
     /// <summary>
-    /// Key → integer: ms until it expires, -1 if it never does, -2 if there is no such key. With <see cref="CommandFlags.Absolute"/> ms since 1970
-    /// instead, with <see cref="CommandFlags.Seconds"/> rounded to seconds.
+    /// Key → integer: ms until it expires, -1 if it never does, -2 if there is no such key. With <see cref="CommandFlags.Absolute"/> ms
+    /// since 1970 instead, with <see cref="CommandFlags.Seconds"/> rounded to seconds.
     /// </summary>
     TimeToLive = 8,
 
@@ -62,7 +65,10 @@ public enum CommandKind : byte
     /// </summary>
     GetExpire = 17,
 
-    /// <summary>Commands of this shard and watches, see <see cref="TransactionReader"/> → array of the replies, or nil if a watched key has changed. One record.</summary>
+    /// <summary>
+    /// Commands of this shard and watches, see <see cref="TransactionReader"/> → array of the replies, or nil if a watched key has changed.
+    /// One record.
+    /// </summary>
     Transaction = 18,
 
     /// <summary>Key → bulk: a <see cref="WatchToken"/>.</summary>
@@ -82,7 +88,9 @@ public enum CommandKind : byte
     /// <summary>Node id → ok once its removal is committed.</summary>
     RemoveVoter = 202,
 
-    /// <summary>No key → bulk `shard:lsn:term` of the leader's newest record, once that is committed and the leadership confirmed (DESIGN C3).</summary>
+    /// <summary>
+    /// No key → bulk `shard:lsn:term` of the leader's newest record, once that is committed and the leadership confirmed (DESIGN C3).
+    /// </summary>
     Bookmark = 203,
 
     /// <summary>LSN, term and µs to wait (i64 each, little-endian) → ok once this replica shows that record; in a READONLY batch.</summary>
@@ -91,7 +99,10 @@ public enum CommandKind : byte
     /// <summary>No key → bulk: this replica's staleness. Sent in a READONLY batch.</summary>
     Staleness = 205,
 
-    /// <summary>Name of a replication slot and a <see cref="Slots.SlotCommand"/> → bulk with the first LSN that it holds, or ok if it is dropped; committed.</summary>
+    /// <summary>
+    /// Name of a replication slot and a <see cref="Slots.SlotCommand"/> → bulk with the first LSN that it holds, or ok if it is dropped;
+    /// committed.
+    /// </summary>
     ReplicationSlot = 206,
 
     /// <summary>A cluster-wide request (AdminRequest). The local topology actor handles it, and it is never forwarded as a batch.</summary>
@@ -183,7 +194,9 @@ public enum CommitPolicy : byte
     /// <summary>Durable at the leader only: can be lost at a failover.</summary>
     Local = 2,
 
-    /// <summary>Durable at the leader and at n other voters. Whether it can be lost depends on n: <see cref="Core.WritePolicy.SurvivesFailover"/>.</summary>
+    /// <summary>
+    /// Durable at the leader and at n other voters. Whether it can be lost depends on n: <see cref="Core.WritePolicy.SurvivesFailover"/>.
+    /// </summary>
     AckN = 3,
 
     /// <summary>Committed, and durable at every voter.</summary>

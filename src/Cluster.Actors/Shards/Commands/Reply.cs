@@ -15,7 +15,10 @@ public enum ReplyKind : byte
     /// <summary>Error line without the leading '-' (`UNKNOWN outcome unknown, …`), from <see cref="CommandBatch.ReplyBytes"/>.</summary>
     Error = 5,
 
-    /// <summary>Replies to the commands of a transaction: bytes for <see cref="CommandBatch.ReadReplies"/>, from <see cref="CommandBatch.ReplyBytes"/>.</summary>
+    /// <summary>
+    /// Replies to the commands of a transaction: bytes for <see cref="CommandBatch.ReadReplies"/>, from
+    /// <see cref="CommandBatch.ReplyBytes"/>.
+    /// </summary>
     Array = 6,
 
     /// <summary>Not evaluated: the connection submits it again. Only in a batch with a <see cref="ReplyAllowance"/>.</summary>

@@ -23,8 +23,8 @@ public readonly record struct WatchToken(long Term, long Lsn)
 }
 
 /// <summary>
-/// The value of a <see cref="CommandKind.Transaction"/>, little-endian: `i32 watches`, per watch `i32 key length, i64 term, i64 LSN, key`, then the commands
-/// as <see cref="CommandBatch.WriteCommands"/> writes them. Lengths are checked, because it may come from another node.
+/// The value of a <see cref="CommandKind.Transaction"/>, little-endian: `i32 watches`, per watch `i32 key length, i64 term, i64 LSN, key`,
+/// then the commands as <see cref="CommandBatch.WriteCommands"/> writes them. Lengths are checked, because it may come from another node.
 /// </summary>
 public ref struct TransactionReader
 {

@@ -8,7 +8,9 @@ namespace Cluster.Actors.Shards;
 /// <summary>Reads values, and answers READONLY batches from the committed state of the replica on this node.</summary>
 internal static class CommittedReader
 {
-    /// <summary>The value, or the part of it that was asked for. False if it has to be read from disk; the command has no reply then.</summary>
+    /// <summary>
+    /// The value, or the part of it that was asked for. False if it has to be read from disk; the command has no reply then.
+    /// </summary>
     public static bool TryCopyFromMemory(ShardStore store, CommandBatch batch, int index, ValueLocation location)
     {
         if (!TryReserve(batch, index, location, out var to, out int offset)) return true;

@@ -9,7 +9,10 @@ namespace Cluster.Actors.Shards;
 /// </summary>
 internal sealed class StagedWrites(ShardStore store)
 {
-    /// <summary>Bytes of all values that commands of one transaction write, also those that are overwritten in it: somewhat more than a record holds.</summary>
+    /// <summary>
+    /// Bytes of all values that commands of one transaction write, also those that are overwritten in it: somewhat more than a record
+    /// holds.
+    /// </summary>
     private const long BytesMax = 192L << 20;
 
     /// <summary>The file number that marks a staged value. Real files are numbered upward from the low end.</summary>

@@ -88,7 +88,9 @@ internal sealed class WaitingBatches(int shard, ShardSettings settings)
         return true;
     }
 
-    /// <summary>Completes an evaluated batch without its replies: appended commands are unknown, the others definitely not applied.</summary>
+    /// <summary>
+    /// Completes an evaluated batch without its replies: appended commands are unknown, the others definitely not applied.
+    /// </summary>
     public static void Fail(CommandBatch batch, int shard, Term term, ReadOnlySpan<byte> definite)
     {
         for (int i = 0; i < batch.Count; i++)

@@ -8,7 +8,9 @@ using Microsoft.Extensions.Logging;
 
 namespace Cluster.Node.Hosting;
 
-/// <summary>Chooses the certificate of remoting: the one that Akka's section <c>ssl</c> names, or else that of <c>cluster.tls</c>.</summary>
+/// <summary>
+/// Chooses the certificate of remoting: the one that Akka's section <c>ssl</c> names, or else that of <c>cluster.tls</c>.
+/// </summary>
 internal sealed class RemotingCertificate : IDisposable
 {
     private const string Section = "akka.remote.dot-netty.tcp.ssl";

@@ -8,8 +8,8 @@ using Xunit;
 namespace Cluster.Actors.Tests.Topology.Placement;
 
 /// <summary>
-/// Nodes and shards without disk and network: the planner's moves are recorded, each shard's leader takes the steps, learners catch up when the model says so. Every
-/// step is checked.
+/// Nodes and shards without disk and network: the planner's moves are recorded, each shard's leader takes the steps, learners catch up when
+/// the model says so. Every step is checked.
 /// </summary>
 internal sealed class PlacementModel(int shards, int replicas, int movesPerNode, int seed)
 {

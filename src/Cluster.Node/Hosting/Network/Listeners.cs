@@ -19,7 +19,9 @@ using Endpoint = Cluster.Node.Configuration.Endpoint;
 
 namespace Cluster.Node.Hosting;
 
-/// <summary>The two ports for clients and operators, on one Kestrel. It runs without a host, which saves start-up time and memory.</summary>
+/// <summary>
+/// The two ports for clients and operators, on one Kestrel. It runs without a host, which saves start-up time and memory.
+/// </summary>
 internal sealed class Listeners : IAsyncDisposable
 {
     private readonly KestrelServer _server;

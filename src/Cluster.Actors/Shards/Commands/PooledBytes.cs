@@ -6,7 +6,7 @@ namespace Cluster.Actors.Shards;
 /// <summary>A growing byte buffer in pooled arrays. One owner at a time.</summary>
 internal sealed class PooledBytes : IBufferWriter<byte>
 {
-    /// <summary>An idle buffer keeps at most this much, so that one huge value does not stay in memory for ever.</summary>
+    /// <summary>An idle buffer keeps at most this much, so that one huge value does not stay in memory forever.</summary>
     private const int KeepBytesMax = 16 * 1024;
 
     /// <summary>Room after a large value, so that a few errors after it do not double the buffer.</summary>

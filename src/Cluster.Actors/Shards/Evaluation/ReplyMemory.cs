@@ -19,7 +19,7 @@ internal sealed class ReplyMemory(TimeProvider time)
     {
         if (bytes <= SmallBytesMax) return null;
         ref var account = ref bytes <= MediumBytesMax ? ref _medium : ref _large;
-        // A reply that was queued for a link while that stopped is never released. It must not block reads for ever.
+        // A reply that was queued for a link while that stopped is never released. It must not block reads forever.
         if (account.IsStuck) account = new Account(account.BytesMax, time);
         return account;
     }

@@ -7,7 +7,7 @@ public sealed class BackOffTests
 {
     /// <summary>Else the first short break after a long outage costs as long a wait as the outage ended with.</summary>
     [Fact]
-    public void A_wait_that_grew_in_an_outage_stays_long_after_it()
+    public void A_cancel_or_a_new_cause_resets_the_wait()
     {
         var backOff = new BackOff();
         for (int i = 0; i < 20; i++) backOff.Next("nobody answers", refused: false);
@@ -19,7 +19,7 @@ public sealed class BackOffTests
     }
 
     [Fact]
-    public void A_wait_grows_without_bound()
+    public void The_wait_stays_within_its_limit()
     {
         var backOff = new BackOff();
         for (int i = 0; i < 100; i++)

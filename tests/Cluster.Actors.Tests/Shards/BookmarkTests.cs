@@ -26,7 +26,7 @@ public sealed class BookmarkTests : ShardTestKit
     }
 
     [Fact]
-    public async Task A_bookmark_of_a_record_that_was_cut_is_lost_and_one_that_is_ahead_is_waited_for_in_vain()
+    public async Task A_bookmark_of_another_term_is_lost_and_a_future_one_waits_for_its_record_or_its_timeout()
     {
         using var shards = new TestShards(Sys, nodes: 1);
         shards.StartAll();

@@ -8,7 +8,7 @@ namespace Cluster.Actors.Tests.Shards;
 public sealed class CommandBatchTests
 {
     [Fact]
-    public void A_batch_means_the_same_on_the_other_node()
+    public void A_batch_survives_encoding_and_decoding()
     {
         var batch = CommandBatch.Rent();
         batch.ReadOnly = true;
@@ -39,7 +39,7 @@ public sealed class CommandBatchTests
     }
 
     [Fact]
-    public void A_write_loses_its_name_on_the_way_to_the_other_node()
+    public void A_session_stamp_survives_encoding_and_a_malformed_one_is_rejected()
     {
         var batch = CommandBatch.Rent();
         batch.Add(CommandKind.Set, "key"u8, "value"u8);
@@ -76,7 +76,7 @@ public sealed class CommandBatchTests
     }
 
     [Fact]
-    public void Replies_mean_the_same_on_the_other_node()
+    public void Replies_survive_encoding_and_decoding()
     {
         var batch = CommandBatch.Rent();
         for (int i = 0; i < 6; i++) batch.Add(CommandKind.Get, "k"u8);
@@ -101,7 +101,7 @@ public sealed class CommandBatchTests
     }
 
     [Fact]
-    public void Damaged_bytes_of_a_batch_are_refused_and_nothing_else()
+    public void A_damaged_batch_throws_only_a_format_exception()
     {
         var batch = CommandBatch.Rent();
         batch.Add(CommandKind.Set, "key"u8, "value"u8);
@@ -153,7 +153,7 @@ public sealed class CommandBatchTests
     private static string Text(ReadOnlySpan<byte> bytes) => Encoding.ASCII.GetString(bytes);
 
     [Fact]
-    public void A_named_write_that_no_shard_takes_is_called_not_applied_although_an_earlier_attempt_may_be()
+    public void A_named_write_that_no_shard_accepts_has_an_unknown_outcome()
     {
         var batch = CommandBatch.Rent();
         batch.Add(CommandKind.Set, "k"u8, "v"u8);

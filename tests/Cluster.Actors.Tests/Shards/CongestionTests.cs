@@ -22,7 +22,7 @@ public sealed class CongestionTests : ShardTestKit
     }
 
     [Fact]
-    public async Task Writes_beyond_the_pending_limit_wait_instead_of_being_refused()
+    public async Task Writes_beyond_the_pending_limit_wait_instead_of_being_rejected()
     {
         using var shards = new TestShards(Sys, nodes: 1, settings: s => s with { WriteTimeout = Patience, CommitLagMax = TimeSpan.Zero });
         shards.StartAll();

@@ -7,7 +7,7 @@ namespace Cluster.Actors.Tests.Shards;
 public sealed class DivergenceTests : ShardTestKit
 {
     [Fact]
-    public async Task A_replica_whose_log_differs_from_its_leaders_goes_on_also_after_a_restart()
+    public async Task A_diverged_replica_stays_fenced_after_a_restart()
     {
         using var shards = new TestShards(Sys, nodes: 3);
         shards.StartAll();

@@ -9,7 +9,7 @@ public sealed class ExpiryTests : ShardTestKit
     private const long Hour = 3_600_000_000;
 
     [Fact]
-    public async Task A_key_past_its_time_is_still_seen()
+    public async Task An_expired_key_is_invisible_to_later_commands()
     {
         using var shards = new TestShards(Sys, nodes: 1);
         shards.StartAll();
@@ -39,7 +39,7 @@ public sealed class ExpiryTests : ShardTestKit
     }
 
     [Fact]
-    public async Task A_time_that_is_not_over_is_told_and_goes_with_the_next_put()
+    public async Task A_time_to_live_is_reported_and_the_next_SET_clears_it()
     {
         using var shards = new TestShards(Sys, nodes: 1);
         shards.StartAll();
@@ -54,7 +54,7 @@ public sealed class ExpiryTests : ShardTestKit
     }
 
     [Fact]
-    public async Task Keys_that_nobody_asks_for_stay_for_ever()
+    public async Task Expired_keys_are_deleted_without_being_accessed()
     {
         using var shards = new TestShards(Sys, nodes: 1, bufferBytes: 64 << 10);
         shards.StartAll();
@@ -71,7 +71,7 @@ public sealed class ExpiryTests : ShardTestKit
     }
 
     [Fact]
-    public async Task A_replica_shows_a_key_past_its_time_or_deletes_it_by_its_own_clock()
+    public async Task No_replica_shows_an_expired_key()
     {
         using var shards = new TestShards(Sys, nodes: 3);
         shards.StartAll();

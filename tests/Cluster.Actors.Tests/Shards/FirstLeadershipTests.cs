@@ -9,7 +9,7 @@ namespace Cluster.Actors.Tests.Shards;
 public class FirstLeadershipTests
 {
     [Fact]
-    public void The_first_call_of_what_was_prepared_waits_for_the_compiler()
+    public void A_prepared_method_needs_no_compilation_at_its_first_call()
     {
         Assert.NotEqual(0, CompiledBy(Unprepared.Run));
         FirstLeadership.Prepare([typeof(Prepared), .. typeof(Prepared).GetNestedTypes(BindingFlags.NonPublic), typeof(Pair)]);
@@ -17,7 +17,7 @@ public class FirstLeadershipTests
     }
 
     [Fact]
-    public void A_type_of_a_leader_cannot_be_prepared() => Assert.Null(Record.Exception(FirstLeadership.Prepare));
+    public void All_types_of_a_leader_can_be_prepared() => Assert.Null(Record.Exception(FirstLeadership.Prepare));
 
     /// <summary>Methods that this thread compiles meanwhile.</summary>
     private static long CompiledBy(Action action)

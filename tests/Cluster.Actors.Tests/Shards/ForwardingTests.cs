@@ -52,7 +52,7 @@ public sealed class ForwardingTests
     }
 
     [Fact]
-    public void A_lost_forward_behind_which_nothing_follows_is_found_and_sent_again()
+    public void A_lost_last_forward_is_detected_and_sent_again()
     {
         Leads(Leader, 1);
         Submit("a", "b");
@@ -98,7 +98,7 @@ public sealed class ForwardingTests
     }
 
     [Fact]
-    public void A_copy_from_a_finished_stream_is_neither_applied_nor_called_refused()
+    public void A_duplicate_from_a_finished_stream_is_ignored()
     {
         Leads(Leader, 1);
         Submit("a");
@@ -114,7 +114,7 @@ public sealed class ForwardingTests
     }
 
     [Fact]
-    public void A_copy_that_reaches_a_former_leader_is_not_called_refused()
+    public void A_former_leader_never_reports_an_accepted_forward_as_rejected()
     {
         Leads(Leader, 1);
         Submit("a");
@@ -128,7 +128,7 @@ public sealed class ForwardingTests
     }
 
     [Fact]
-    public void What_a_deposed_leader_refuses_is_sent_to_the_next_in_order()
+    public void Batches_that_a_deposed_leader_rejects_go_to_the_next_leader_in_order()
     {
         _sender.LeaderIs(Leader, 1, now: 0);
         Submit("a", "b", "c");
@@ -175,7 +175,7 @@ public sealed class ForwardingTests
     }
 
     [Fact]
-    public void A_read_is_repeated_behind_a_write_of_its_connection_that_was_answered_before_it()
+    public void A_read_is_not_repeated_after_a_later_write_of_its_connection_was_answered()
     {
         Leads(Leader, 1);
         var session = new ConnectionSession();
@@ -197,7 +197,7 @@ public sealed class ForwardingTests
     }
 
     [Fact]
-    public void An_answer_that_a_link_has_lost_makes_a_write_unknown_although_its_leader_could_say_it_again()
+    public void A_session_write_whose_reply_was_lost_is_repeated_when_the_link_returns()
     {
         Leads(Leader, 1);
         Enqueue("w", CommandKind.Set, _owner, new ConnectionSession());
@@ -225,7 +225,7 @@ public sealed class ForwardingTests
     }
 
     [Fact]
-    public void Without_a_leader_a_write_is_definitely_refused_in_time()
+    public void Without_a_leader_a_write_is_definitely_rejected_in_time()
     {
         Submit("a");
         _sender.Tick(now: 4_900_000);
@@ -235,7 +235,7 @@ public sealed class ForwardingTests
     }
 
     [Fact]
-    public void A_silent_leader_makes_a_write_unknown_in_time()
+    public void A_write_to_an_unreachable_leader_times_out_as_unknown()
     {
         _sender.LeaderIs(Leader, 1, now: 0);
         Submit("a");
@@ -258,7 +258,7 @@ public sealed class ForwardingTests
     }
 
     [Fact]
-    public void A_clock_that_went_back_over_a_restart_costs_an_unknown_at_most()
+    public void Forwarding_recovers_after_a_restart_with_an_earlier_clock()
     {
         _receiver.BeginLeading(1);
         long number = 1;
@@ -273,7 +273,7 @@ public sealed class ForwardingTests
     }
 
     [Fact]
-    public void A_leader_that_hands_over_gets_nothing_more_and_no_batch_is_refused()
+    public void Batches_wait_during_a_leadership_transfer_and_none_is_rejected()
     {
         Leads(Leader, 1);
         Submit("a");
@@ -291,7 +291,7 @@ public sealed class ForwardingTests
     }
 
     [Fact]
-    public void A_batch_that_was_under_way_when_the_hand_over_began_goes_to_the_next_leader()
+    public void A_batch_in_flight_at_the_start_of_a_transfer_goes_to_the_next_leader()
     {
         Leads(Leader, 1);
         Submit("a");
@@ -305,7 +305,7 @@ public sealed class ForwardingTests
     }
 
     [Fact]
-    public void A_hand_over_that_fails_goes_on_where_it_stopped()
+    public void Forwarding_resumes_after_a_failed_transfer()
     {
         Leads(Leader, 1);
         Submit("a");
@@ -319,7 +319,7 @@ public sealed class ForwardingTests
     }
 
     [Fact]
-    public void Who_missed_that_a_hand_over_failed_finds_out_by_asking()
+    public void A_sender_discovers_a_failed_transfer_by_probing()
     {
         Leads(Leader, 1);
         Submit("a");
@@ -335,7 +335,7 @@ public sealed class ForwardingTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void An_answer_of_the_leader_that_handed_over_counts_after_the_next_is_known(bool noticeCameFirst)
+    public void The_old_leaders_reply_still_counts_after_a_transfer(bool noticeCameFirst)
     {
         var accepted = AcceptWrite();
         if (noticeCameFirst) BeginHandOver();
@@ -357,7 +357,7 @@ public sealed class ForwardingTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void Batches_go_on_in_order_when_the_leader_dies_during_its_hand_over(bool linkBreaks)
+    public void Batches_stay_in_order_when_the_leader_dies_during_a_transfer(bool linkBreaks)
     {
         AcceptWrite();
         BeginHandOver();

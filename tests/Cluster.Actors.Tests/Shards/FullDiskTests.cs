@@ -9,7 +9,7 @@ public sealed class FullDiskTests : ShardTestKit
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task A_full_leader_hands_over_and_leads_again_only_when_it_has_room(bool parked)
+    public async Task A_leader_with_a_full_disk_transfers_leadership_until_it_has_room(bool parked)
     {
         using var shards = await LedByTheFirst(parked);
         var (full, alsoFull, roomy) = (shards.Nodes[0], shards.Nodes[1], shards.Nodes[2]);

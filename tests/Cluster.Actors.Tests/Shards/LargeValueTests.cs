@@ -13,7 +13,7 @@ public sealed class LargeValueTests : ShardTestKit
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task Small_writes_wait_until_a_large_value_has_reached_the_replicas(bool atLeader)
+    public async Task A_large_value_is_sent_ahead_and_its_record_travels_by_reference(bool atLeader)
     {
         using var shards = new TestShards(Sys, nodes: 3, settings: s => s with { ElectionTimeout = TimeSpan.FromSeconds(5), WriteTimeout = TimeSpan.FromSeconds(30) });
         int parts = 0, references = 0, without = 0;
@@ -35,7 +35,7 @@ public sealed class LargeValueTests : ShardTestKit
     }
 
     [Fact]
-    public async Task A_large_value_whose_bytes_get_lost_on_the_way_is_never_written()
+    public async Task A_large_value_is_written_even_if_the_bytes_sent_ahead_are_lost()
     {
         using var shards = new TestShards(Sys, nodes: 3, settings: s => s with { ElectionTimeout = TimeSpan.FromSeconds(5), WriteTimeout = TimeSpan.FromSeconds(30) });
         shards.Network.Passes = (_, _, message) => message is not ArgumentsAhead;
@@ -47,7 +47,7 @@ public sealed class LargeValueTests : ShardTestKit
 
     /// <summary>The third replica's copy is lost; the leader cannot know.</summary>
     [Fact]
-    public async Task A_replica_without_the_value_that_its_record_refers_to_stops()
+    public async Task A_replica_that_lacks_a_referenced_value_gets_the_record_in_parts()
     {
         using var shards = new TestShards(Sys, nodes: 3, settings: s => s with { ElectionTimeout = TimeSpan.FromSeconds(5), WriteTimeout = TimeSpan.FromSeconds(30) });
         shards.StartAll();
@@ -66,7 +66,7 @@ public sealed class LargeValueTests : ShardTestKit
     }
 
     [Fact]
-    public async Task A_write_overtakes_the_large_one_before_it_on_its_connection()
+    public async Task A_write_stays_after_an_earlier_large_write_of_its_connection()
     {
         using var shards = new TestShards(Sys, nodes: 3);
         shards.StartAll();
@@ -83,7 +83,7 @@ public sealed class LargeValueTests : ShardTestKit
 
     /// <summary>Both are among the same arguments, which the first record must not take with it.</summary>
     [Fact]
-    public async Task The_second_large_value_of_a_batch_is_sent_again_in_parts()
+    public async Task All_large_values_of_a_batch_travel_by_reference()
     {
         using var shards = new TestShards(Sys, nodes: 3, settings: s => s with { ElectionTimeout = TimeSpan.FromSeconds(2), WriteTimeout = TimeSpan.FromSeconds(30) });
         int parts = 0;
@@ -106,7 +106,7 @@ public sealed class LargeValueTests : ShardTestKit
 
     /// <summary>More than a new leader evaluates in one turn waits there for its election.</summary>
     [Fact]
-    public async Task A_large_write_overtakes_earlier_ones_of_its_connection_at_a_new_leader_and_they_are_refused()
+    public async Task A_large_write_stays_after_earlier_writes_of_its_connection_at_a_new_leader()
     {
         using var shards = new TestShards(Sys, nodes: 3, settings: s => s with { ElectionTimeout = TimeSpan.FromSeconds(2), WriteTimeout = TimeSpan.FromSeconds(30) });
         shards.StartAll();
@@ -141,7 +141,7 @@ public sealed class LargeValueTests : ShardTestKit
 
     /// <summary>Numbers of its stream are being given out all the time.</summary>
     [Fact]
-    public async Task Beside_small_writes_of_the_same_node_a_large_value_is_sent_twice()
+    public async Task A_large_value_is_forwarded_once_even_among_small_writes()
     {
         using var shards = new TestShards(Sys, nodes: 3, settings: s => s with { ElectionTimeout = TimeSpan.FromSeconds(5), WriteTimeout = TimeSpan.FromSeconds(30) });
         shards.StartAll();
@@ -168,7 +168,7 @@ public sealed class LargeValueTests : ShardTestKit
 
     /// <summary>A record that is flushed leaves the log's buffer. Each of its parts would cost a reading of all of it.</summary>
     [Fact]
-    public async Task Every_part_of_a_large_record_is_read_from_the_disk_with_the_whole_record()
+    public async Task A_large_record_is_not_read_again_for_each_part()
     {
         using var shards = new TestShards(
             Sys, nodes: 3, bufferBytes: 64 << 10,

@@ -34,7 +34,7 @@ public sealed class LocalShardTests : IDisposable
     }
 
     [Fact]
-    public async Task A_cut_that_meets_a_failed_log_keeps_the_replica_from_being_opened_anew()
+    public async Task A_shard_can_be_reopened_after_a_truncation_met_a_failed_log()
     {
         await _shard.OpenAsync();
         _shard.Store.AppendNoOp(Term, timestamp: 1);
@@ -51,7 +51,7 @@ public sealed class LocalShardTests : IDisposable
     }
 
     [Fact]
-    public async Task The_next_actor_attaches_while_a_completion_of_the_last_one_is_on_its_way()
+    public async Task An_operation_ends_only_after_its_completion_is_posted()
     {
         await _shard.OpenAsync();
         _shard.Store.AppendNoOp(Term, timestamp: 1);

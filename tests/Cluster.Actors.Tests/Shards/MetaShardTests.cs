@@ -8,7 +8,7 @@ namespace Cluster.Actors.Tests.Shards;
 public sealed class MetaShardTests : ShardTestKit
 {
     [Fact]
-    public async Task A_committed_proposal_reaches_every_node_and_a_competing_one_is_refused()
+    public async Task A_committed_proposal_reaches_every_node_and_a_competing_one_is_rejected()
     {
         using var shards = new TestShards(Sys, nodes: 3, shard: ShardId.Meta, settings: s => s with { ElectionTimeout = TimeSpan.FromSeconds(1) });
         shards.StartAll();
@@ -38,7 +38,7 @@ public sealed class MetaShardTests : ShardTestKit
     }
 
     [Fact]
-    public async Task A_leader_that_is_cut_off_does_not_confirm_itself()
+    public async Task An_isolated_leader_does_not_confirm_its_leadership()
     {
         using var shards = new TestShards(Sys, nodes: 3, shard: ShardId.Meta, settings: s => s with { ElectionTimeout = TimeSpan.FromSeconds(1) });
         shards.StartAll();

@@ -9,7 +9,7 @@ namespace Cluster.Actors.Tests.Shards;
 public sealed class OneReplicaTests : ShardTestKit
 {
     [Fact]
-    public async Task Every_command_does_what_it_says()
+    public async Task Basic_key_commands_return_the_expected_replies()
     {
         using var shards = new TestShards(Sys, nodes: 1);
         shards.StartAll();
@@ -100,7 +100,7 @@ public sealed class OneReplicaTests : ShardTestKit
     }
 
     [Fact]
-    public async Task A_new_actor_goes_on_from_the_memory_of_one_that_met_a_bug()
+    public async Task A_new_actor_reopens_the_store_of_a_fenced_one()
     {
         using var shards = new TestShards(Sys, nodes: 1);
         var node = shards.Nodes[0];
@@ -116,7 +116,7 @@ public sealed class OneReplicaTests : ShardTestKit
     }
 
     [Fact]
-    public async Task A_client_waits_for_ever_when_its_shard_meets_a_bug()
+    public async Task Waiting_clients_get_replies_when_a_bug_fences_the_shard()
     {
         using var shards = new TestShards(Sys, nodes: 1, bufferBytes: 64 << 10);
         var node = shards.Nodes[0];

@@ -9,7 +9,7 @@ namespace Cluster.Actors.Tests.Shards;
 public sealed class ParkedShardTests : ShardTestKit
 {
     [Fact]
-    public async Task An_idle_shard_sends_nothing_of_its_own_however_long()
+    public async Task A_parked_shard_sends_no_messages()
     {
         using var shards = Idle(out var parking);
         await shards.Nodes[0].Client().SetUntilAcknowledged(0, "a", "1");
@@ -38,7 +38,7 @@ public sealed class ParkedShardTests : ShardTestKit
     }
 
     [Fact]
-    public async Task A_parked_shard_whose_leader_falls_silent_gets_another()
+    public async Task A_parked_shard_replaces_an_unreachable_leader()
     {
         using var shards = Idle(out _);
         await shards.Nodes[0].Client().SetUntilAcknowledged(0, "a", "1");
@@ -58,7 +58,7 @@ public sealed class ParkedShardTests : ShardTestKit
 
     /// <summary>It ends that the shard is vouched for, so it has to end that the replica rests as well: nobody else would wake it when its leader dies.</summary>
     [Fact]
-    public async Task A_late_word_of_a_former_leader_leaves_a_parked_shard_asleep_for_good()
+    public async Task A_late_notice_of_a_former_leader_does_not_prevent_a_parked_shards_failover()
     {
         using var shards = Idle(out _);
         await shards.Nodes[0].Client().SetUntilAcknowledged(0, "a", "1");

@@ -7,7 +7,7 @@ namespace Cluster.Actors.Tests.Shards;
 public sealed class PipelineOrderTests : ShardTestKit
 {
     [Fact]
-    public async Task Pipelines_match_the_model_across_transfers_and_nothing_is_refused()
+    public async Task Pipelines_match_the_model_across_transfers_and_nothing_is_rejected()
     {
         using var shards = Start(nodes: 3, electionSeconds: 2);
         // The client's node is in turn the old leader, a bystander and the new leader.
@@ -112,7 +112,7 @@ public sealed class PipelineOrderTests : ShardTestKit
     [Theory]
     [InlineData(CommandKind.Get)]
     [InlineData(CommandKind.GetDelete)]
-    public async Task A_hand_over_finishes_a_forward_that_waits_for_the_disk(CommandKind cold)
+    public async Task A_transfer_finishes_a_forward_that_waits_for_the_disk(CommandKind cold)
     {
         using var shards = Start(nodes: 3, electionSeconds: 2);
         var leader = await WithColdValues(shards);
@@ -139,7 +139,7 @@ public sealed class PipelineOrderTests : ShardTestKit
     [InlineData(0, 1)]
     [InlineData(1, 0)]
     [InlineData(1, 2)]
-    public async Task No_write_passes_a_deferred_command_at_a_hand_over(int from, int to)
+    public async Task No_write_overtakes_a_deferred_command_during_a_transfer(int from, int to)
     {
         using var shards = Start(nodes: 3, electionSeconds: 2);
         var client = Connect(shards.Nodes[0]);
@@ -165,7 +165,7 @@ public sealed class PipelineOrderTests : ShardTestKit
     }
 
     [Fact]
-    public async Task A_full_disk_queue_refuses_only_the_commands_that_need_the_disk()
+    public async Task A_full_disk_queue_rejects_only_the_commands_that_need_the_disk()
     {
         using var shards = Start(nodes: 1);
         var leader = await WithColdValues(shards);

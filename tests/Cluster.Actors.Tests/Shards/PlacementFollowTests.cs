@@ -13,7 +13,7 @@ namespace Cluster.Actors.Tests.Shards;
 public sealed class PlacementFollowTests : ShardTestKit
 {
     [Fact]
-    public async Task A_shard_that_moves_from_node_to_node_refuses_no_command_loses_no_write_and_leaves_nothing_behind()
+    public async Task A_shard_that_moves_from_node_to_node_rejects_no_command_loses_no_write_and_leaves_nothing_behind()
     {
         using var shards = BornOnTheFirst(nodes: 4);
         await shards.Nodes[0].Client().SetUntilAcknowledged(0, "first", "1");
@@ -34,7 +34,7 @@ public sealed class PlacementFollowTests : ShardTestKit
     }
 
     [Fact]
-    public async Task A_replica_that_was_away_when_it_was_removed_hears_of_it_when_it_returns()
+    public async Task A_replica_removed_while_unreachable_deletes_its_data_when_it_returns()
     {
         using var shards = BornOnTheFirst(nodes: 3);
         await shards.Nodes[0].Client().SetUntilAcknowledged(0, "first", "1");
@@ -49,7 +49,7 @@ public sealed class PlacementFollowTests : ShardTestKit
     }
 
     [Fact]
-    public async Task A_replica_that_has_just_been_made_shows_an_empty_shard()
+    public async Task A_new_replica_never_shows_an_empty_shard_to_READONLY_reads()
     {
         using var shards = BornOnTheFirst(nodes: 2);
         await shards.Nodes[0].Client().SetUntilAcknowledged(0, "first", "1");
@@ -67,7 +67,7 @@ public sealed class PlacementFollowTests : ShardTestKit
     }
 
     [Fact]
-    public async Task A_shard_is_given_to_a_node_that_is_about_to_leave_because_the_placement_wants_it_there()
+    public async Task A_preferred_leader_gets_no_leadership_while_its_node_is_leaving()
     {
         using var shards = BornOnTheFirst(nodes: 3);
         await shards.Nodes[0].Client().SetUntilAcknowledged(0, "first", "1");
@@ -95,7 +95,7 @@ public sealed class PlacementFollowTests : ShardTestKit
     }
 
     [Fact]
-    public async Task A_node_without_a_replica_gathers_commands_without_end_while_nobody_leads()
+    public async Task A_node_without_a_replica_bounds_its_queue_while_no_leader_exists()
     {
         const int waiting = 16;
         using var shards = new TestShards(Sys, nodes: 1, settings: s => s with { QueueBatchesMax = waiting, WriteTimeout = TimeSpan.FromSeconds(18) }, local: options => options with { StartsVacant = true });
@@ -114,7 +114,7 @@ public sealed class PlacementFollowTests : ShardTestKit
     }
 
     [Fact]
-    public async Task The_node_on_which_a_shard_was_born_stays_out_after_the_loss_of_its_data_although_others_have_all_of_it()
+    public async Task The_first_node_of_a_shard_resyncs_after_losing_its_data()
     {
         using var shards = BornOnTheFirst(nodes: 3);
         var first = shards.Nodes[0];
@@ -131,7 +131,7 @@ public sealed class PlacementFollowTests : ShardTestKit
     }
 
     [Fact]
-    public async Task A_copy_from_the_log_passes_the_operators_limit_or_its_replica_is_taken_for_a_whole_one_before_it_has_come()
+    public async Task A_copy_from_the_log_obeys_the_limit_and_is_stale_until_complete()
     {
         // Two MiB may leave at once, and one answer passes the limit by what it holds.
         const int Limit = 2 << 20, AtOnce = 3 << 20, ValueBytes = 256 << 10, Values = 24;

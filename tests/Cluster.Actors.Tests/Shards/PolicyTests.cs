@@ -27,7 +27,7 @@ public sealed class PolicyTests : ShardTestKit
     }
 
     [Fact]
-    public async Task A_policy_that_the_configuration_cannot_fulfil_is_refused_before_anything_is_appended()
+    public async Task A_policy_that_the_configuration_cannot_fulfil_is_rejected_before_anything_is_appended()
     {
         using var shards = new TestShards(Sys, nodes: 3) { Regions = [0, 1, 1] };
         shards.StartAll();
@@ -58,7 +58,7 @@ public sealed class PolicyTests : ShardTestKit
     }
 
     [Fact]
-    public async Task A_write_whose_policy_is_not_fulfilled_in_time_is_unknown_with_its_place_and_stays()
+    public async Task A_write_that_misses_its_policy_times_out_as_unknown_with_its_LSN_and_is_kept()
     {
         using var shards = new TestShards(Sys, nodes: 3, settings: s => s with { WriteTimeout = TimeSpan.FromSeconds(1) });
         shards.StartAll();
@@ -78,7 +78,7 @@ public sealed class PolicyTests : ShardTestKit
     }
 
     [Fact]
-    public async Task A_region_that_was_cut_off_counts_on_and_its_writes_run_into_their_time_out()
+    public async Task A_write_that_needs_an_unreachable_region_is_rejected()
     {
         using var shards = new TestShards(Sys, nodes: 3) { Regions = [0, 1, 2] };
         shards.StartAll();
@@ -88,7 +88,7 @@ public sealed class PolicyTests : ShardTestKit
         await client.SetUntilAcknowledged(0, "near", "1");
         var silent = shards.Nodes.First(n => n != leader);
         shards.Network.Isolate(silent.Id);
-        await UntilHolds(async () => Assert.StartsWith("NOREPLICAS regions 3 needs voters in 3 regions, of only 2 some were heard lately", await client.Set(0, "far", "1")));
+        await UntilHolds(async () => Assert.StartsWith("NOREPLICAS regions 3 needs voters in 3 regions, but only 2 can be reached", await client.Set(0, "far", "1")));
         client.Policy = WritePolicy.Regions(2);
         await client.SetUntilAcknowledged(0, "near", "2");
         shards.Network.Reconnect(silent.Id);
@@ -140,7 +140,7 @@ public sealed class PolicyTests : ShardTestKit
     [InlineData("regions 65", false)]
     [InlineData("default", false)]
     [InlineData("", false)]
-    public void A_policy_is_written_as_it_is_read(string text, bool valid)
+    public void Valid_policies_round_trip_through_text_and_invalid_ones_are_rejected(string text, bool valid)
     {
         Assert.Equal(valid, WritePolicy.TryParse(text, out var policy));
         if (valid) Assert.Equal(text, policy.ToString());

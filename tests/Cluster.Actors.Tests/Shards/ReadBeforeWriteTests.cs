@@ -8,7 +8,7 @@ namespace Cluster.Actors.Tests.Shards;
 public sealed class ReadBeforeWriteTests : ShardTestKit
 {
     [Fact]
-    public async Task A_pipeline_overtakes_its_own_command_that_waits_for_the_disk()
+    public async Task A_command_that_waits_for_the_disk_holds_up_only_its_own_connection()
     {
         using var shards = await WithColdValues(nodes: 1);
         var client = shards.Nodes[0].Client();
@@ -42,7 +42,7 @@ public sealed class ReadBeforeWriteTests : ShardTestKit
     }
 
     [Fact]
-    public async Task A_value_that_the_system_has_in_memory_waits_for_those_on_the_disk()
+    public async Task A_value_in_the_page_cache_does_not_wait_for_the_disk_queue()
     {
         using var shards = await WithColdValues(nodes: 1);
         using var gate = new Gate(shards.Nodes[0].Workers);
@@ -57,7 +57,7 @@ public sealed class ReadBeforeWriteTests : ShardTestKit
     }
 
     [Fact]
-    public async Task An_increment_is_lost_among_clients_that_race_for_values_on_the_disk()
+    public async Task Concurrent_increments_of_values_on_disk_are_all_applied()
     {
         using var shards = await WithColdValues(nodes: 3);
         long acknowledged = 0, unknown = 0;
@@ -83,7 +83,7 @@ public sealed class ReadBeforeWriteTests : ShardTestKit
     }
 
     [Fact]
-    public async Task A_command_that_waits_for_the_disk_is_forgotten_when_the_shard_stops()
+    public async Task A_command_that_waits_for_the_disk_gets_a_reply_when_the_shard_stops()
     {
         using var shards = await WithColdValues(nodes: 1);
         var client = shards.Nodes[0].Client();
@@ -105,7 +105,7 @@ public sealed class ReadBeforeWriteTests : ShardTestKit
     }
 
     [Fact]
-    public async Task A_disk_that_does_not_answer_keeps_a_client_waiting_for_ever()
+    public async Task A_command_that_waits_for_a_stalled_disk_times_out_without_effect()
     {
         using var shards = await WithColdValues(nodes: 1, settings: s => s with { WriteTimeout = TimeSpan.FromSeconds(1) });
         var client = shards.Nodes[0].Client();
@@ -124,7 +124,7 @@ public sealed class ReadBeforeWriteTests : ShardTestKit
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
-    public async Task A_read_whose_place_was_released_meanwhile_shows_a_later_write_of_its_own_connection(int nodes)
+    public async Task A_read_whose_value_was_merged_meanwhile_never_shows_a_later_write_of_its_connection(int nodes)
     {
         using var shards = new TestShards(Sys, nodes, bufferBytes: 64 << 10, local: options => options with
         {

@@ -6,7 +6,7 @@ namespace Cluster.Actors.Tests.Shards;
 public sealed class RegistryTests : ShardTestKit
 {
     [Fact]
-    public async Task The_leader_knows_how_far_each_replica_is_and_what_all_of_them_show()
+    public async Task The_leader_reports_each_replicas_progress_and_the_safe_replay_LSN()
     {
         using var shards = new TestShards(Sys, nodes: 3);
         shards.StartAll();
@@ -91,7 +91,7 @@ public sealed class RegistryTests : ShardTestKit
     }
 
     [Fact]
-    public void A_cut_takes_back_the_lag_behind_what_was_cut()
+    public void Truncated_records_do_not_count_as_lag()
     {
         var history = new HeadHistory();
         history.Note(10, 1_000);
@@ -105,7 +105,7 @@ public sealed class RegistryTests : ShardTestKit
     }
 
     [Fact]
-    public void A_rest_of_a_parked_shard_is_nobodys_lag()
+    public void Parked_time_does_not_count_as_lag()
     {
         var history = new HeadHistory();
         history.Note(10, 1_000);

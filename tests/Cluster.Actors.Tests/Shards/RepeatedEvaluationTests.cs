@@ -44,7 +44,7 @@ public sealed class RepeatedEvaluationTests : IDisposable
     }
 
     [Fact]
-    public void An_attempt_that_has_waited_goes_on_behind_a_newer_one_that_took_its_place()
+    public void A_held_attempt_appends_nothing_after_a_newer_attempt_replaced_it()
     {
         var old = Batch(commands: 1);
         Assert.Equal(1, Evaluate(old, 0));
@@ -62,7 +62,7 @@ public sealed class RepeatedEvaluationTests : IDisposable
     }
 
     [Fact]
-    public void An_attempt_that_has_waited_appends_behind_a_later_write_of_its_session()
+    public void A_held_attempt_appends_nothing_after_a_later_write_of_its_session()
     {
         var old = Batch(commands: 1);
         Evaluate(old, 0);
@@ -76,7 +76,7 @@ public sealed class RepeatedEvaluationTests : IDisposable
     }
 
     [Fact]
-    public void An_attempt_of_a_stream_that_is_over_is_evaluated_after_all()
+    public void An_attempt_from_a_closed_stream_is_not_evaluated()
     {
         var origin = new ForwardOrigin(Guid.NewGuid(), shard: 0, stream: 1, term: 1, Guid.NewGuid(), new Nowhere());
         var batch = Batch(commands: 1);
@@ -88,7 +88,7 @@ public sealed class RepeatedEvaluationTests : IDisposable
     }
 
     [Fact]
-    public void An_attempt_that_nobody_has_overtaken_does_not_go_on_where_it_stopped()
+    public void An_attempt_that_was_not_overtaken_resumes_where_it_stopped()
     {
         var batch = Batch(commands: 1);
         Evaluate(batch, 0);
@@ -110,7 +110,7 @@ public sealed class RepeatedEvaluationTests : IDisposable
     }
 
     [Fact]
-    public void Nobody_says_which_record_a_write_that_was_given_up_has_left()
+    public void An_abandoned_write_reports_the_term_and_LSN_of_its_record()
     {
         var batch = Batch(commands: 2);
         Evaluate(batch, 0);
@@ -121,7 +121,7 @@ public sealed class RepeatedEvaluationTests : IDisposable
     }
 
     [Fact]
-    public void A_transaction_whose_commands_have_a_stamp_is_taken()
+    public void A_transaction_with_a_nested_session_stamp_is_rejected()
     {
         var nested = Batch(commands: 1);
         var batch = CommandBatch.Rent();
@@ -133,7 +133,7 @@ public sealed class RepeatedEvaluationTests : IDisposable
     }
 
     [Fact]
-    public void A_watched_key_whose_time_is_over_is_called_unchanged()
+    public void The_expiry_of_a_watched_key_aborts_the_transaction()
     {
         var client = CommandBatch.Rent();
         client.AddExpiring("lock"u8, -20_000, "mine"u8, CommandFlags.None);

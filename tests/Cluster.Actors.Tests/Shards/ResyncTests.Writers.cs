@@ -9,7 +9,7 @@ namespace Cluster.Actors.Tests.Shards;
 public sealed partial class ResyncTests
 {
     [Fact]
-    public async Task Writers_are_slowed_while_a_copy_does_not_outrun_the_log_and_free_once_it_has_come()
+    public async Task Writes_are_throttled_during_a_slow_resync_and_released_after_it()
     {
         using var shards = WithShortLog(settings => settings with { SlowedWritersBytesPerSecond = 16 });
         var away = await LeaveBehind(shards);
@@ -38,7 +38,7 @@ public sealed partial class ResyncTests
     }
 
     [Fact]
-    public async Task A_replica_that_was_cut_off_until_it_knew_no_leader_finds_it_without_an_election_time_out_and_counts_as_partial()
+    public async Task A_reconnected_replica_finds_its_leader_without_an_election_and_resyncs_from_the_log()
     {
         using var shards = new TestShards(Sys, nodes: 3);
         shards.StartAll();
@@ -61,7 +61,7 @@ public sealed partial class ResyncTests
     }
 
     [Fact]
-    public async Task A_replica_for_which_a_copy_was_of_no_use_is_given_a_newer_one()
+    public async Task A_replica_that_is_past_a_snapshot_gets_a_newer_one()
     {
         using var shards = WithShortLog();
         var away = await LeaveBehind(shards);

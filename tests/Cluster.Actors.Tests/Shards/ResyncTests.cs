@@ -12,7 +12,7 @@ public sealed partial class ResyncTests : ShardTestKit
 
     /// <summary>The default is a tenth of the patience.</summary>
     [Fact]
-    public async Task A_replica_away_for_longer_than_the_log_is_kept_comes_back_by_a_snapshot_over_a_line_that_loses_and_repeats()
+    public async Task A_replica_behind_the_retained_log_resyncs_by_snapshot_over_a_lossy_link()
     {
         using var shards = WithShortLog();
         var away = await LeaveBehind(shards);
@@ -53,7 +53,7 @@ public sealed partial class ResyncTests : ShardTestKit
     }
 
     [Fact]
-    public async Task A_transfer_that_a_restart_of_the_receiver_broke_goes_on_where_it_was()
+    public async Task A_resync_resumes_after_a_restart_of_the_receiver()
     {
         using var shards = WithShortLog();
         var away = await LeaveBehind(shards);
@@ -85,7 +85,7 @@ public sealed partial class ResyncTests : ShardTestKit
     }
 
     [Fact]
-    public async Task A_break_shorter_than_the_log_is_kept_costs_no_snapshot()
+    public async Task An_outage_within_the_retained_log_needs_no_snapshot()
     {
         using var shards = WithShortLog();
         shards.StartAll();
@@ -222,7 +222,7 @@ public sealed partial class ResyncTests : ShardTestKit
     }
 
     [Fact]
-    public async Task A_replica_whose_disk_fails_once_while_it_gives_up_its_data_stays_out_for_good()
+    public async Task A_replica_with_lost_data_resyncs_despite_a_transient_disk_failure()
     {
         using var shards = WithShortLog();
         var away = await LeaveBehind(shards);

@@ -11,7 +11,7 @@ namespace Cluster.Actors.Tests.Shards;
 public sealed class RunningNodeWeakPointTests : ShardTestKit
 {
     [Fact]
-    public async Task Election_and_roll_back_wait_for_somebody_to_call_them()
+    public async Task Election_and_truncation_happen_without_an_operator()
     {
         using var shards = new TestShards(Sys, nodes: 3);
         shards.StartAll();
@@ -49,7 +49,7 @@ public sealed class RunningNodeWeakPointTests : ShardTestKit
     }
 
     [Fact]
-    public async Task A_replica_that_waits_for_a_silent_leader_cannot_be_stopped()
+    public async Task A_replica_can_stop_while_its_leader_is_unreachable()
     {
         using var shards = new TestShards(Sys, nodes: 3);
         shards.StartAll();

@@ -7,7 +7,7 @@ namespace Cluster.Actors.Tests.Shards;
 public sealed class ScanLimitTests : ShardTestKit
 {
     [Fact]
-    public async Task A_pattern_that_needs_quadratic_time_is_refused()
+    public async Task A_pattern_that_needs_quadratic_time_is_rejected()
     {
         using var shards = new TestShards(Sys, nodes: 1, settings: s => s with { WriteTimeout = Patience });
         shards.StartAll();

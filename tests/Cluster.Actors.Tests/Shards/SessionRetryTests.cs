@@ -7,7 +7,7 @@ namespace Cluster.Actors.Tests.Shards;
 public sealed class SessionRetryTests : ShardTestKit
 {
     [Fact]
-    public async Task Increments_and_transactions_under_way_at_a_dead_leader_are_lost_or_applied_twice()
+    public async Task Increments_and_transactions_in_flight_at_a_dead_leader_apply_exactly_once()
     {
         using var shards = new TestShards(Sys, nodes: 3, settings: s => s with { WriteTimeout = TimeSpan.FromSeconds(18) });
         shards.StartAll();
@@ -56,7 +56,7 @@ public sealed class SessionRetryTests : ShardTestKit
     }
 
     [Fact]
-    public async Task A_named_increment_or_transaction_is_applied_again_or_answered_otherwise_by_the_next_leader()
+    public async Task The_next_leader_repeats_the_replies_of_named_writes_without_applying_them_again()
     {
         using var shards = new TestShards(Sys, nodes: 3);
         shards.StartAll();
@@ -116,7 +116,7 @@ public sealed class SessionRetryTests : ShardTestKit
     }
 
     [Fact]
-    public async Task A_batch_that_waits_for_the_disk_when_its_leader_is_cut_off_is_applied_in_part_or_twice()
+    public async Task A_batch_that_waits_for_the_disk_during_a_failover_applies_exactly_once()
     {
         using var shards = new TestShards(Sys, nodes: 3, settings: s => s with { WriteTimeout = TimeSpan.FromSeconds(18) }, bufferBytes: 64 << 10);
         shards.StartAll();
@@ -160,7 +160,7 @@ public sealed class SessionRetryTests : ShardTestKit
     }
 
     [Fact]
-    public async Task A_read_that_waited_for_the_disk_is_repeated_behind_a_later_write_of_its_connection()
+    public async Task A_read_that_waited_for_the_disk_never_sees_a_later_write_after_a_failover()
     {
         using var shards = await WithColdValues();
         var leader = await LeaderOf(shards);
@@ -207,7 +207,7 @@ public sealed class SessionRetryTests : ShardTestKit
     }
 
     [Fact]
-    public async Task A_write_that_lay_at_a_paused_leader_is_applied_behind_later_ones_of_its_connection()
+    public async Task A_write_queued_at_a_paused_leader_is_never_applied_after_later_ones()
     {
         using var goesOn = new ManualResetEventSlim();
         using var shards = new TestShards(Sys, nodes: 3, settings: s => s with { ElectionTimeout = TimeSpan.FromSeconds(2), WriteTimeout = TimeSpan.FromMilliseconds(300) });

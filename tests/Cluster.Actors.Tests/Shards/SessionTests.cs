@@ -8,7 +8,7 @@ namespace Cluster.Actors.Tests.Shards;
 public sealed class SessionTests : ShardTestKit
 {
     [Fact]
-    public async Task Writes_in_flight_at_a_dead_leader_are_unknown_or_applied_twice()
+    public async Task Session_writes_in_flight_at_a_dead_leader_apply_exactly_once()
     {
         using var shards = new TestShards(Sys, nodes: 3, settings: s => s with { WriteTimeout = TimeSpan.FromSeconds(18) });
         shards.StartAll();
@@ -45,7 +45,7 @@ public sealed class SessionTests : ShardTestKit
     }
 
     [Fact]
-    public async Task A_write_at_a_leader_that_is_cut_off_is_unknown_although_the_next_one_could_take_it()
+    public async Task Session_writes_at_an_isolated_leader_succeed_through_the_next_one()
     {
         using var shards = new TestShards(Sys, nodes: 3, settings: s => s with { WriteTimeout = TimeSpan.FromSeconds(18) });
         shards.StartAll();
@@ -64,7 +64,7 @@ public sealed class SessionTests : ShardTestKit
     }
 
     [Fact]
-    public async Task A_named_write_that_comes_again_is_applied_again_or_answered_otherwise()
+    public async Task A_repeated_named_write_gets_its_first_reply_and_is_not_applied_again()
     {
         using var shards = new TestShards(Sys, nodes: 3);
         shards.StartAll();
@@ -104,7 +104,7 @@ public sealed class SessionTests : ShardTestKit
     }
 
     [Fact]
-    public async Task A_named_write_that_was_refused_has_used_its_sequence()
+    public async Task A_rejected_named_write_does_not_use_up_its_sequence()
     {
         using var shards = new TestShards(Sys, nodes: 1);
         shards.StartAll();
@@ -126,7 +126,7 @@ public sealed class SessionTests : ShardTestKit
     }
 
     [Fact]
-    public async Task A_named_write_older_than_what_is_kept_is_applied_again()
+    public async Task A_named_write_older_than_the_kept_replies_is_unknown_and_not_applied_again()
     {
         using var shards = new TestShards(Sys, nodes: 1);
         shards.StartAll();

@@ -13,7 +13,7 @@ public sealed class SlotTests : ShardTestKit
     private const int Keys = 40;
 
     [Fact]
-    public async Task A_creation_is_answered_before_it_is_committed()
+    public async Task A_slot_creation_succeeds_only_when_committed_and_can_be_repeated()
     {
         using var shards = new TestShards(Sys, nodes: 3);
         shards.StartAll();
@@ -35,7 +35,7 @@ public sealed class SlotTests : ShardTestKit
     }
 
     [Fact]
-    public async Task A_leader_that_was_replaced_answers_of_a_slot_that_is_dropped_or_drops_none_where_there_is_one()
+    public async Task An_isolated_leader_confirms_no_slot_request_even_if_it_changes_nothing()
     {
         using var shards = new TestShards(Sys, nodes: 3);
         shards.StartAll();
@@ -50,7 +50,7 @@ public sealed class SlotTests : ShardTestKit
     }
 
     [Fact]
-    public async Task A_segment_that_a_slot_holds_is_released_by_a_later_leader()
+    public async Task A_slot_holds_the_log_across_leaders_until_it_advances()
     {
         using var shards = WithShortLog(Sys);
         shards.StartAll();
@@ -97,7 +97,7 @@ public sealed class SlotTests : ShardTestKit
     }
 
     [Fact]
-    public async Task A_reader_without_a_slot_gets_one_that_holds_everything()
+    public async Task Reading_or_advancing_never_creates_a_slot()
     {
         using var shards = new TestShards(Sys, nodes: 3);
         shards.StartAll();
@@ -111,7 +111,7 @@ public sealed class SlotTests : ShardTestKit
     }
 
     [Fact]
-    public async Task A_reader_that_has_everything_is_not_told_of_the_next_commit()
+    public async Task A_waiting_reader_gets_the_next_commit_or_times_out_empty()
     {
         using var shards = new TestShards(Sys, nodes: 1);
         shards.StartAll();

@@ -14,7 +14,7 @@ public sealed class SnapshotOfferTests : ShardTestKit
     private volatile bool _isCutting;
 
     [Fact]
-    public async Task A_snapshot_that_arrives_during_a_cut_is_dropped_when_the_new_leaders_log_reaches_back()
+    public async Task A_snapshot_that_arrives_during_a_truncation_is_dropped_if_the_new_leaders_log_suffices()
     {
         using var shards = new TestShards(Sys, nodes: 3, bufferBytes: 64 << 10, local: OnlyTheSecondKeepsItsLog,
             settings: s => s with { WriteTimeout = TimeSpan.FromSeconds(2), TickInterval = TimeSpan.FromMilliseconds(50) });

@@ -8,7 +8,7 @@ namespace Cluster.Actors.Tests.Shards;
 public sealed class StalenessTests : ShardTestKit
 {
     [Fact]
-    public async Task A_replica_cut_off_from_its_leader_refuses_reads_with_a_bound_and_names_leader_and_lag()
+    public async Task An_isolated_replica_rejects_bounded_reads_and_names_its_leader_and_lag()
     {
         using var shards = new TestShards(Sys, nodes: 3);
         shards.StartAll();
@@ -58,7 +58,7 @@ public sealed class StalenessTests : ShardTestKit
     }
 
     [Fact]
-    public async Task A_replica_is_called_fresh_by_a_new_leader_that_does_not_know_yet_what_was_committed()
+    public async Task A_new_leader_makes_no_replica_fresh_before_it_commits_in_its_term()
     {
         using var shards = new TestShards(Sys, nodes: 3);
         shards.StartAll();

@@ -107,7 +107,7 @@ internal sealed class TestClient(ShardRouter router) : IBatchOwner
         done.SetResult(replies);
     }
 
-    private static string Text(CommandBatch batch, int index)
+    public static string Text(CommandBatch batch, int index)
     {
         var reply = batch.ReplyTo(index);
         return reply.Kind switch

@@ -21,7 +21,7 @@ public sealed class ThreeReplicaTests : ShardTestKit
     }
 
     [Fact]
-    public async Task Every_node_knows_how_all_replicas_are()
+    public async Task Every_node_knows_the_state_of_all_replicas()
     {
         using var shards = new TestShards(Sys, nodes: 3);
         shards.StartAll();
@@ -112,7 +112,7 @@ public sealed class ThreeReplicaTests : ShardTestKit
     }
 
     [Fact]
-    public async Task Without_a_majority_answers_are_of_the_right_kind_and_in_time()
+    public async Task Without_a_majority_appended_writes_are_unknown_and_new_commands_are_rejected()
     {
         using var shards = new TestShards(Sys, nodes: 3, settings: s => s with { WriteTimeout = TimeSpan.FromMilliseconds(600) });
         shards.StartAll();
@@ -181,7 +181,7 @@ public sealed class ThreeReplicaTests : ShardTestKit
     }
 
     [Fact]
-    public async Task A_replica_that_was_away_longer_than_the_buffer_reaches_back_catches_up_from_disk()
+    public async Task A_replica_behind_the_log_buffer_catches_up_from_disk()
     {
         using var shards = new TestShards(Sys, nodes: 3, bufferBytes: 64 << 10);
         shards.StartAll();
@@ -199,7 +199,7 @@ public sealed class ThreeReplicaTests : ShardTestKit
     }
 
     [Fact]
-    public async Task A_leader_whose_disk_fails_gives_up_and_its_clients_go_on()
+    public async Task A_leader_whose_disk_fails_steps_down_and_its_clients_continue()
     {
         using var shards = new TestShards(Sys, nodes: 3);
         shards.StartAll();
@@ -220,7 +220,7 @@ public sealed class ThreeReplicaTests : ShardTestKit
     }
 
     [Fact]
-    public async Task A_leader_that_stops_hands_over_at_once()
+    public async Task A_stopping_leader_announces_its_resignation()
     {
         using var shards = new TestShards(Sys, nodes: 3);
         shards.StartAll();
@@ -233,7 +233,7 @@ public sealed class ThreeReplicaTests : ShardTestKit
     }
 
     [Fact]
-    public async Task A_leader_whose_wall_clock_is_wrong_leads_on_and_its_clients_get_wrong_times()
+    public async Task A_leader_with_a_wrong_wall_clock_transfers_leadership()
     {
         using var shards = new TestShards(Sys, nodes: 3);
         shards.StartAll();

@@ -6,7 +6,7 @@ namespace Cluster.Actors.Tests.Shards;
 public sealed class TimeRecordTests : ShardTestKit
 {
     [Fact]
-    public async Task Nobody_knows_that_an_idle_shard_has_nothing_newer()
+    public async Task A_parked_shard_commits_time_records_and_ends_old_segments()
     {
         using var shards = new TestShards(Sys, 3, static settings => settings with
         {

@@ -6,7 +6,7 @@ namespace Cluster.Actors.Tests.Shards;
 public sealed class TransactionTests : ShardTestKit
 {
     [Fact]
-    public async Task A_transaction_sees_half_of_its_own_writes_or_of_values_on_the_disk()
+    public async Task A_transaction_sees_its_own_writes_and_values_on_disk()
     {
         using var shards = new TestShards(Sys, nodes: 1, bufferBytes: 64 << 10);
         shards.StartAll();
@@ -31,7 +31,7 @@ public sealed class TransactionTests : ShardTestKit
     }
 
     [Fact]
-    public async Task A_transaction_is_torn_by_a_kill_or_its_watch_outlives_one()
+    public async Task A_transaction_survives_a_kill_and_a_watch_does_not()
     {
         using var shards = new TestShards(Sys, nodes: 1);
         var node = shards.Nodes[0];
@@ -59,7 +59,7 @@ public sealed class TransactionTests : ShardTestKit
     }
 
     [Fact]
-    public async Task A_watch_through_another_node_or_of_another_leadership_misses_a_change()
+    public async Task A_watch_aborts_on_any_node_after_a_write_or_a_leader_change()
     {
         using var shards = new TestShards(Sys, nodes: 3);
         shards.StartAll();
@@ -92,7 +92,7 @@ public sealed class TransactionTests : ShardTestKit
     [InlineData(new byte[] { 0, 0, 0, 0, 0, 0, 0, 0, 1, 0, 0, 0 })]
     [InlineData(new byte[] { 0, 0, 0, 0, 0, 0, 0, 0, 1, 0, 0, 0, 18, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0 })]
     [InlineData(new byte[] { 0, 0, 0, 0, 0, 0, 0, 0, 1, 0, 0, 0, 9, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0 })]
-    public async Task A_malformed_transaction_stops_the_shard(byte[] value)
+    public async Task A_malformed_transaction_is_rejected_and_the_shard_keeps_serving(byte[] value)
     {
         using var shards = new TestShards(Sys, nodes: 1);
         shards.StartAll();

@@ -58,13 +58,13 @@ internal sealed class ShardHost
         _clock = new MonotonicClock(services.Time);
         _placement = new ShardPlacement([], services.Regions);
         _wake = CommandsQueued;
-        Meta = local.Shard == ShardId.Meta ? new MetaDesk(services.Hybrid, services.Settings) : null;
+        Meta = local.Shard == ShardId.Meta ? new MetaRequests(services.Hybrid, services.Settings) : null;
     }
 
     private enum Phase { Vacant, Opening, Attaching, Running, Reopening, Lost, Fenced }
 
     /// <summary>Null for a data shard.</summary>
-    public MetaDesk? Meta { get; }
+    public MetaRequests? Meta { get; }
 
     /// <summary>Null while no replica runs.</summary>
     public ReplicaCore? Core => _replica?.Core;
@@ -89,7 +89,7 @@ internal sealed class ShardHost
     {
         _services.QueueOf(_local.Shard)?.Detach(_wake);
         if (_ticks is not null) _services.Ticker.Remove(_ticks);
-        if (_replica is not null) Attempt(_replica.Resign);
+        if (_replica is not null) Attempt(() => _replica.Handle(new Resign()));
         CloseReplica();
         _proxy.Stop();
         _cell.State = ShardState.Stopping;
@@ -288,13 +288,13 @@ internal sealed class ShardHost
     {
         if (!_local.TryAttach(_mailbox)) return;
         (_phase, _startedAt, _gaveUp) = (Phase.Running, _clock.Now, false);
-        _replica = new ShardReplica(_services, _local, _proxy.Sender, _proxy.Receiver, Meta, _mailbox, _journal);
+        _replica = new ShardReplica(_services, _local, _proxy, Meta, _mailbox, _journal);
         var store = _local.Store;
         _journal.Info($"open with LSN {store.FirstLsn.Value} to {store.LastLsn.Value}, committed {store.CommitLsn.Value}");
         _replica.Handle(_placement);
         _mailbox.Post(FlushMoved.Instance);
         _mailbox.Post(Wake.Instance);
-        Meta?.TellAll();
+        Meta?.PublishTopology();
     }
 
     /// <summary>
@@ -360,7 +360,7 @@ internal sealed class ShardHost
         if (_replica is { } replica)
         {
             _replica = null;
-            Attempt(replica.Leave);
+            Attempt(replica.Close);
             _cell.Leadership = ShardLeadership.Unknown;
         }
 

@@ -47,6 +47,9 @@ internal sealed class JoinOn : IShardEvent
 /// <summary>A tick waited this long in the mailbox.</summary>
 internal sealed record HeldUp(long Micros);
 
+/// <summary>A planned stop. A leader resigns, so that the others need not wait for a timeout.</summary>
+internal sealed record Resign;
+
 internal sealed record FlushFailed(Exception Cause) : IShardEvent;
 
 /// <summary>The disk is full, or (null) no longer.</summary>

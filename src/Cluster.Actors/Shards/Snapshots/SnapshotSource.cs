@@ -139,7 +139,7 @@ internal sealed class SnapshotSource(int shard, ShardServices services, ShardSto
         }
     }
 
-    /// <summary>Of the transfer that has most before it; null: none is under way (B1 of <see cref="WriterBrake"/>).</summary>
+    /// <summary>Of the transfer that has most before it; null: none is under way (B1 of <see cref="ResyncThrottle"/>).</summary>
     public TransferPace? PaceAt(long now)
     {
         TransferPace? slowest = null;

@@ -1,0 +1,28 @@
+using Cluster.Actors.Shards.Core;
+
+namespace Cluster.Actors.Shards;
+
+/// <summary>Routes commands about the shard itself. They reach the leader like writes, each in a batch of its own.</summary>
+internal sealed class AdminCommands(
+    LeaderLog log, WaitingBatches waiting, Bookmarks bookmarks, LocalReads reads, ReplicaSlots slots, LeadershipTransfer transfer,
+    Membership membership)
+{
+    private const int NodeIdBytes = 16;
+
+    public void Execute(CommandBatch batch, long now)
+    {
+        var kind = batch[0].Kind;
+        if (kind == CommandKind.Bookmark) waiting.Add(batch, ReplyDependency.Look(bookmarks.Issue(batch)));
+        else if (kind is CommandKind.WaitBookmark or CommandKind.Staleness) reads.Read(batch);
+        else if (kind == CommandKind.ReplicationSlot) slots.Execute(batch, now);
+        else if (batch.Key(0).Length != NodeIdBytes) batch.Reject("ERR a node id has 16 bytes"u8);
+        else
+        {
+            // These two call the core in the middle of a burst.
+            log.Announce(now);
+            var node = new Guid(batch.Key(0), bigEndian: true);
+            if (kind == CommandKind.Transfer) transfer.Execute(batch, node, now);
+            else membership.Execute(batch, node, now);
+        }
+    }
+}

@@ -1,0 +1,209 @@
+using Cluster.Actors.Shards.Core;
+
+namespace Cluster.Actors.Shards;
+
+/// <summary>
+/// Evaluates the batches that a leader has accepted. A batch is held while it needs a value from disk or while writes are throttled.
+/// Later batches of its lane are held behind it.
+/// </summary>
+internal sealed class BatchExecutor(
+    ReplicaContext context, CommandEvaluator evaluator, WaitingBatches waiting, ColdReads coldReads, WriteThrottle throttle,
+    PolicyCheck policies, LargeRecords largeRecords)
+{
+    /// <summary>A command is rejected after this many fetches: its key keeps being written, or its value keeps moving.</summary>
+    private const int FetchAttemptsMax = 32;
+
+    /// <summary>Above this size of fetched values, nothing is prefetched.</summary>
+    private const long PrefetchBytesMax = 64L << 20;
+
+    /// <summary>Above this size of fetched values, commands that need more are rejected.</summary>
+    private const long FetchBytesMax = 512L << 20;
+
+    private readonly Leadership _leadership = context.Leadership;
+    private readonly HeldBatches _held = new();
+
+    /// <summary>Stays set if the evaluation throws.</summary>
+    private CommandBatch? _evaluating;
+
+    /// <summary>Commands evaluated since the replica started.</summary>
+    public long Commands { get; private set; }
+
+    public bool HasHeld => _held.Count > 0;
+
+    public bool HasUnanswered => waiting.Count + _held.Count > 0 || coldReads.HasLeaderReads;
+
+    public void Execute(CommandBatch batch)
+    {
+        if (_held.Count > 0 && _held.IsHeld(batch.Owner!.Lane))
+        {
+            if (TryHold(batch) is { } behind) Prefetch(behind);
+            return;
+        }
+
+        if (batch.HasWrite && !throttle.MayWrite())
+        {
+            TryHold(batch);
+            return;
+        }
+
+        var dependency = ReplyDependency.None;
+        int next = Evaluate(batch, 0, fetched: null, ref dependency);
+        if (next >= batch.Count)
+        {
+            Finish(batch, evaluator.Cold, evaluator.Settle(batch, 0, dependency));
+            return;
+        }
+
+        var held = new HeldBatch(batch) { Next = next, Dependency = dependency };
+        if (evaluator.Cold.Count > 0) held.Cold = [.. evaluator.Cold];
+        _held.Add(held);
+        Fetch(held);
+    }
+
+    public void ValuesFetched(ValueFetch fetch)
+    {
+        fetch.IsDone = true;
+        var held = fetch.For!;
+        if (held.Fetch != fetch) fetch.Release();
+        else if (fetch.Failure is { } failure)
+        {
+            context.Journal.Error(failure, "reading values from disk has failed");
+            // Only the first batch of a lane may leave. Any other fetches again when its turn comes.
+            if (_held.FirstReady(held.Lane) == held) RejectRest(held, ShardErrors.Failed);
+            else _held.SetFetch(held, null);
+        }
+
+        if (_leadership.CanFinishAccepted) ResumeLane(held.Lane);
+    }
+
+    public void ResumeHeld()
+    {
+        if (HasHeld && _leadership.CanAppend) ResumeLanes();
+    }
+
+    public void Tick(long now)
+    {
+        waiting.Expire(now, _leadership.Term);
+        if (HasHeld)
+        {
+            while (_held.FirstOlderThan(now - context.WriteTimeoutMicros) is { } held) RejectRest(held, throttle.Reason);
+            if (_leadership.CanFinishAccepted) ResumeLanes();
+        }
+
+        evaluator.Watched.Tick(now);
+    }
+
+    /// <summary>Removes all accepted batches that have no reply yet, in no particular order.</summary>
+    public List<CommandBatch> TakeUnanswered()
+    {
+        var batches = new List<CommandBatch>();
+        waiting.TakeAll(batches);
+        _held.TakeAll(batches);
+        coldReads.TakeLeaderReads(batches);
+        return batches;
+    }
+
+    /// <summary>The batch whose evaluation threw, and which may have appended. Null if it is held: it then leaves with its lane.</summary>
+    public CommandBatch? TakeInterrupted()
+    {
+        if (_evaluating is not { } batch) return null;
+        _evaluating = null;
+        if (batch.HasStamp) batch.MayBeAppended = true;
+        return _held.IsFirst(batch) ? null : batch;
+    }
+
+    private int Evaluate(CommandBatch batch, int from, ValueFetch? fetched, ref ReplyDependency dependency)
+    {
+        _evaluating = batch;
+        evaluator.Impossible = from == 0 && batch.HasWrite ? policies.ErrorFor(batch.Policy) : null;
+        int next = evaluator.Evaluate(batch, from, _leadership.Term, fetched, ref dependency);
+        Commands += next - from;
+        _evaluating = null;
+        if (batch.ArgumentsAt is not null) largeRecords.Note(batch, from, next);
+        return next;
+    }
+
+    /// <summary>Every command has its reply, or a value on disk that is its reply.</summary>
+    private void Finish(CommandBatch batch, List<ColdValue> cold, in ReplyDependency dependency)
+    {
+        if (cold.Count > 0) coldReads.Start(batch, cold, dependency, _leadership.Term);
+        else if (dependency.IsNone) batch.Complete();
+        else waiting.Add(batch, dependency);
+    }
+
+    /// <summary>Rejects the batch and returns null if too many are held already.</summary>
+    private HeldBatch? TryHold(CommandBatch batch)
+    {
+        if (_held.Count >= context.Settings.QueueBatchesMax)
+        {
+            batch.Reject(throttle.Reason);
+            return null;
+        }
+
+        var held = new HeldBatch(batch);
+        _held.Add(held);
+        return held;
+    }
+
+    /// <summary>Lets the disk reads of one lane overlap.</summary>
+    private void Prefetch(HeldBatch held)
+    {
+        if (_held.FetchBytes > PrefetchBytesMax) return;
+        evaluator.LookAhead(held.Batch, 0);
+        if (evaluator.TakeWanted() is not { } wanted) return;
+        if (wanted.TryStart(held, context.Workers, context.Mailbox)) _held.SetFetch(held, wanted);
+        else wanted.Release();
+    }
+
+    private void Fetch(HeldBatch held)
+    {
+        var wanted = evaluator.TakeWanted()!;
+        _held.SetFetch(held, null);
+        bool isAllowed = held.Attempts++ < FetchAttemptsMax && _held.FetchBytes + wanted.Bytes <= FetchBytesMax;
+        if (isAllowed && wanted.TryStart(held, context.Workers, context.Mailbox))
+        {
+            _held.SetFetch(held, wanted);
+            return;
+        }
+
+        wanted.Release();
+        RejectRest(held, ShardErrors.ReadersBusy);
+    }
+
+    private void ResumeLanes()
+    {
+        foreach (object lane in _held.ReadyLanes()) ResumeLane(lane);
+    }
+
+    private void ResumeLane(object lane)
+    {
+        while (_held.FirstReady(lane) is { } held)
+        {
+            var batch = held.Batch;
+            if (batch.HasWrite && !throttle.MayWrite()) return;
+            int began = held.Next;
+            var dependency = held.Dependency;
+            held.Next = Evaluate(batch, began, held.Fetch, ref dependency);
+            held.Dependency = dependency;
+            if (held.Next > began) held.Attempts = 0;
+            if (evaluator.Cold.Count > 0) (held.Cold ??= []).AddRange(evaluator.Cold);
+            if (held.Next < batch.Count)
+            {
+                Fetch(held);
+                continue;
+            }
+
+            _held.RemoveFirst(held);
+            Finish(batch, held.Cold ?? evaluator.Cold, evaluator.Settle(batch, began, dependency));
+        }
+    }
+
+    /// <summary>For the first batch of a lane. Its evaluated commands keep their replies.</summary>
+    private void RejectRest(HeldBatch held, ReadOnlySpan<byte> error)
+    {
+        held.Batch.RefuseUnanswered(held.Next, error);
+        _held.RemoveFirst(held);
+        evaluator.Cold.Clear();
+        Finish(held.Batch, held.Cold ?? evaluator.Cold, held.Dependency);
+    }
+}

@@ -1,0 +1,175 @@
+using System.Collections.Immutable;
+using Cluster.Actors.Shards.Core;
+using Cluster.Actors.Topology.Placement;
+
+namespace Cluster.Actors.Shards;
+
+/// <summary>
+/// Moves the shard towards its placement, one <see cref="PlacementStep"/> at a time, while this replica leads.
+/// The steps depend only on the newest configuration, so the next leader continues where this one stopped.
+/// It also moves leadership off a node that is leaving or whose disk is full.
+/// </summary>
+internal sealed class PlacementDriver(
+    ReplicaContext context, LeadershipTransfer transfer, ReplicaRegistry registry, ReplicaParking parking, LeadershipThrottle throttle)
+{
+    private const long RetryMicros = 200_000;
+
+    /// <summary>A new leader needs a round trip or two before it can choose a target.</summary>
+    private const long QuickRetryMicros = 5_000;
+
+    /// <summary>Pauses after a failed transfer. They are long, because each attempt makes clients wait.</summary>
+    private const long BalanceRetryMicros = 30_000_000, FullDiskRetryMicros = 2_000_000;
+
+    /// <summary>The records that the target of a balancing transfer may lack. Writers wait until it has them.</summary>
+    private const long BalanceLagMax = 4_096;
+
+    private readonly ReplicaCore _core = context.Core;
+    private readonly Leadership _leadership = context.Leadership;
+    private ImmutableArray<Guid> _nodes = [];
+    private long _preferredChangedAt = long.MinValue;
+    private long? _leavingSince;
+    private bool _holdsThrottle;
+
+    public long DueAt { get; private set; } = long.MaxValue;
+
+    /// <summary>The preferred leader comes first.</summary>
+    public void Changed(ImmutableArray<Guid> nodes, long now)
+    {
+        if (_nodes.AsSpan().SequenceEqual(nodes.AsSpan())) return;
+        if (!_nodes.IsEmpty && _nodes[0] != nodes[0]) _preferredChangedAt = now;
+        (_nodes, DueAt) = (nodes, now);
+    }
+
+    /// <summary>Makes the next tick look for a step.</summary>
+    public void Review(long now) => DueAt = now;
+
+    public void NodeLeaves(long now) => _leavingSince ??= now;
+
+    /// <summary>Returns true if the disk has become full or has room again.</summary>
+    public bool WatchDisk(long now)
+    {
+        bool isFull = context.Store.Log.Shortage is not null;
+        if (isFull == context.Cell.IsDiskFull) return false;
+        (context.Cell.IsDiskFull, DueAt) = (isFull, now);
+        return true;
+    }
+
+    public void Tick(long now)
+    {
+        if (now < DueAt) return;
+        DueAt = long.MaxValue;
+        if (!_leadership.IsActive) return;
+        if (_leavingSince is not null) PassOn(now);
+        else if (!TryLeaveFullDisk(now) && !_nodes.IsEmpty) Take(PlacementStep.Next(_nodes, _core.Configuration, context.Self), now);
+    }
+
+    public void TransferFailed(long now)
+    {
+        if (_holdsThrottle) DueAt = now + (context.Cell.IsDiskFull ? FullDiskRetryMicros : BalanceRetryMicros);
+        EndTransfer();
+    }
+
+    public void EndTransfer()
+    {
+        if (_holdsThrottle) throttle.Leave();
+        _holdsThrottle = false;
+    }
+
+    private void Take(PlacementStep step, long now)
+    {
+        switch (step.Kind)
+        {
+            case PlacementStepKind.Add:
+                if (_core.AddReplica(step.Node, vote: true, now) == MembershipVerdict.Started)
+                    context.Journal.Info($"adding a replica on {step.Node} to follow the placement");
+                break;
+            case PlacementStepKind.Remove:
+                if (_core.Remove(step.Node, now) == MembershipVerdict.Started)
+                    context.Journal.Info($"removing the replica on {step.Node} to follow the placement");
+                break;
+            case PlacementStepKind.HandOver:
+                transfer.Begin(transfer.ChooseTarget(now, CanRelieve), TransferReason.Requested, now);
+                break;
+            default:
+                Balance(_nodes[0], now);
+                return;
+        }
+
+        DueAt = now + RetryMicros;
+    }
+
+    /// <summary>
+    /// Passes on a leadership that began after the node started to leave. The guardian transfers the earlier ones.
+    /// The target must be a node that stays, or leadership would circle when all nodes leave.
+    /// </summary>
+    private void PassOn(long now)
+    {
+        if (_leadership.Since < _leavingSince) return;
+        DueAt = now + QuickRetryMicros;
+        if (!_core.IsTransferring && transfer.ChooseTarget(now) is { } target) transfer.Begin(target, TransferReason.Leaving, now);
+    }
+
+    /// <summary>
+    /// Returns true if a transfer is in progress or is the next step. If no voter has room, this leader stays and serves reads.
+    /// Elections ignore the disk, because the full replica may be the only one whose log can win.
+    /// </summary>
+    private bool TryLeaveFullDisk(long now)
+    {
+        if (!context.Cell.IsDiskFull) return false;
+        DueAt = now + RetryMicros;
+        if (_holdsThrottle || _core.IsTransferring) return true;
+        if (!_core.Configuration.Voters.Any(voter => CanRelieve(voter.Node))) return false;
+        parking.Unpark(now);
+        if (transfer.ChooseTarget(now, CanRelieve) is not { } target)
+        {
+            if (now - _leadership.Since < RetryMicros) DueAt = now + QuickRetryMicros;
+            return false;
+        }
+
+        if (!TryTransfer(target, now)) DueAt = now + QuickRetryMicros;
+        else context.Journal.Info($"transferring leadership to {target}, because the disk here is full or cannot be written");
+        return true;
+    }
+
+    /// <summary>A new placement is followed at once. After an election the leader waits, because the election had a cause.</summary>
+    private void Balance(Guid preferred, long now)
+    {
+        if (_holdsThrottle || preferred == context.Self || !_core.Configuration.IsVoter(preferred)) return;
+        long delay = (long)context.Settings.BalanceLeadersAfter.TotalMicroseconds;
+        if (_preferredChangedAt < _leadership.Since && (delay == 0 || now < _leadership.Since + delay))
+        {
+            if (delay > 0) DueAt = Math.Min(DueAt, _leadership.Since + delay);
+            return;
+        }
+
+        DueAt = Math.Min(DueAt, now + RetryMicros);
+        if (registry.IsDiskFull(preferred) || registry.DeclinesLeadership(preferred) || _core.IsTransferring) return;
+        // A parked leader has no recent contact to judge by.
+        parking.Unpark(now);
+        if (IsCloseBehind(preferred, now)) TryTransfer(preferred, now);
+    }
+
+    /// <summary>Returns false if the node already has too many transfers in progress.</summary>
+    private bool TryTransfer(Guid target, long now)
+    {
+        if (!throttle.TryEnter()) return false;
+        _holdsThrottle = true;
+        if (transfer.Begin(target, TransferReason.Requested, now) != TransferVerdict.Started) EndTransfer();
+        return true;
+    }
+
+    /// <summary>A voter outside the placement would transfer leadership straight back.</summary>
+    private bool CanRelieve(Guid voter) =>
+        voter != context.Self && !registry.IsDiskFull(voter) && (_nodes.IsEmpty || _nodes.Contains(voter));
+
+    private bool IsCloseBehind(Guid node, long now)
+    {
+        for (int i = 0; i < _core.MemberCount; i++)
+        {
+            if (_core.MemberAt(i) is { EchoedAt: > 0 } member && member.Member.Node == node)
+                return now - member.EchoedAt < context.ElectionTimeoutMicros && _core.Last - member.Durable <= BalanceLagMax;
+        }
+
+        return false;
+    }
+}

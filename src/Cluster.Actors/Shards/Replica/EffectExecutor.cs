@@ -1,0 +1,226 @@
+using Cluster.Actors.Shards.Core;
+using Cluster.Storage;
+
+namespace Cluster.Actors.Shards;
+
+/// <summary>The second half of every turn: executes the core's effects in order and passes them to the parts that they concern.</summary>
+internal sealed class EffectExecutor(
+    ReplicaContext context, ReplicaParts parts, LocalShard local, ShardProxy proxy, MetaRequests? meta, EffectObserver? observer)
+{
+    private readonly ReplicaCore _core = context.Core;
+    private readonly ShardStore _store = context.Store;
+    private readonly Leadership _leadership = context.Leadership;
+
+    public void Settle(long now)
+    {
+        parts.Parking.Reconcile(now);
+        do ExecuteAll(now);
+        while (RequestReadRound());
+
+        // Before the replies, so that a client with a reply finds at least that state published.
+        parts.Status.PublishPosition();
+        parts.Waiting.Release();
+        meta?.Release();
+        if (!parts.Transfer.IsAnnounced && !_core.IsTransferring) return;
+        // The replies that the transfer waited for may just have left.
+        parts.Transfer.Reconcile(now);
+        ExecuteAll(now);
+    }
+
+    public void ExecuteAll(long now)
+    {
+        while (_core.TryTakeEffect(out var effect))
+        {
+            observer?.Invoke(in effect);
+            Execute(in effect, now);
+        }
+    }
+
+    public void EndLeadership(LeadershipLoss loss, long now)
+    {
+        if (!_leadership.IsLeading) return;
+        _leadership.End();
+        parts.Sender.EndLeadership();
+        parts.Placement.EndTransfer();
+        parts.Throttle.EndLeadership(now);
+        parts.Transfer.EndLeadership(loss);
+        proxy.Receiver.StopLeading();
+        // Replies whose conditions are already met still leave as successes.
+        parts.Waiting.Release();
+        meta?.Release();
+        meta?.LeadershipLost();
+        parts.Slots.EndLeadership();
+        context.Journal.Info(
+            $"no longer leads (term {_leadership.Term.Value}): {Leadership.Describe(loss)}; {parts.Waiting.Count} batches were waiting");
+        parts.Intake.EndLeadership();
+    }
+
+    private bool RequestReadRound()
+    {
+        parts.Waiting.Advance(_core, _leadership.Term);
+        bool forBatches = parts.Waiting.WantsTicket;
+        bool forMeta = meta?.WantsTicket == true;
+        if (!forBatches && !forMeta) return false;
+        // RequestRead needs a clock reading taken after the reads were evaluated.
+        long ticket = _core.RequestRead(context.Clock.Now);
+        if (ticket == 0) return false;
+        if (forBatches) parts.Waiting.TicketTaken(ticket);
+        if (forMeta) meta!.TicketTaken(ticket);
+        return true;
+    }
+
+    private void Execute(in Effect effect, long now)
+    {
+        switch (effect.Kind)
+        {
+            case EffectKind.SendPull:
+                parts.Freshness.PullSent(effect.Pull.Number, now);
+                context.Send(effect.To, new PullMessage(effect.Pull));
+                break;
+            case EffectKind.SendPullAnswer:
+                context.Send(effect.To, new PullAnswerMessage(effect.PullAnswer, bytes: null));
+                break;
+            case EffectKind.SendAck:
+                context.Send(effect.To, new AckMessage(effect.Ack));
+                break;
+            case EffectKind.SendVoteRequest:
+                context.Send(effect.To, new VoteRequestMessage(effect.VoteRequest));
+                break;
+            case EffectKind.SendVoteReply:
+                context.Send(effect.To, new VoteReplyMessage(effect.VoteReply));
+                break;
+            case EffectKind.SendLeaderNotice:
+                context.Send(effect.To, new LeaderNoticeMessage(effect.LeaderNotice));
+                break;
+            case EffectKind.SendTimeoutNow:
+                context.Send(effect.To, new TimeoutNowMessage(effect.TimeoutNow));
+                break;
+            case EffectKind.AnswerWithRecords:
+                parts.Sender.Answer(in effect, now);
+                break;
+            case EffectKind.AppendRecords:
+                parts.Follower.Append(effect.PullAnswer, now);
+                break;
+            case EffectKind.StorePart:
+                parts.Follower.StorePart(effect.PullAnswer);
+                break;
+            case EffectKind.CommitAdvanced:
+                CommitAdvanced(effect.Lsn, now);
+                break;
+            case EffectKind.ReadsConfirmed:
+                parts.Waiting.ReadsConfirmed(effect.Ticket);
+                meta?.ReadsConfirmed(effect.Ticket);
+                break;
+            default:
+                ExecuteRare(in effect, now);
+                break;
+        }
+    }
+
+    private void ExecuteRare(in Effect effect, long now)
+    {
+        switch (effect.Kind)
+        {
+            case EffectKind.PersistState:
+                local.SaveState(effect.State);
+                break;
+            case EffectKind.CutAfter:
+                long records = _store.LastLsn - effect.Lsn;
+                context.Cell.Counters.Cut(records);
+                context.Journal.Warning($"truncating the log after LSN {effect.Lsn.Value}: {records} records were never committed");
+                parts.Follower.DropParts();
+                local.Cut(effect.Lsn);
+                break;
+            case EffectKind.AppendNoOp:
+                parts.Log.OpenTerm(effect.Term, parts.Clock, now);
+                break;
+            case EffectKind.AppendConfiguration:
+                parts.Log.AppendConfiguration(effect.Term, effect.Configuration!, now);
+                break;
+            case EffectKind.ConfigurationCommitted:
+                context.Journal.Info($"configuration of LSN {effect.Configuration!.Lsn.Value} is committed: "
+                    + $"{effect.Configuration.Voters.Length} voters, {effect.Configuration.Learners.Length} learners");
+                parts.Placement.Review(now);
+                break;
+            case EffectKind.MajorityDoubtful:
+                context.Journal.Error(null, "a majority of this shard's voters may have lost acknowledged records (weak fsync and a "
+                    + "reboot), so it stays read-only. Stop each voter and run `cluster verify` to find the longest log. "
+                    + $"Then run {local.Options.Command("repair --accept-loss")} on that node");
+                break;
+            case EffectKind.TransferFailed:
+                parts.Placement.TransferFailed(now);
+                parts.Transfer.Failed(effect.To);
+                break;
+            case EffectKind.RoleChanged:
+                RoleChanged(in effect, now);
+                break;
+            case EffectKind.Diverged:
+                parts.Divergence.Found(in effect);
+                break;
+            case EffectKind.NeedsBootstrap:
+                parts.Resync.Needed(in effect, now);
+                break;
+            case EffectKind.InstallSnapshot:
+                parts.Resync.Install();
+                break;
+            default:
+                throw new InvariantViolatedException($"effect {effect.Kind} has no handler");
+        }
+    }
+
+    private void CommitAdvanced(Lsn commit, long now)
+    {
+        _store.AdvanceCommit(commit);
+        parts.Waiting.CommitAdvanced(commit);
+        meta?.CommitAdvanced(commit);
+        parts.Bookmarks.Settle(now);
+        parts.Slots.CommitAdvanced();
+        parts.Readers.Settle(now);
+        parts.Freshness.CommitAdvanced();
+    }
+
+    private void RoleChanged(in Effect effect, long now)
+    {
+        var (term, leader, cell) = (effect.Term, effect.Leader, context.Cell);
+        bool leads = effect.Role == ReplicaRole.Leader;
+        if (!leads || term != _leadership.Term) EndLeadership(effect.Loss, now);
+        if (leader is not null && leader != cell.Leadership.Leader) cell.Counters.LeaderChanged();
+        cell.Leadership = new ShardLeadership(term.Value, leader);
+        parts.Parking.NoteActivity(now);
+        parts.Resync.RoleChanged(leads, now);
+        if (leads)
+        {
+            if (_leadership.IsLeading) return;
+            BeginLeadership(term, now);
+        }
+        else if (leader is { } other && other != context.Self)
+        {
+            proxy.Sender.LeaderIs(other, term.Value, now);
+            parts.Transfer.LeaderIs(other);
+        }
+        else
+        {
+            proxy.Sender.NoLeader(term.Value);
+        }
+
+        context.Mailbox.Post(Wake.Instance);
+    }
+
+    private void BeginLeadership(Term term, long now)
+    {
+        context.Journal.Info($"leads in term {term.Value} from LSN {_store.LastLsn.Value} on");
+        context.Cell.Counters.Elected();
+        _leadership.Begin(term, now);
+        parts.Registry.BeginLeading();
+        parts.Slots.BeginLeading(now);
+        parts.Placement.Review(now);
+        parts.Freshness.BeginLeading();
+        parts.Sweep.Begin();
+        proxy.Receiver.BeginLeading(term.Value);
+        meta?.BeginLeading(term);
+        proxy.Sender.SelfLeads(term.Value, now);
+        // Earlier commits and flushes are not reported again.
+        parts.Waiting.CommitAdvanced(_core.Commit);
+        parts.Waiting.FlushedThrough(_store.FlushedLsn);
+    }
+}

@@ -1,0 +1,42 @@
+using Cluster.Actors.Shards.Core;
+using Cluster.Storage;
+
+namespace Cluster.Actors.Shards;
+
+/// <summary>The handles that the parts of one running replica share. It holds no state of any part.</summary>
+internal sealed class ReplicaContext(
+    int shard, ShardServices services, ShardStore store, ReplicaCore core, IShardMailbox mailbox, IShardJournal journal)
+{
+    public int Shard => shard;
+
+    public Guid Self => services.NodeId;
+
+    public ShardSettings Settings => services.Settings;
+
+    public IShardPeers Peers => services.Peers;
+
+    public IBlockingWorkers Workers => services.Workers;
+
+    public ShardStore Store => store;
+
+    public ReplicaCore Core { get; } = core;
+
+    public Leadership Leadership { get; } = new(core);
+
+    public ShardCell Cell { get; } = services.Directory[shard];
+
+    public MonotonicClock Clock { get; } = new(services.Time);
+
+    public IShardMailbox Mailbox => mailbox;
+
+    public IShardJournal Journal => journal;
+
+    public long ElectionTimeoutMicros => (long)Settings.ElectionTimeout.TotalMicroseconds;
+
+    public long WriteTimeoutMicros => (long)Settings.WriteTimeout.TotalMicroseconds;
+
+    /// <summary>The timestamp for the next record.</summary>
+    public long Stamp() => store.Stamp(services.Hybrid);
+
+    public void Send(Guid to, ShardMessage message) => services.Peers.Send(to, shard, message);
+}

@@ -1,0 +1,145 @@
+using Cluster.Actors.Shards.Core;
+
+namespace Cluster.Actors.Shards;
+
+/// <summary>Builds the parts of a replica. Each part knows only parts that are built before it. No part knows this class.</summary>
+internal sealed class ReplicaParts
+{
+    public ReplicaParts(ReplicaContext context, ShardServices services, LocalShard local, ShardProxy proxy, Action<long> executeEffects)
+    {
+        var (shard, store, options, mailbox, journal) = (context.Shard, context.Store, local.Options, context.Mailbox, context.Journal);
+        var evaluator = new CommandEvaluator(store, services.Hybrid, services.Settings.CommitPolicy)
+        {
+            Limiter = new ReplyLimiter(store, services.ReplyMemory),
+        };
+        var largeRecords = new LargeRecords(services.Settings.LargeBatchBytes);
+
+        Registry = new ReplicaRegistry(shard, context.Self, context.Peers);
+        Waiting = new WaitingBatches(shard, services.Settings);
+        Bookmarks = new Bookmarks(shard, store);
+        Readers = new RecordReaders(shard, store, services.Workers);
+        Freshness = new Freshness(store, context.Core, context.Cell, context.Self);
+        Source = new SnapshotSource(shard, services, store, options.WalKeepBytes, options.RecoveryGeneration, mailbox, journal);
+        Resync = new Resync(context, local, new SnapshotFetch(local, services, mailbox, journal), Bookmarks);
+        Status = new StatusPublisher(context, Registry, Resync);
+        Parking = new ReplicaParking(context, services.Parking, Registry, Freshness);
+
+        Log = new LeaderLog(context, Parking);
+        Sender = new RecordSender(context, Registry, largeRecords, new LearnerThrottle(services.Transfers.Throttle));
+        Follower = new Follower(context, Freshness, Resync);
+        Divergence = new Divergence(context, local);
+        LargeValues = new LargeValueReceiver(context);
+        Slots = new ReplicaSlots(context, services.SlotPolicies, options.WalKeepBytes, Waiting, Parking);
+        Retention = new LogRetention(context, Registry, options.WalKeepBytes);
+
+        Sweep = new ExpirySweep(store, services.Hybrid, evaluator.Watched, services.Workers, mailbox);
+        Repair = new ExpiryRepair(store, services.Hybrid, evaluator.Watched, services.Workers, mailbox, journal);
+        Clock = new ShardClock(store, services.Hybrid, services.Clocks, Repair);
+        TimeRecords = new TimeRecords(store, services.Hybrid, services.Settings);
+
+        Throttle = new WriteThrottle(context, options.WalKeepBytes);
+        Meter = new ResyncMeter(context, Source, Throttle, services.Transfers.Throttle);
+        Policies = new PolicyCheck(context);
+        ColdReads = new ColdReads(context, Waiting);
+        Executor = new BatchExecutor(context, evaluator, Waiting, ColdReads, Throttle, Policies, largeRecords);
+        Reads = new LocalReads(context, evaluator.Limiter, Clock, ColdReads, Freshness, Bookmarks, Resync, Parking);
+        Transfer = new LeadershipTransfer(context, services.Directory, Registry, Parking, Executor, proxy.Receiver);
+        Placement = new PlacementDriver(context, Transfer, Registry, Parking, services.Transfers.LeadershipThrottle);
+        Membership = new Membership(context, Waiting, Parking, executeEffects);
+        var admin = new AdminCommands(Log, Waiting, Bookmarks, Reads, Slots, Transfer, Membership);
+        Intake = new CommandIntake(context, services.QueueOf(shard), services.Hybrid, proxy, Executor, Reads, admin, LargeValues, Parking);
+    }
+
+    public ReplicaRegistry Registry { get; }
+
+    public WaitingBatches Waiting { get; }
+
+    public Bookmarks Bookmarks { get; }
+
+    public RecordReaders Readers { get; }
+
+    public Freshness Freshness { get; }
+
+    public SnapshotSource Source { get; }
+
+    public Resync Resync { get; }
+
+    public StatusPublisher Status { get; }
+
+    public ReplicaParking Parking { get; }
+
+    public LeaderLog Log { get; }
+
+    public RecordSender Sender { get; }
+
+    public Follower Follower { get; }
+
+    public Divergence Divergence { get; }
+
+    public LargeValueReceiver LargeValues { get; }
+
+    public ReplicaSlots Slots { get; }
+
+    public LogRetention Retention { get; }
+
+    public ExpirySweep Sweep { get; }
+
+    public ExpiryRepair Repair { get; }
+
+    public ShardClock Clock { get; }
+
+    public TimeRecords TimeRecords { get; }
+
+    public WriteThrottle Throttle { get; }
+
+    public ResyncMeter Meter { get; }
+
+    public PolicyCheck Policies { get; }
+
+    public ColdReads ColdReads { get; }
+
+    public BatchExecutor Executor { get; }
+
+    public LocalReads Reads { get; }
+
+    public LeadershipTransfer Transfer { get; }
+
+    public PlacementDriver Placement { get; }
+
+    public Membership Membership { get; }
+
+    public CommandIntake Intake { get; }
+
+    public static ReplicaCore StartCore(ShardServices services, LocalShard local, long now)
+    {
+        var store = local.Store;
+        var configurations = new List<Configuration> { local.Initial };
+        if (store.CommittedConfiguration is { } committed)
+            configurations[0] = ConfigurationCodec.Read(committed.Lsn, committed.Payload.Span);
+        if (store.LastConfiguration is { } last && last.Lsn > configurations[0].Lsn)
+            configurations.Add(ConfigurationCodec.Read(last.Lsn, last.Payload.Span));
+        return new ReplicaCore(services.AdjustCore(new ReplicaStart
+        {
+            Node = services.NodeId,
+            State = local.LoadState(),
+            Configurations = configurations,
+            Terms = store.Terms,
+            First = store.FirstLsn,
+            Last = store.LastLsn,
+            Flushed = store.FlushedLsn,
+            Commit = store.CommitLsn,
+            Settings = new ReplicaSettings
+            {
+                ElectionTimeoutMicros = (long)services.Settings.ElectionTimeout.TotalMicroseconds,
+                AnswerBytesMax = services.Settings.AnswerBytesMax,
+                Reads = services.Settings.Reads,
+                ClockDriftPercent = services.Settings.ClockDriftPercent,
+            }.Validated(),
+            Seed = services.NextSeed(),
+            Now = now,
+            Counts = !store.Recovery.MayHaveLostAcknowledged,
+            AwaitsTime = services.Clocks is { IsAgreed: false },
+            Diverged = local.Divergence is not null,
+        }));
+    }
+}

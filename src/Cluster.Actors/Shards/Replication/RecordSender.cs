@@ -1,0 +1,127 @@
+using System.Buffers.Binary;
+using Cluster.Actors.Shards.Core;
+using Cluster.Storage;
+using Cluster.Storage.Log;
+
+namespace Cluster.Actors.Shards;
+
+/// <summary>The leader's side of a pull: reads records from memory or disk and sends them whole, in parts or by reference.</summary>
+internal sealed class RecordSender(ReplicaContext context, ReplicaRegistry registry, LargeRecords largeRecords, LearnerThrottle learners)
+{
+    private readonly ReplicaCore _core = context.Core;
+    private readonly ShardStore _store = context.Store;
+    private readonly SentParts _parts = new();
+
+    public long DueAt => learners.DueAt;
+
+    public void Answer(in Effect effect, long now)
+    {
+        if (!_core.Configuration.IsVoter(effect.To) && learners.TryHold(in effect, now)) return;
+        var answer = effect.PullAnswer;
+        if (answer.PartOffset > 0 && _parts.Find(answer.After) is { } held)
+        {
+            SendPart(effect.To, answer, held, effect.MaxBytes, now);
+            return;
+        }
+
+        switch (_store.Log.TryRead(answer.After, effect.MaxBytes, out var slice))
+        {
+            case LogReadOutcome.Records:
+                SendRecords(effect.To, answer, slice!, effect.MaxBytes, now);
+                break;
+            case LogReadOutcome.AtEnd:
+                if (_core.TryCompleteAnswer(ref answer, answer.After)) context.Send(effect.To, new PullAnswerMessage(answer, bytes: null));
+                break;
+            case LogReadOutcome.Released:
+                // The core reports this in its reply to the next pull.
+                _core.Released(_store.FirstLsn);
+                break;
+            default:
+                // If all workers are busy, the pull gets no reply and the replica repeats it.
+                context.Workers.TryRun(new LogRead(_store, effect.To, answer, effect.MaxBytes, context.Mailbox));
+                break;
+        }
+    }
+
+    public void ReadDone(LogRead read, long now)
+    {
+        if (read.Failure is { } failure)
+            context.Journal.Error(failure, $"reading the log after LSN {read.Answer.After.Value} for a replica has failed");
+        else if (read.Outcome == LogReadOutcome.Records) SendRecords(read.To, read.Answer, read.Slice!, read.MaxBytes, now);
+        else if (read.Outcome == LogReadOutcome.Released) _core.Released(_store.FirstLsn);
+    }
+
+    public void Tick(long now)
+    {
+        _parts.Tick(now);
+        while (learners.TryTakeDue(now, out var answer)) Answer(in answer, now);
+    }
+
+    public void DropParts() => _parts.Clear();
+
+    public void EndLeadership()
+    {
+        _parts.Clear();
+        learners.Clear();
+        largeRecords.Clear();
+    }
+
+    private static int FirstRecordLength(LogSlice slice) =>
+        BinaryPrimitives.ReadInt32LittleEndian(slice.Range(0)[RecordFormat.LengthOffset..]);
+
+    private void SendRecords(Guid to, PullAnswer answer, LogSlice slice, int maxBytes, long now)
+    {
+        if (answer.PartOffset > 0 || FirstRecordLength(slice) > maxBytes)
+        {
+            if (answer.PartOffset > 0 || !TrySendReference(to, answer, slice)) SendPart(to, answer, new SharedSlice(slice), maxBytes, now);
+            return;
+        }
+
+        _parts.Drop(to);
+        int bytes = slice.Length;
+        if (TrySend(to, answer, slice, new SliceBytes(slice))) NoteSent(to, bytes);
+        else slice.Dispose();
+    }
+
+    private bool TrySendReference(Guid to, PullAnswer answer, LogSlice slice)
+    {
+        // Arguments are sent ahead to voters only.
+        if (!_core.Configuration.IsVoter(to) || largeRecords.Refer(to, slice.First, slice.Range(0)) is not { } reference) return false;
+        TrySend(to, answer, slice, reference);
+        slice.Dispose();
+        return true;
+    }
+
+    private bool TrySend(Guid to, PullAnswer answer, LogSlice slice, RecordBytes bytes)
+    {
+        if (!_core.TryCompleteAnswer(ref answer, slice.Last)) return false;
+        (answer.DigestLsn, answer.Digest) = (slice.Last, slice.Digest);
+        registry.Sent(to, slice.Last);
+        context.Send(to, new PullAnswerMessage(answer, bytes));
+        return true;
+    }
+
+    /// <summary>Takes over the caller's reference to the record.</summary>
+    private void SendPart(Guid to, PullAnswer answer, SharedSlice record, int maxBytes, long now)
+    {
+        int total = FirstRecordLength(record.Slice);
+        int offset = answer.PartOffset;
+        int length = Math.Min(maxBytes, total - offset);
+        if (length <= 0 || !_core.TryCompleteAnswerWithPart(ref answer, length, total))
+        {
+            record.Release();
+            return;
+        }
+
+        if (offset + length < total) _parts.Hold(to, record, now);
+        else _parts.Drop(to);
+        NoteSent(to, length);
+        context.Send(to, new PullAnswerMessage(answer, new PartBytes(record, offset, length)));
+    }
+
+    private void NoteSent(Guid to, int bytes)
+    {
+        if (_core.Configuration.IsVoter(to)) learners.End(to);
+        else learners.Sent(to, bytes, _store.Log.AppendedBytes);
+    }
+}

@@ -1,0 +1,39 @@
+using Cluster.Storage;
+
+namespace Cluster.Actors.Shards;
+
+/// <summary>
+/// Lets the store release the log that every other member has applied (S7, S10). This protects members that have no replication
+/// slot yet. An unreachable member holds at most <paramref name="keepBytes"/>. If it returns later than that, it must resync.
+/// </summary>
+internal sealed class LogRetention(ReplicaContext context, ReplicaRegistry registry, long keepBytes)
+{
+    private const long IntervalMicros = 1_000_000;
+
+    private readonly ShardStore _store = context.Store;
+    private long _releasedAt;
+    private Lsn _knownFirst;
+
+    /// <summary>Applies a bounded piece of a merge's result to the key directory. The rest follows in later turns.</summary>
+    public void ReclaimMemory()
+    {
+        if (_store.ReclaimMemory()) context.Mailbox.Post(StoreWork.Instance);
+        if (context.Core.Parked) context.Cell.Storage = _store.MergeStatus;
+    }
+
+    public void Tick(long now)
+    {
+        if (now - _releasedAt >= IntervalMicros && !context.Leadership.IsFenced) Release(now);
+    }
+
+    public void Release(long now)
+    {
+        _releasedAt = now;
+        ReclaimMemory();
+        var first = _store.FirstLsn;
+        _store.ReleaseBelow(Lsn.Max(registry.NeededFrom(context.Core.Configuration), _store.FirstWithin(keepBytes)));
+        if (first > _knownFirst) context.Core.Released(first);
+        _knownFirst = first;
+        context.Cell.Storage = _store.MergeStatus;
+    }
+}

@@ -1,0 +1,213 @@
+using System.Globalization;
+using System.Runtime.InteropServices;
+using System.Text;
+using Cluster.Actors.Shards.Core;
+using Cluster.Actors.Slots;
+using Cluster.Storage;
+using Cluster.Storage.Slots;
+
+namespace Cluster.Actors.Shards;
+
+/// <summary>Serves requests about replication slots, and appends what the <see cref="SlotKeeper"/> decides.</summary>
+/// <remarks>
+/// Invariant: a creation, a drop or a recorded advance succeeds only when its record is committed in the term that appended it.
+/// If that leadership ends first, the outcome is reported as unknown. Repeating the request is safe.
+/// </remarks>
+internal sealed class ReplicaSlots(
+    ReplicaContext context, SlotPolicies policies, long keepBytes, WaitingBatches waiting, ReplicaParking parking)
+{
+    private const long IntervalMicros = 1_000_000;
+
+    /// <summary>The other half of the table is reserved for replicas.</summary>
+    private const int ExternalSlotsMax = ReplicationSlotTable.CountMax / 2;
+
+    private readonly ShardStore _store = context.Store;
+    private readonly Leadership _leadership = context.Leadership;
+    private readonly StoreSlotLog _log = new(context.Store);
+    private readonly SlotKeeper _keeper = new();
+    private readonly List<SlotOperation> _operations = [];
+    private readonly List<SlotStanding> _alarms = [];
+    private readonly Queue<(Lsn Lsn, IShardMailbox ReplyTo, SlotAnswer Answer)> _replies = new();
+    private long _tickedAt;
+    private ReplicationSlotTable? _published;
+
+    public bool HasPending => _replies.Count > 0 || _keeper.HasUnrecorded;
+
+    private ReplicationSlotHistory Table => _store.ReplicationSlots;
+
+    /// <summary>A request from an actor on this node.</summary>
+    public void Serve(SlotRequest request, IShardMailbox replyTo, long now)
+    {
+        if (request is ListSlots)
+        {
+            replyTo.Post(new SlotList(context.Shard, _leadership.IsLeading, Standings(), request.Tag));
+            return;
+        }
+
+        var (verdict, slot, lsn) = Change(request, now);
+        var answer = new SlotAnswer(context.Shard, verdict, slot, context.Core.Leader, request.Tag);
+        if (lsn > _store.CommitLsn) _replies.Enqueue((lsn, replyTo, answer));
+        else replyTo.Post(answer);
+    }
+
+    /// <summary>A command from a client on any node.</summary>
+    public void Execute(CommandBatch batch, long now)
+    {
+        string name = Encoding.UTF8.GetString(batch.Key(0));
+        if (!SlotCommand.TryRead(batch.Value(0), out var command))
+        {
+            batch.Reject("ERR unknown replication slot command"u8);
+            return;
+        }
+
+        var (verdict, slot, lsn) = Change(command.Kind switch
+        {
+            SlotCommandKind.Create => new CreateSlot(name, command.SlotKind, command.Lsn, command.Limits),
+            SlotCommandKind.Advance => new AdvanceSlot(name, command.Lsn, Record: false),
+            SlotCommandKind.AdvanceNow => new AdvanceSlot(name, command.Lsn, Record: true),
+            _ => new DropSlot(name),
+        }, now);
+        if (verdict != SlotVerdict.Done)
+        {
+            batch.Reject(Encoding.UTF8.GetBytes(SlotErrors.Describe(verdict, name, context.Shard, slot)));
+            return;
+        }
+
+        if (slot is null) batch.SetOk(0);
+        else batch.SetBulk(0, Encoding.ASCII.GetBytes(slot.Restart.Value.ToString(CultureInfo.InvariantCulture)));
+        bool hasAppended = lsn > _store.CommitLsn;
+        if (hasAppended) batch.CommandAt(0).AppendedLsn = lsn.Value;
+        waiting.Add(batch, hasAppended ? ReplyDependency.BlindWrite(lsn, WritePolicy.Quorum) : ReplyDependency.Look(lsn));
+    }
+
+    /// <summary>Once per second a leader records progress and invalidates slots that hold too much.</summary>
+    public void Tick(long now)
+    {
+        if (now - _tickedAt < IntervalMicros) return;
+        _tickedAt = now;
+        if (_leadership.CanAppend && _store.Log.Failure is null) Decide(now);
+        Publish();
+    }
+
+    /// <summary>Publishes first, so that a caller with a reply finds its change.</summary>
+    public void CommitAdvanced()
+    {
+        if (_published != Table.Committed) Publish();
+        while (_replies.TryPeek(out var reply) && reply.Lsn <= _store.CommitLsn) _replies.Dequeue().ReplyTo.Post(reply.Answer);
+    }
+
+    public void BeginLeading(long now) => _keeper.BeginLeading(now);
+
+    public void EndLeadership()
+    {
+        while (_replies.TryDequeue(out var reply))
+            reply.ReplyTo.Post(reply.Answer with { Verdict = SlotVerdict.OutcomeUnknown, Slot = null, Leader = null });
+    }
+
+    private Outcome Change(SlotRequest request, long now) => request switch
+    {
+        _ when !_leadership.CanAppend => new(SlotVerdict.NotLeader),
+        CreateSlot create => Create(create),
+        AdvanceSlot advance => Advance(advance, now),
+        DropSlot drop => Drop(drop),
+        _ => throw new InvariantViolatedException($"slot request {request.GetType().Name} has no handler"),
+    };
+
+    private Outcome Create(CreateSlot request)
+    {
+        if (!ReplicationSlotName.IsExternal(request.Name) || request.Kind == ReplicationSlotKind.Replica)
+            return new(SlotVerdict.InvalidName);
+        if (Table.Newest.Find(request.Name) is { } existing)
+        {
+            if (existing.Kind != request.Kind || existing.Limits != request.Limits) return new(SlotVerdict.NameTaken, existing);
+            // Nothing changes, but the record proves leadership. A deposed leader could otherwise confirm a dropped slot.
+            return existing.IsValid ? RecordProgress(existing) : new(SlotVerdict.Invalidated, existing);
+        }
+
+        if (Table.Newest.Slots.Count(static slot => slot.Kind != ReplicationSlotKind.Replica) >= ExternalSlotsMax)
+            return new(SlotVerdict.TooManySlots);
+        var lsn = Append([SlotOperation.Create(request.Name, request.Kind, request.Restart, request.Limits)]);
+        var slot = Table.Newest.Find(request.Name)!;
+        context.Journal.Info($"replication slot {request.Name} created at LSN {lsn.Value}; it holds the log from LSN {slot.Restart.Value}");
+        return new(SlotVerdict.Done, slot, lsn);
+    }
+
+    private Outcome Advance(AdvanceSlot request, long now)
+    {
+        // No caller knows of a slot whose creation is not committed.
+        if (Table.Committed.Find(request.Name) is not { } slot || (!request.Created.IsNone && slot.Created != request.Created))
+            return new(SlotVerdict.NoSuchSlot);
+        if (slot.Kind == ReplicationSlotKind.Replica) return new(SlotVerdict.OfReplica, slot);
+        if (!slot.IsValid) return new(SlotVerdict.Invalidated, slot);
+        _keeper.Confirmed(slot, request.Through, _store.CommitLsn, context.Stamp());
+        var newest = _keeper.Newest(slot);
+        if (request.Record && newest.Restart > slot.Restart) return RecordProgress(slot);
+        // A parked leader would never record the progress.
+        if (newest.Restart > slot.Restart && !_store.IsQuiet(slot.Restart, newest.Restart - 1)) parking.Unpark(now);
+        return new(SlotVerdict.Done, newest);
+    }
+
+    private Outcome Drop(DropSlot request)
+    {
+        // The time record proves leadership. A newer leader may have created the slot.
+        if (Table.Newest.Find(request.Name) is not { } slot)
+            return new(SlotVerdict.Done, null, _store.AppendTime(_leadership.Term, context.Stamp()));
+        if (slot.Kind == ReplicationSlotKind.Replica) return new(SlotVerdict.OfReplica, slot);
+        var lsn = Append([SlotOperation.Drop(slot)]);
+        context.Journal.Info($"replication slot {request.Name} dropped on request at LSN {lsn.Value}");
+        return new(SlotVerdict.Done, null, lsn);
+    }
+
+    private Outcome RecordProgress(ReplicationSlot slot)
+    {
+        var newest = _keeper.Newest(slot);
+        return new(SlotVerdict.Done, newest, Append([SlotOperation.Advance(slot, newest.Restart, newest.Confirmed, newest.LastSeen)]));
+    }
+
+    private Lsn Append(ReadOnlySpan<SlotOperation> operations) => _store.AppendSlots(_leadership.Term, context.Stamp(), operations);
+
+    private void Publish()
+    {
+        _published = Table.Committed;
+        context.Cell.Slots = new SlotReport(_leadership.IsLeading, Standings());
+    }
+
+    /// <summary>A leader includes progress that it has not recorded yet.</summary>
+    private List<SlotStanding> Standings()
+    {
+        var standings = new List<SlotStanding>();
+        var policy = policies.For(keepBytes);
+        foreach (var slot in Table.Committed.Slots)
+            standings.Add(SlotStanding.Of(_leadership.IsLeading ? _keeper.Newest(slot) : slot, _log, policy, context.Stamp()));
+        return standings;
+    }
+
+    private void Decide(long now)
+    {
+        NoteMembers(context.Core, now);
+        // An uncommitted configuration may be truncated, so it creates and drops no slots.
+        var members = context.Core.Configuration.Lsn <= _store.CommitLsn ? context.Core.Configuration : null;
+        _keeper.Decide(Table.Newest, members, _log, policies.For(keepBytes), now, context.Stamp(), _operations, _alarms);
+        foreach (var standing in _alarms) context.Journal.Warning(SlotAlarm.Describe(standing, context.Shard));
+        if (_operations.Count > 0) Append(CollectionsMarshal.AsSpan(_operations));
+        _operations.Clear();
+        _alarms.Clear();
+    }
+
+    private void NoteMembers(ReplicaCore core, long now)
+    {
+        long time = context.Stamp();
+        if (core.Configuration.TryFind(context.Self, out var self))
+            _keeper.ReplicaAt(self, new SlotProgress(_store.LastLsn, _store.FlushedLsn, _store.CommitLsn), time);
+        for (int i = 0; i < core.MemberCount; i++)
+        {
+            // Nothing is known about a member that has not replied in this term.
+            if (core.MemberAt(i) is not { EchoedAt: > 0 } member) continue;
+            var progress = new SlotProgress(Lsn.Max(member.Durable, member.Appended), member.Durable, member.Applied);
+            _keeper.ReplicaAt(member.Member, progress, time - (now - member.EchoedAt));
+        }
+    }
+
+    /// <summary><paramref name="Lsn"/> is the record that must commit before the reply, if any.</summary>
+    private readonly record struct Outcome(SlotVerdict Verdict, ReplicationSlot? Slot = null, Lsn Lsn = default);
+}

@@ -1,0 +1,57 @@
+using Cluster.Storage;
+
+namespace Cluster.Actors.Shards;
+
+/// <summary>Publishes the replica's state to its node, through the <see cref="ShardCell"/>, and to the other replicas.</summary>
+internal sealed class StatusPublisher(ReplicaContext context, ReplicaRegistry registry, Resync resync)
+{
+    private readonly ShardCell _cell = context.Cell;
+    private readonly ShardStore _store = context.Store;
+    private bool _nodeLeaves;
+
+    public long DueAt => registry.PublishedAt + ReplicaRegistry.PublishMicros;
+
+    private ShardState State =>
+        context.Leadership.IsFenced ? ShardState.Fenced
+        : context.Leadership.IsLeading ? ShardState.Leading
+        : resync.IsCaughtUp ? ShardState.Replicating
+        : ShardState.CatchingUp;
+
+    /// <summary>Runs in every turn.</summary>
+    public void PublishPosition()
+    {
+        _cell.CommitLsn = _store.CommitLsn.Value;
+        _cell.AppendedLsn = _store.LastLsn.Value;
+        _cell.DurableLsn = _store.FlushedLsn.Value;
+        (_cell.Keys, _cell.ExpiringKeys) = (_store.Count, _store.ExpiringCount);
+        _cell.State = State;
+    }
+
+    public void Tick(int waitingBatches, long now)
+    {
+        _cell.Counters.Waiting = waitingBatches;
+        _cell.Counters.Sessions = _store.Sessions.Committed.Count;
+        if (now >= DueAt) Broadcast(now);
+    }
+
+    /// <summary>Returns true if that is a change.</summary>
+    public bool SetClockWrong(bool isWrong)
+    {
+        if (registry.IsOwnClockWrong == isWrong) return false;
+        registry.IsOwnClockWrong = isWrong;
+        return true;
+    }
+
+    /// <summary>A leaving node runs on for a moment. If it became a leader then, writers would have to wait for an election.</summary>
+    public void NodeLeaves(long now)
+    {
+        _nodeLeaves = true;
+        Broadcast(now);
+    }
+
+    public void Broadcast(long now, bool final = false)
+    {
+        var state = _nodeLeaves && State is ShardState.Replicating or ShardState.CatchingUp ? ShardState.Stopping : State;
+        registry.Publish(_cell, context.Core, state, now, final);
+    }
+}

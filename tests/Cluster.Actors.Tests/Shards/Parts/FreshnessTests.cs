@@ -1,0 +1,42 @@
+using Cluster.Actors.Shards.Core;
+using Cluster.Storage;
+using Xunit;
+
+namespace Cluster.Actors.Tests.Shards;
+
+public sealed class FreshnessTests : PartTestKit
+{
+    [Fact]
+    public void The_age_counts_from_the_pull_once_the_leaders_commit_is_reached()
+    {
+        Follow(Second);
+        Parts.Freshness.Answered(commit: new Lsn(1), askedAt: Now);
+        Assert.Null(Parts.Freshness.AgeAt(Now));
+        Assert.False(Parts.Freshness.IsComplete);
+        CommitRecord(term: 1);
+        Parts.Freshness.CommitAdvanced();
+        Assert.Equal(700, Parts.Freshness.AgeAt(Now + 700));
+        Assert.True(Parts.Freshness.IsComplete);
+    }
+
+    [Fact]
+    public void A_commit_of_an_earlier_term_proves_no_freshness()
+    {
+        Follow(Second);
+        Follow(Third);
+        CommitRecord(term: 1);
+        Parts.Freshness.Answered(commit: new Lsn(1), askedAt: Now);
+        Assert.Null(Parts.Freshness.AgeAt(Now));
+    }
+
+    [Fact]
+    public void Only_the_leaders_reply_to_the_newest_pull_counts()
+    {
+        Follow(Second);
+        Parts.Freshness.PullSent(number: 7, Now);
+        var answer = new PullAnswer { Number = 7, Term = Core.Term };
+        Assert.Equal(Now, Parts.Freshness.AskedAt(Second, answer));
+        Assert.Equal(0, Parts.Freshness.AskedAt(Third, answer));
+        Assert.Equal(0, Parts.Freshness.AskedAt(Second, answer with { Number = 6 }));
+    }
+}

@@ -1,0 +1,40 @@
+using Xunit;
+
+namespace Cluster.Actors.Tests.Shards;
+
+public sealed class PlacementDriverTests : PartTestKit
+{
+    public PlacementDriverTests() => Lead();
+
+    [Fact]
+    public void An_elected_leader_waits_before_it_yields_to_the_preferred_one()
+    {
+        Place(Second, Self, Third);
+        Assert.False(Core.IsTransferring);
+        Assert.Equal(Now + 60_000_000, Parts.Placement.DueAt);
+    }
+
+    [Fact]
+    public void A_new_preferred_leader_is_followed_at_once_and_a_failure_backs_off()
+    {
+        Place(Self, Second, Third);
+        Place(Second, Self, Third);
+        Assert.True(Core.IsTransferring);
+        Parts.Placement.TransferFailed(Now);
+        Assert.Equal(Now + 30_000_000, Parts.Placement.DueAt);
+    }
+
+    [Fact]
+    public void A_voter_outside_the_placement_is_removed()
+    {
+        Place(Self, Second);
+        Assert.False(Core.Configuration.IsVoter(Third));
+    }
+
+    private void Place(params Guid[] nodes)
+    {
+        Parts.Placement.Changed([.. nodes], Now);
+        Parts.Placement.Tick(Now);
+        Commit();
+    }
+}

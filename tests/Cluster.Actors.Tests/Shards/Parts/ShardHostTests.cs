@@ -1,0 +1,66 @@
+using Cluster.Actors.Shards;
+using Cluster.Actors.Shards.Core;
+using Cluster.Storage;
+using Xunit;
+
+namespace Cluster.Actors.Tests.Shards;
+
+public sealed class ShardHostTests : IDisposable
+{
+    private readonly ManualNode _node = new();
+    private readonly ShardHost _host;
+
+    public ShardHostTests()
+    {
+        _host = new ShardHost(_node.Services, _node.Local, _node, _node);
+        _host.Start();
+        RunAll();
+    }
+
+    [Fact]
+    public void A_leaders_notice_that_overtakes_the_end_of_a_removal_does_not_fence_the_shard()
+    {
+        var notice = new ShardInbound(ManualNode.Second, new LeaderNoticeMessage(new LeaderNotice { Term = new Term(1), SentAt = 1 }));
+        _host.Receive(new ShardInbound(ManualNode.Second, new NotAMemberMessage(5, 1)));
+        _host.Tick();
+        _node.RunDiskWork();
+        Assert.True(_node.Local.IsVacant);
+        _host.Receive(notice);
+        RunAll();
+        _host.Receive(notice);
+        RunAll();
+        Assert.Null(_host.Failure);
+        Assert.Equal(-1, _host.Core!.Incarnation);
+    }
+
+    [Fact]
+    public void The_wait_before_a_reopening_doubles_with_each_storage_failure()
+    {
+        foreach (int seconds in (int[])[1, 2, 4])
+        {
+            _host.Receive(new FlushFailed(new IOException("disk")));
+            Assert.Equal(ShardState.Fenced, StateAfter(seconds - 0.25));
+            Assert.Equal(ShardState.CatchingUp, StateAfter(0.5));
+        }
+    }
+
+    public void Dispose() => _node.Dispose();
+
+    private ShardState StateAfter(double seconds)
+    {
+        _node.Advance(seconds);
+        _host.Tick();
+        RunAll();
+        return _node.Cell.State;
+    }
+
+    private void RunAll()
+    {
+        do
+        {
+            while (_node.Mailbox.TryDequeue(out object? message)) Assert.True(_host.Receive(message));
+            _node.RunDiskWork();
+        }
+        while (_node.Mailbox.Count > 0);
+    }
+}

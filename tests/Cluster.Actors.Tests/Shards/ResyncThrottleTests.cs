@@ -1,0 +1,103 @@
+using Cluster.Actors.Shards;
+using Xunit;
+
+namespace Cluster.Actors.Tests.Shards;
+
+/// <summary>Figures in bytes per second over simulated time: a copy of 100 MB whose speed, and the log's growth, each test says.</summary>
+public sealed class ResyncThrottleTests
+{
+    private const long Floor = 2_000_000;
+    private const long StepMicros = 10_000;
+
+    private readonly ResyncThrottle _throttle = new(Floor);
+    private long _now = 1;
+    private long _appended;
+    private long _left = 100_000_000;
+
+    [Fact]
+    public void A_resync_that_outruns_the_log_causes_no_throttling()
+    {
+        Run(seconds: 5, transfer: 12_500_000, demand: 9_000_000);
+        Assert.False(_throttle.IsOn);
+        Assert.Equal(0, _throttle.SlowedMicros);
+    }
+
+    [Fact]
+    public void Writes_faster_than_a_resync_are_throttled_below_its_rate()
+    {
+        Run(seconds: 2, transfer: 10_000_000, demand: 30_000_000);
+        Assert.True(_throttle.IsOn);
+        long before = _appended;
+        Run(seconds: 4, transfer: 10_000_000, demand: 30_000_000);
+        Assert.InRange((_appended - before) / 4, 6_000_000, 9_000_000);
+    }
+
+    [Fact]
+    public void A_stalled_resync_leaves_writers_the_minimum_rate()
+    {
+        Run(seconds: 2, transfer: 0, demand: 30_000_000);
+        long before = _appended;
+        Run(seconds: 4, transfer: 0, demand: 30_000_000);
+        Assert.InRange((_appended - before) / 4, Floor * 0.9, Floor * 1.2);
+    }
+
+    [Fact]
+    public void Writes_are_throttled_if_the_log_would_be_released_before_the_resync_ends()
+    {
+        Run(seconds: 2, transfer: 10_000_000, demand: 6_000_000, room: 5_000_000);
+        Assert.True(_throttle.IsOn);
+        Assert.True(_throttle.BytesPerSecond < 6_000_000);
+    }
+
+    [Fact]
+    public void Throttling_ends_with_the_resync_and_its_duration_is_counted()
+    {
+        Run(seconds: 3, transfer: 1_000_000, demand: 30_000_000);
+        Assert.True(_throttle.IsOn);
+        Assert.True(_throttle.Update(pace: null, _appended, _now));
+        Assert.False(_throttle.IsOn);
+        Assert.True(_throttle.MayWrite(_appended, _now));
+        Assert.InRange(_throttle.SlowedMicros, 1_000_000, 3_000_000);
+        Assert.False(_throttle.Update(pace: null, _appended, _now));
+    }
+
+    [Fact]
+    public void One_large_write_holds_up_the_others_for_seconds_at_most()
+    {
+        Run(seconds: 2, transfer: 0, demand: 30_000_000);
+        Assert.True(_throttle.IsOn);
+        _appended += 64 << 20;
+        Assert.False(_throttle.MayWrite(_appended, _now));
+        _now += 2_100_000;
+        Assert.True(_throttle.MayWrite(_appended, _now));
+    }
+
+    [Fact]
+    public void Throttling_ends_when_the_write_load_drops()
+    {
+        Run(seconds: 3, transfer: 10_000_000, demand: 30_000_000);
+        Assert.True(_throttle.IsOn);
+        Run(seconds: 3, transfer: 10_000_000, demand: 500_000);
+        Assert.False(_throttle.IsOn);
+    }
+
+    [Fact]
+    public void A_restarted_resync_is_measured_from_its_restart()
+    {
+        Run(seconds: 1, transfer: 20_000_000, demand: 10_000_000);
+        _left = 100_000_000;
+        Run(seconds: 3, transfer: 20_000_000, demand: 10_000_000);
+        Assert.False(_throttle.IsOn);
+    }
+
+    private void Run(int seconds, long transfer, long demand, long room = long.MaxValue)
+    {
+        for (long end = _now + seconds * 1_000_000L; _now < end;)
+        {
+            _now += StepMicros;
+            _left = Math.Max(1, _left - transfer * StepMicros / 1_000_000);
+            _throttle.Update(new TransferPace(_left, room), _appended, _now);
+            for (long wanted = demand * StepMicros / 1_000_000; wanted > 0 && _throttle.MayWrite(_appended, _now); wanted -= 1_000) _appended += 1_000;
+        }
+    }
+}

@@ -67,7 +67,8 @@ internal sealed class ReplicaCompactor(IReplicaStore store, IReplicaStore? local
         var snapshots = await store.ListAsync(LtxFileInfo.SnapshotLevel, cancellation).ConfigureAwait(false);
         var covered = LtxChain.From(TxId.Zero, [.. snapshots, .. merged]).LastOrDefault()?.MaxTxId;
         List<LtxFileInfo> expired =
-            [.. files.SkipLast(1).TakeWhile(file => file.CreatedAt < before && file.MaxTxId <= merged[^1].MaxTxId && file.MaxTxId <= covered)];
+            [.. files.SkipLast(1)
+                .TakeWhile(file => file.CreatedAt < before && file.MaxTxId <= merged[^1].MaxTxId && file.MaxTxId <= covered)];
         await store.DeleteAsync(expired, cancellation).ConfigureAwait(false);
         return expired;
     }
@@ -100,7 +101,8 @@ internal sealed class ReplicaCompactor(IReplicaStore store, IReplicaStore? local
         {
             return await WriteAsync().ConfigureAwait(false);
         }
-        catch (Exception error) when (names.Count > 0 && error is LtxException or ObjectStoreException { Problem: ObjectStoreProblem.NotFound })
+        catch (Exception error)
+            when (names.Count > 0 && error is LtxException or ObjectStoreException { Problem: ObjectStoreProblem.NotFound })
         {
             // A local copy may be damaged or deleted while the replica's file is sound.
             names.Clear();

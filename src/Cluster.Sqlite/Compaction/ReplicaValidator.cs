@@ -38,7 +38,8 @@ internal static class ReplicaValidator
             var (type, title) = file.MinTxId < previous.MinTxId ? ("unsorted", "files out of order")
                 : file.MinTxId < expected ? ("overlap", "TXID overlap")
                 : ("gap", "TXID gap");
-            yield return new(file.Level, type, $"{title}: prev.MaxTXID={previous.MaxTxId}, curr.MinTXID={file.MinTxId} (expected {expected})");
+            yield return new(
+                file.Level, type, $"{title}: prev.MaxTXID={previous.MaxTxId}, curr.MinTXID={file.MinTxId} (expected {expected})");
         }
 
         var reached = LtxChain.From(TxId.Zero, files).LastOrDefault()?.MaxTxId ?? TxId.Zero;

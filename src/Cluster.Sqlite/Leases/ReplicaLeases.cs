@@ -57,7 +57,10 @@ internal sealed class ReplicaLeases(IReplicaStore store, string? owner = null, T
 
     private async Task<Lease?> TryWriteAsync(Lease lease, string? replacedTag, CancellationToken cancellation)
     {
-        var json = new JsonObject { ["generation"] = lease.Generation, ["expires_at"] = lease.ExpiresAt.UtcDateTime, ["owner"] = lease.Owner };
+        var json = new JsonObject
+        {
+            ["generation"] = lease.Generation, ["expires_at"] = lease.ExpiresAt.UtcDateTime, ["owner"] = lease.Owner,
+        };
         var content = ObjectContent.FromBytes(Encoding.UTF8.GetBytes(json.ToJsonString()));
         var condition = replacedTag is null ? PutCondition.IfAbsent : PutCondition.IfTag(replacedTag);
         var objects = await ConnectAsync(cancellation).ConfigureAwait(false);
@@ -77,7 +80,8 @@ internal sealed class ReplicaLeases(IReplicaStore store, string? owner = null, T
             using var json = JsonDocument.Parse(new MemoryStream(bytes));
             var root = json.RootElement;
             var holder = root.TryGetProperty("owner", out var name) ? name.ToString() : "an unnamed process";
-            return new Lease(root.GetProperty("generation").GetInt64(), root.GetProperty("expires_at").GetDateTimeOffset(), holder, found.Tag!);
+            return new Lease(
+                root.GetProperty("generation").GetInt64(), root.GetProperty("expires_at").GetDateTimeOffset(), holder, found.Tag!);
         }
         catch (Exception error) when (error is JsonException or KeyNotFoundException or InvalidOperationException or FormatException)
         {

@@ -88,7 +88,8 @@ internal sealed class RestoreJob(IReplicaStore store, string path, SqliteRestore
         try
         {
             using var connection = SqliteConnection.Open(database, TimeSpan.Zero);
-            result = connection.Execute($"PRAGMA {(options.IntegrityCheck == IntegrityCheck.Quick ? "quick_check" : "integrity_check")}(1)");
+            result = connection.Execute(
+                $"PRAGMA {(options.IntegrityCheck == IntegrityCheck.Quick ? "quick_check" : "integrity_check")}(1)");
         }
         catch (SqliteException error)
         {

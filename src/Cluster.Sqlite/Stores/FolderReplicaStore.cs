@@ -43,7 +43,8 @@ internal sealed class FolderReplicaStore(string root, ReplicaKeys? keys = null) 
         if (File.Exists(Address))
             throw new ObjectStoreException(ObjectStoreProblem.Invalid, "list", Address, "a replica must be a folder, and this is a file");
         return FolderObjectStore.Guard("list", Address, () => _files.FolderExists(Path.Combine(Address, folder)))
-            ? await FolderObjectStore.OpenForReading(Address).ListAsync(folder, cancellation).ToListAsync(cancellation).ConfigureAwait(false)
+            ? await FolderObjectStore.OpenForReading(Address).ListAsync(folder, cancellation)
+                .ToListAsync(cancellation).ConfigureAwait(false)
             : [];
     }
 

@@ -9,7 +9,8 @@ internal sealed class S3ReplicaStore(S3Options options, ReplicaKeys keys, string
     /// <summary>Litestream reads the first, and Hanzo Replicate the second.</summary>
     private static readonly string[] TimestampHeaders = ["x-amz-meta-litestream-timestamp", "x-amz-meta-replicate-timestamp"];
 
-    private readonly Lazy<IObjectStore> _reader = new(() => new RetryingObjectStore(S3ObjectStore.OpenForReading(options), options.Retries));
+    private readonly Lazy<IObjectStore> _reader =
+        new(() => new RetryingObjectStore(S3ObjectStore.OpenForReading(options), options.Retries));
 
     /// <summary>Opening it writes a probe object, which credentials for a restore may not allow.</summary>
     private IObjectStore? _writer;

@@ -36,7 +36,8 @@ public sealed class ReplicaCompactorTests : IDisposable
             Assert.Empty(await ReplicaValidator.ValidateAsync(_replica.Store));
             Assert.Equal(history.Position, (await _replica.Store.ListAsync(0))[^1].MaxTxId);
             var files = await _replica.Store.ListAllAsync();
-            var id = step % 2 == 0 ? history.Position : files.Where(file => file.Level > 0).MinBy(_ => random.Next())?.MaxTxId ?? TxId.First;
+            var id = step % 2 == 0 ? history.Position
+                : files.Where(file => file.Level > 0).MinBy(_ => random.Next())?.MaxTxId ?? TxId.First;
             Assert.Equal(history.At(id), await _replica.RestoreAsync(new() { TxId = id }));
         }
     }

@@ -36,7 +36,8 @@ public sealed class LtxPropertyTests(ITestOutputHelper output)
             var commit = LtxHeader.Read(original).Commit;
             if (LtxPageIndex.TryReadPage(new MemoryStream(input), commit, page)
                 && LtxPageFrame.EncodingOf(original.AsSpan(LtxHeader.Bytes)) == LtxPageEncoding.Frame)
-                Assert.True(LtxPageIndex.TryReadPage(new MemoryStream(original), commit, expected) && page.AsSpan().SequenceEqual(expected));
+                Assert.True(LtxPageIndex.TryReadPage(new MemoryStream(original), commit, expected)
+                    && page.AsSpan().SequenceEqual(expected));
         });
     }
 

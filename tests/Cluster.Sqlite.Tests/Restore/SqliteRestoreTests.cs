@@ -23,8 +23,9 @@ public sealed class SqliteRestoreTests
         Assert.Empty(await ReplicaValidator.ValidateAsync(replica.Store, readFiles: true));
         var plan = await SqliteRestore.PlanAsync(replica.Store);
         Assert.Equal(["9:1-6", "3:1-12", "0:13-13"], plan.Files.Select(file => $"{file.Level}:{file.MinTxId.Value}-{file.MaxTxId.Value}"));
+        var options = new SqliteRestoreOptions { IntegrityCheck = IntegrityCheck.Full };
         for (var id = TxId.First; id <= plan.TxId; id = id.Next)
-            Assert.Equal(Fixtures.Database(Litestream, id), await replica.RestoreAsync(new() { TxId = id, IntegrityCheck = IntegrityCheck.Full }));
+            Assert.Equal(Fixtures.Database(Litestream, id), await replica.RestoreAsync(options with { TxId = id }));
         Assert.Equal([replica.Output], Directory.GetFiles(replica.Root));
     }
 

@@ -47,7 +47,8 @@ public sealed class ReplicaEncryptionTests : IDisposable
     [InlineData("sample.ltx.armored.age")]
     public void Files_of_the_age_tool_are_decrypted(string name)
     {
-        using var plain = new ReplicaKeys([], ["\uFEFF" + Identity.ReplaceLineEndings("\r\n")]).Decrypt(File.OpenRead(Fixtures.PathOf($"age-cli/{name}")));
+        using var plain = new ReplicaKeys([], ["\uFEFF" + Identity.ReplaceLineEndings("\r\n")])
+            .Decrypt(File.OpenRead(Fixtures.PathOf($"age-cli/{name}")));
         Assert.Equal(Fixtures.Read($"ltx-v3-block/replica/ltx/0/{3:x16}-{3:x16}.ltx"), plain.ReadAll());
     }
 

@@ -85,7 +85,8 @@ public sealed class ReplicaStoreTests(S3Servers servers) : IClassFixture<S3Serve
         Assert.True(downloads > 3);
     }
 
-    private static ReplicaOptions Encrypted(ReplicaOptions options) => options with { AgeIdentities = [AgeIdentity.Generate().ToSecretText()] };
+    private static ReplicaOptions Encrypted(ReplicaOptions options) =>
+        options with { AgeIdentities = [AgeIdentity.Generate().ToSecretText()] };
 
     private static async Task AssertLeasesAsync(IReplicaStore store)
     {
@@ -137,6 +138,7 @@ public sealed class ReplicaStoreTests(S3Servers servers) : IClassFixture<S3Serve
     private ReplicaOptions Bucket(string path, S3Proxy? proxy = null) =>
         ReplicaOptions.Parse($"s3://{S3Server.Bucket}/{path}?region=us-east-1&endpoint={proxy?.Endpoint ?? servers.Get().Endpoint}") with
         {
-            AccessKeyId = S3Server.Key, SecretAccessKey = S3Server.Key, Retries = new() { Delay = TimeSpan.FromMilliseconds(1), Attempts = 8 },
+            AccessKeyId = S3Server.Key, SecretAccessKey = S3Server.Key,
+            Retries = new() { Delay = TimeSpan.FromMilliseconds(1), Attempts = 8 },
         };
 }

@@ -44,5 +44,6 @@ public sealed class ReplicaUrlTests
     [InlineData("LITESTREAM REPLICATE", "REPLICATE_SECRET_ACCESS_KEY")]
     [InlineData("LITESTREAM AWS", null)]
     public void Credentials_come_from_the_first_family_of_variables_that_is_set(string set, string? secret) => Assert.Equal(
-        secret, ReplicaOptions.Parse("s3://b").ToS3Options(name => name.Contains("KEY") && set.Contains(name[..3]) ? name : null).SecretKey);
+        secret, ReplicaOptions.Parse("s3://b")
+            .ToS3Options(name => name.Contains("KEY") && set.Contains(name[..3]) ? name : null).SecretKey);
 }

@@ -16,6 +16,9 @@ internal static class SqliteVerb
     {
         var group = CreateEmpty();
         group.Add(ReplicateVerb.Create());
+        group.Add(SqliteRestoreVerb.Create());
+        group.Add(SqliteLtxVerb.Create());
+        group.Add(SqliteValidateVerb.Create());
         foreach (var verb in DatabaseVerbs.Create().Concat(ControlVerbs.Create())) group.Add(verb);
         group.Add(VersionVerb.Create());
         return group;

@@ -73,5 +73,5 @@ internal sealed class AgeArmorReader(Stream source) : ForwardStream
         return next >= 0 || length > 0;
     }
 
-    private static AgeException Invalid() => new(AgeProblem.Header, "the armor is ill-formed");
+    private static AgeException Invalid() => new(AgeProblem.Armor, "the armor is ill-formed");
 }

@@ -16,6 +16,9 @@ public enum AgeProblem
 
     /// <summary>The content was modified, reordered, truncated or extended.</summary>
     Payload,
+
+    /// <summary>The text form of the file is ill-formed.</summary>
+    Armor,
 }
 
 /// <summary>An age file cannot be decrypted, or a key cannot be parsed. The message never reveals a secret key.</summary>

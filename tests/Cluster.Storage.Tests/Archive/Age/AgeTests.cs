@@ -154,7 +154,7 @@ public sealed class AgeTests
         }
     }
 
-    /// <summary>The project's own vectors (C2SP/CCTV). Armored ones are left out: the archive has none.</summary>
+    /// <summary>The project's own vectors (C2SP/CCTV).</summary>
     [Fact]
     public void The_official_test_vectors_give_their_expected_results()
     {
@@ -162,15 +162,14 @@ public sealed class AgeTests
         foreach (var path in Directory.EnumerateFiles(ArchiveSamples.Fixture("age-testkit")))
         {
             var (fields, file) = Vector(File.ReadAllBytes(path));
-            if (fields.Any(static field => field.Name is "armored"))
-                continue;
             var identities =
                 fields.Where(static field => field.Name == "identity").Select(static field => AgeIdentity.Parse(field.Value)).ToArray();
             var released = new MemoryStream();
             string verdict;
             try
             {
-                using var reader = AgeReader.Open(new MemoryStream(file), identities);
+                Stream source = new MemoryStream(file);
+                using var reader = AgeReader.Open(fields.Contains(("armored", "yes")) ? new AgeArmorReader(source) : source, identities);
                 reader.CopyTo(released);
                 verdict = "success";
             }
@@ -181,6 +180,7 @@ public sealed class AgeTests
                     AgeProblem.NoMatch => "no match",
                     AgeProblem.Authentication => "HMAC failure",
                     AgeProblem.Payload => "payload failure",
+                    AgeProblem.Armor => "armor failure",
                     _ => "header failure",
                 };
             }
@@ -195,7 +195,7 @@ public sealed class AgeTests
             judged++;
         }
 
-        Assert.True(judged > 50, $"{judged} vectors");
+        Assert.Equal(98, judged);
     }
 
     private static (List<(string Name, string Value)> Fields, byte[] File) Vector(byte[] bytes)

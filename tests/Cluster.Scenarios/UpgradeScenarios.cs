@@ -77,7 +77,7 @@ public class UpgradeScenarios(SharedCluster shared, ITestOutputHelper output)
             Assert.Equal(2, await last.Process!.ExitCodeAsync());
             string line = Assert.Single(last.Process.Errors, line => line.StartsWith("cluster: ", StringComparison.Ordinal));
             output.WriteLine(line);
-            Assert.Contains("runs at the feature levels 1 to 1, and the cluster is at 3, for good: start this node with a build", line);
+            Assert.Contains("runs at the feature levels 1 to 1, and the cluster is at 4, for good: start this node with a build", line);
             await load.MoreAsync(50);
             await load.StopAsync();
             output.WriteLine($"{load.Acknowledged} acknowledged, {load.Refusals} refused and repeated, {load.Unknown} unknown, {load.Closed} connections closed, longest pause {load.LongestPause.TotalMilliseconds:F0} ms");
@@ -142,7 +142,7 @@ public class UpgradeScenarios(SharedCluster shared, ITestOutputHelper output)
 
         output.WriteLine($"raised within {clock.ElapsedMilliseconds} ms");
         foreach (var node in cluster.All)
-            await Poll.UntilAsync($"{node.Name} is at the new level", async () => (await node.TopologyAsync()).Level == 3 ? null : "not yet");
+            await Poll.UntilAsync($"{node.Name} is at the new level", async () => (await node.TopologyAsync()).Level == 4 ? null : "not yet");
     }
 
     /// <summary>

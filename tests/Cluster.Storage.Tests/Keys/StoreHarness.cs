@@ -57,6 +57,10 @@ internal sealed class StoreHarness : IDisposable, ILogListener
 
     public static string KeyName(int key) => $"key:{key % Keys}";
 
+    public static string SystemKeyName(int key) => Encoding.UTF8.GetString(SystemKeys.Prefix) + KeyName(key);
+
+    public static bool IsSystem(string key) => key.StartsWith('\0');
+
     public static byte[] Bytes(string text) => Encoding.UTF8.GetBytes(text);
 
     public void Append(params ModelOperation[] operations)
@@ -183,7 +187,11 @@ internal sealed class StoreHarness : IDisposable, ILogListener
     public void AssertEverything()
     {
         for (var key = 0; key < Keys; key++)
+        {
             AssertKey(KeyName(key));
+            AssertKey(SystemKeyName(key));
+        }
+
         Assert.Equal(CountAt(Model.Commit), Store.Count);
         AssertScan();
         Assert.Equal(CountAt(Model.Last), Store.CountWithPending());

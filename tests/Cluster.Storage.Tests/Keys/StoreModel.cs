@@ -39,7 +39,7 @@ internal sealed class StoreModel
     {
         for (var i = (int)upTo.Value - 1; i >= 0; i--)
         {
-            if (_records[i].Kind == RecordKind.FlushKeys)
+            if (_records[i].Kind == RecordKind.FlushKeys && !StoreHarness.IsSystem(key))
                 return (new Lsn(i + 1), null, 0);
             for (var j = _records[i].Operations.Length - 1; j >= 0; j--)
             {

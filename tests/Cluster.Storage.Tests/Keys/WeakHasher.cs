@@ -7,7 +7,7 @@ internal sealed class WeakHasher(ulong lowMask, ulong highMask) : KeyHasher
 {
     private readonly SipKeyHasher _full = new(1, 2);
 
-    public override KeyHash Hash(ReadOnlySpan<byte> key)
+    protected override KeyHash Compute(ReadOnlySpan<byte> key)
     {
         var hash = _full.Hash(key);
         return new KeyHash(hash.Low & lowMask, hash.High & highMask);

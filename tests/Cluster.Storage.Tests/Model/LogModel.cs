@@ -8,7 +8,10 @@ namespace Cluster.Storage.Tests.Model;
 /// <summary>One operation of a model record. No value means a delete.</summary>
 internal readonly record struct ModelChange(int Key, byte[]? Value, long ExpiresAt)
 {
-    public static byte[] NameOf(int key) => key == 0 ? [] : [(byte)'k', (byte)(key % 256), .. new byte[key % 5 * 11]];
+    public static bool IsSystem(int key) => key >= StoreComparison.Keys;
+
+    public static byte[] NameOf(int key) =>
+        key == 0 ? [] : IsSystem(key) ? [.. SystemKeys.Prefix, (byte)key] : [(byte)'k', (byte)(key % 256), .. new byte[key % 5 * 11]];
 }
 
 /// <summary>A record as docs/formats/record.md says that it is laid out, made without the product's code.</summary>
@@ -61,7 +64,7 @@ internal sealed class LogModel
         for (var i = (int)upTo.Value - 1; i >= 0; i--)
         {
             var record = _records[i];
-            if (record.Kind == RecordKind.FlushKeys)
+            if (record.Kind == RecordKind.FlushKeys && !ModelChange.IsSystem(key))
                 return (record.Lsn, null, 0);
             for (var j = record.Changes.Length - 1; j >= 0; j--)
             {

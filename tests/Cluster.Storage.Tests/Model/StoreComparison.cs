@@ -10,6 +10,9 @@ internal static class StoreComparison
 {
     public const int Keys = 10;
 
+    /// <summary>The keys from <see cref="Keys"/> on are system keys.</summary>
+    public const int AllKeys = 12;
+
     public static void All(ShardStore store, LogModel model)
     {
         Position(store, model);
@@ -21,6 +24,8 @@ internal static class StoreComparison
             pending += model.Find(key, model.Last).Value is null ? 0 : 1;
         }
 
+        for (var key = Keys; key < AllKeys; key++)
+            Key(store, model, key);
         Assert.Equal(committed, store.Count);
         Assert.Equal(pending, store.CountWithPending());
         Assert.Equal(model.LastPending, store.LastPendingLsn);

@@ -386,7 +386,9 @@ internal sealed partial class StoreLife
                 random.NextBytes(value);
             }
 
-            changes[i] = new ModelChange(random.Next(StoreComparison.Keys), value, value is not null && random.Next(5) == 0 ? Now + random.Next(1, 100_000) : 0);
+            var key = random.Next(StoreComparison.AllKeys);
+            var expires = value is not null && random.Next(5) == 0 && !ModelChange.IsSystem(key);
+            changes[i] = new ModelChange(key, value, expires ? Now + random.Next(1, 100_000) : 0);
         }
 
         return changes;

@@ -24,4 +24,7 @@ public struct Command
 
     /// <summary>Whether a command of that kind may append a record.</summary>
     public static bool Writes(CommandKind kind) => CommandKinds.IsWrite(kind);
+
+    /// <summary>Whether clients must not name the key.</summary>
+    public static bool IsReserved(ReadOnlySpan<byte> key) => Storage.Keys.SystemKeys.Contains(key);
 }

@@ -66,7 +66,7 @@ internal sealed class WatchedKeys
 
     private bool IsUnchanged(Dictionary<KeyHash, Entry> generation, in KeyHash key, Lsn since) =>
         generation.TryGetValue(key, out var entry) && entry.Since <= since && entry.Changed <= since
-        && (_allChanged <= since || entry.AbsentSince <= since);
+        && (_allChanged <= since || entry.AbsentSince <= since || key.IsSystem);
 
     private void Rotate()
     {

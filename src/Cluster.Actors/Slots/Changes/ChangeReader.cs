@@ -26,6 +26,8 @@ public struct ChangeReader(CommittedRecords records)
             if (record.Kind == RecordKind.Keys && _operation < record.Payload.Length)
             {
                 change = Operation(bytes, record);
+                // A record never mixes system keys with others.
+                if (SystemKeys.Contains(change.Key.Span)) continue;
                 return true;
             }
 

@@ -14,4 +14,7 @@ public static class FeatureLevels
 
     /// <summary>Logs may hold clock records, at which timestamps may go back.</summary>
     public const int ClockRecords = 3;
+
+    /// <summary>Shards may hold system keys, which clients cannot see or flush. Page logs consist of them.</summary>
+    public const int SystemKeys = 4;
 }

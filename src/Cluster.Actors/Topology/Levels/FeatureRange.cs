@@ -9,7 +9,7 @@ namespace Cluster.Actors.Topology;
 public sealed record FeatureRange(int Lowest, int Highest)
 {
     /// <summary>Raised with the newest of <see cref="FeatureLevels"/>; the lowest when it gives up speaking as at that level.</summary>
-    public static readonly FeatureRange OfThisBuild = new(FeatureLevels.First, FeatureLevels.ClockRecords);
+    public static readonly FeatureRange OfThisBuild = new(FeatureLevels.First, FeatureLevels.SystemKeys);
 
     /// <summary>Of a node that says nothing of levels.</summary>
     public static readonly FeatureRange Unsaid = new(FeatureLevels.First, FeatureLevels.First);

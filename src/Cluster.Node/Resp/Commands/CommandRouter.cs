@@ -61,6 +61,7 @@ internal sealed partial class CommandRouter(RespServices services, ClientSession
         if (spec is null) Unknown(arguments);
         else if (!session.IsKnown && (spec.Traits & CommandTraits.NoAuth) == 0) Fail("NOAUTH Authentication required."u8);
         else if (!spec.Accepts(arguments.Count)) FailArity(spec);
+        else if (spec.NamesReservedKey(arguments)) Fail("ERR the key begins with the reserved prefix of system keys"u8);
         else if (Backend is null && (spec.Traits & CommandTraits.Loading) == 0) FailLoading(spec);
         else if (open is null || (spec.Traits & CommandTraits.EndsQueueing) != 0)
         {

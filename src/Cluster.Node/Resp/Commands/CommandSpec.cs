@@ -1,4 +1,5 @@
 using System.Text;
+using Cluster.Actors.Shards;
 
 namespace Cluster.Node.Resp;
 
@@ -38,4 +39,13 @@ internal sealed record CommandSpec(string Name, int Arity, CommandTraits Traits,
     public int Number { get; set; }
 
     public bool Accepts(int arguments) => Arity >= 0 ? arguments == Arity : arguments >= -Arity;
+
+    public bool NamesReservedKey(CommandArguments arguments)
+    {
+        if (FirstKey == 0) return false;
+        int last = LastKey < 0 ? arguments.Count - 1 : LastKey;
+        for (int i = FirstKey; i <= last; i += KeyStep)
+            if (Command.IsReserved(arguments[i])) return true;
+        return false;
+    }
 }

@@ -13,6 +13,8 @@ public sealed unsafe partial class KeyDirectory
     /// </summary>
     internal bool Move(in KeyHash hash, MergeSources sources, ValueLocation to)
     {
+        if (IsDelegated(hash))
+            return SystemDirectory.Move(hash, sources, to);
         var table = Table();
         var page = (KeyPage*)KeyTable.Slot(table, LinearAddress.Bucket(hash.Low, KeyTable.Buckets(table)));
         var index = page == null ? -1 : KeyPage.IndexOf(page, hash);
@@ -22,7 +24,7 @@ public sealed unsafe partial class KeyDirectory
         if (!sources.Holds(from.File))
             return false;
         KeyPage.SetLocation(page, index, to);
-        Usage?.Move(from, to);
+        Usage?.Move(from, to, HoldsSystemKeys);
         return true;
     }
 }

@@ -39,7 +39,8 @@ public sealed unsafe partial class KeyDirectory : IDisposable
     public long Count => Volatile.Read(ref _count);
 
     /// <summary>Unmanaged bytes held, those that wait for readers included. Writer only.</summary>
-    public long AllocatedBytes => KeyTable.Bytes(Table()) + _pageBytes + _reclaimer.PendingBytes + _expiries.AllocatedBytes;
+    public long AllocatedBytes =>
+        KeyTable.Bytes(Table()) + _pageBytes + _reclaimer.PendingBytes + _expiries.AllocatedBytes + (_system?.AllocatedBytes ?? 0);
 
     /// <summary>Any thread.</summary>
     public bool TryFind(in KeyHash hash, out ValueLocation location) => TryFind(hash, out location, out _);
@@ -60,9 +61,11 @@ public sealed unsafe partial class KeyDirectory : IDisposable
     /// </summary>
     public bool Put(in KeyHash hash, ValueLocation location, long expiresAt = 0)
     {
+        if (IsDelegated(hash))
+            return SystemDirectory.Put(hash, location, expiresAt);
         var table = Table();
         FreeSomeOfClearedTables();
-        Usage?.Add(location);
+        Usage?.Add(location, HoldsSystemKeys);
         ref var slot = ref KeyTable.Slot(table, LinearAddress.Bucket(hash.Low, KeyTable.Buckets(table)));
         var page = (KeyPage*)slot;
         if (page != null)
@@ -70,7 +73,7 @@ public sealed unsafe partial class KeyDirectory : IDisposable
             var index = KeyPage.IndexOf(page, hash);
             if (index >= 0)
             {
-                Usage?.Drop(KeyPage.Entry(page, index)->Location);
+                Usage?.Drop(KeyPage.Entry(page, index)->Location, HoldsSystemKeys);
                 Overwrite(ref slot, page, index, hash, location, expiresAt);
                 return false;
             }
@@ -90,6 +93,8 @@ public sealed unsafe partial class KeyDirectory : IDisposable
     /// <summary>Writer only. False if there was no such key.</summary>
     public bool Remove(in KeyHash hash)
     {
+        if (IsDelegated(hash))
+            return SystemDirectory.Remove(hash);
         var table = Table();
         FreeSomeOfClearedTables();
         ref var slot = ref KeyTable.Slot(table, LinearAddress.Bucket(hash.Low, KeyTable.Buckets(table)));
@@ -100,7 +105,7 @@ public sealed unsafe partial class KeyDirectory : IDisposable
         var expiresAt = KeyPage.ExpiresAt(page, index);
         if (expiresAt != 0)
             _expiries.Remove(TimeOf(hash, expiresAt));
-        Usage?.Drop(KeyPage.Entry(page, index)->Location);
+        Usage?.Drop(KeyPage.Entry(page, index)->Location, HoldsSystemKeys);
         KeyPage.RemoveAt(page, index);
         Volatile.Write(ref _count, _count - 1);
         if (page->Count == 0)
@@ -138,6 +143,7 @@ public sealed unsafe partial class KeyDirectory : IDisposable
         _reclaimer.Reclaim();
         _reclaimer.ReclaimTables(tableBuckets);
         _expiries.FreeRetired(tableBuckets);
+        _system?.Reclaim(tableBuckets);
     }
 
     /// <summary>Waits for readers inside a guard; those that come later get an <see cref="ObjectDisposedException"/>.</summary>
@@ -149,11 +155,14 @@ public sealed unsafe partial class KeyDirectory : IDisposable
         _reclaimer.Retire(table, KeyTable.Bytes(table) + _pageBytes);
         _reclaimer.ReclaimAll();
         _expiries.Dispose();
+        _system?.Dispose();
         _pageBytes = 0;
     }
 
     private bool Find(in KeyHash hash, out ValueLocation location, out long expiresAt)
     {
+        if (hash.IsSystem && _system is { } system)
+            return system.Find(hash, out location, out expiresAt);
         var table = Table();
         var buckets = KeyTable.Buckets(table);
         while (true)

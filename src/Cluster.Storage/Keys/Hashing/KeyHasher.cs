@@ -6,7 +6,13 @@ namespace Cluster.Storage.Keys;
 /// <summary>Turns a key's bytes into its identity. Thread-safe and free of allocation.</summary>
 public abstract class KeyHasher
 {
-    public abstract KeyHash Hash(ReadOnlySpan<byte> key);
+    public KeyHash Hash(ReadOnlySpan<byte> key)
+    {
+        var hash = Compute(key);
+        return new KeyHash(hash.Low, SystemKeys.Contains(key) ? hash.High | KeyHash.SystemBit : hash.High & ~KeyHash.SystemBit);
+    }
+
+    protected abstract KeyHash Compute(ReadOnlySpan<byte> key);
 
     /// <summary>SipHash-2-4-128 under a fresh secret, so that no client can choose keys that collide.</summary>
     public static KeyHasher Random()
@@ -19,5 +25,5 @@ public abstract class KeyHasher
 
 public sealed class SipKeyHasher(ulong secret0, ulong secret1) : KeyHasher
 {
-    public override KeyHash Hash(ReadOnlySpan<byte> key) => SipHash.Hash128(secret0, secret1, key);
+    protected override KeyHash Compute(ReadOnlySpan<byte> key) => SipHash.Hash128(secret0, secret1, key);
 }

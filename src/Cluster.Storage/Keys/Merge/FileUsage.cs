@@ -16,23 +16,32 @@ internal sealed class FileUsage
     private Page?[] _log = [];
     private Page?[] _data = [];
 
-    public void Add(ValueLocation location)
+    public void Add(ValueLocation location, bool isSystem)
     {
         ref var counters = ref Of(location.File);
         counters.Put += location.Length;
         counters.Live += location.Length;
+        if (isSystem)
+            counters.LiveSystem += location.Length;
     }
 
     /// <summary>The value there was overwritten or deleted.</summary>
-    public void Drop(ValueLocation location) => Of(location.File).Live -= location.Length;
-
-    /// <summary>The value has moved.</summary>
-    public void Move(ValueLocation from, ValueLocation to)
+    public void Drop(ValueLocation location, bool isSystem)
     {
-        Of(from.File).Live -= from.Length;
-        Add(to);
+        ref var counters = ref Of(location.File);
+        counters.Live -= location.Length;
+        if (isSystem)
+            counters.LiveSystem -= location.Length;
     }
 
+    /// <summary>The value has moved.</summary>
+    public void Move(ValueLocation from, ValueLocation to, bool isSystem)
+    {
+        Drop(from, isSystem);
+        Add(to, isSystem);
+    }
+
+    /// <summary>Only the values of system keys stay live.</summary>
     public void DropAll()
     {
         foreach (var pages in new[] { _log, _data })
@@ -40,7 +49,7 @@ internal sealed class FileUsage
             foreach (var page in pages)
             {
                 for (var i = 0; page is not null && i < PageFiles; i++)
-                    page.Counters[i].Live = 0;
+                    page.Counters[i].Live = page.Counters[i].LiveSystem;
             }
         }
     }
@@ -101,6 +110,7 @@ internal sealed class FileUsage
     {
         public long Put;
         public long Live;
+        public long LiveSystem;
     }
 
     private sealed class Page

@@ -80,6 +80,12 @@ internal sealed class MergeJob : IDisposable
     /// <summary>A record of the run emptied the shard: all older data files are dead.</summary>
     public bool DropsOlder { get; private set; }
 
+    /// <summary>
+    /// The older data files have to be dropped, but system keys still point into them. The job must be abandoned for one that merges
+    /// them too. Keeping them would bring the flushed keys back at the next opening.
+    /// </summary>
+    public bool NeedsOlder { get; private set; }
+
     /// <summary>Reads about that many bytes. False: nothing is left. Throws <see cref="WalCorruptException"/> or <see cref="StorageFailedException"/>.</summary>
     public bool Piece(long bytes)
     {
@@ -258,6 +264,8 @@ internal sealed class MergeJob : IDisposable
                 break;
             case RecordKind.FlushKeys:
                 DropsOlder = true;
+                foreach (var older in Plan.Older)
+                    NeedsOlder |= _state.Directory.Usage!.LiveShare(older.Number) > 0;
                 _olderClean = new Lsn(long.MaxValue);
                 break;
             case RecordKind.Configuration:

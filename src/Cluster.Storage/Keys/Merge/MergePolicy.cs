@@ -24,6 +24,9 @@ internal sealed class MergePolicy(MergeOptions options, ShardLog log, KeyState s
     /// <summary>The disk has no room for what a merge of the usual size writes: the smallest is planned, whose sources make room for the next.</summary>
     public bool IsShortOfSpace { get; set; }
 
+    /// <summary>A merge of the log that begins at or below this LSN takes all data files (<see cref="MergeJob.NeedsOlder"/>).</summary>
+    public Lsn TakesAllFilesThrough { get; set; }
+
     private FileUsage Usage => state.Directory.Usage!;
 
     /// <summary>Share of dead bytes in what could be merged: how urgent it is. Looks again now and then, since writers go on while a merge runs.</summary>
@@ -117,6 +120,8 @@ internal sealed class MergePolicy(MergeOptions options, ShardLog log, KeyState s
             kept += live[start].Info.Bytes - DeadBytes(live[start]);
         }
 
+        while (start > 0 && candidates[0].First <= TakesAllFilesThrough)
+            kept += live[--start].Info.Bytes - DeadBytes(live[start]);
         return new MergePlan { Live = live, Start = start, Count = live.Length - start, Segments = candidates[..count].ToArray(), LiveBytes = (long)kept };
     }
 

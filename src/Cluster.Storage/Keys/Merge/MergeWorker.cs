@@ -314,6 +314,11 @@ internal sealed class MergeWorker : IStorageParticipant
             if (!_job.Piece(bytes))
                 _phase = Phase.Ending;
             Volatile.Write(ref _bytesRead, _bytesRead + _job.BytesDone - before);
+            if (_job.NeedsOlder)
+            {
+                _policy.TakesAllFilesThrough = _job.Plan.Segments[0].First;
+                Abandon();
+            }
         }
 
         _lane.ScheduleAfter(this, MergeThrottle.Pause);

@@ -71,14 +71,15 @@ public sealed class PendingOverlay
     public bool TryFind(in KeyHash hash, out KeyLookup lookup)
     {
         var sequence = _entries.IsEmpty ? 0 : _index.Find(hash);
-        if (sequence > _newestMark)
+        var mark = hash.IsSystem ? 0 : _newestMark;
+        if (sequence > mark)
         {
             ref var entry = ref _entries[sequence];
             lookup = new KeyLookup(entry.Kind == PendingKind.Put, entry.Lsn, entry.Location, entry.ExpiresAt);
             return true;
         }
 
-        if (_newestMark != 0)
+        if (mark != 0)
         {
             lookup = new KeyLookup(false, WholeShardLsn, default);
             return true;
@@ -153,7 +154,7 @@ public sealed class PendingOverlay
         for (var sequence = emptied ? _newestMark + 1 : _entries.First; sequence < _entries.End; sequence++)
         {
             ref var entry = ref _entries[sequence];
-            if (entry.Superseded)
+            if (entry.Superseded || entry.Hash.IsSystem)
                 continue;
             var exists = !emptied && directory.TryFindAsWriter(entry.Hash, out _, out _);
             if (entry.Kind == PendingKind.Put && !exists)
@@ -171,7 +172,7 @@ public sealed class PendingOverlay
         for (var sequence = _newestMark != 0 ? _newestMark + 1 : _entries.First; sequence < _entries.End; sequence++)
         {
             ref var entry = ref _entries[sequence];
-            if (entry.Superseded || entry.Kind != PendingKind.Put)
+            if (entry.Superseded || entry.Kind != PendingKind.Put || entry.Hash.IsSystem)
                 continue;
             var position = ScannedKey.PositionOf(entry.Hash);
             if (position >= from && position < end)

@@ -164,6 +164,8 @@ public class MergeModelTests
     private static ModelOperation Operation(Random random)
     {
         var key = StoreHarness.KeyName(random.Next(4) == 0 ? random.Next(24) : random.Next(6));
+        if (random.Next(8) == 0)
+            key = StoreHarness.SystemKeyName(random.Next(24));
         if (random.Next(4) == 0)
             return new ModelOperation(key, null);
         var value = new byte[random.Next(160)];

@@ -1,0 +1,21 @@
+namespace Cluster.Actors.PageLogs;
+
+public enum PageLogProblem
+{
+    /// <summary>The shard cannot serve the request now.</summary>
+    Unavailable,
+
+    /// <summary>The entry was trimmed.</summary>
+    NotFound,
+
+    /// <summary>Another generation has begun. The change under way may have been committed before that.</summary>
+    LeaseLost,
+
+    /// <summary>A stored value is damaged or has an unknown version.</summary>
+    Unreadable,
+}
+
+public sealed class PageLogException(PageLogProblem problem, string message) : IOException(message)
+{
+    public PageLogProblem Problem { get; } = problem;
+}

@@ -1,0 +1,28 @@
+using Cluster.Actors.PageLogs;
+using Cluster.Actors.Shards;
+
+namespace Cluster.Node.Tests.PageLogs;
+
+/// <summary>A real shard whose writes a test can lose, repeat or delay. Remembers every key that was ever named in one.</summary>
+internal sealed class ObservedKeys(ShardRouter router) : IShardKeys
+{
+    private readonly RoutedShardKeys _shard = new(router, shard: 0);
+    private readonly HashSet<string> _named = [];
+
+    /// <summary>Runs in place of a write and gets the function that sends it.</summary>
+    public Func<Func<Task<WatchedValue>>, Task<WatchedValue>>? OnWrite { get; set; }
+
+    public Task<byte[]?[]> GetAsync(IReadOnlyList<byte[]> keys, bool local) => _shard.GetAsync(keys, local);
+
+    public Task SetAsync(byte[] key, byte[] value) => _shard.SetAsync(key, value);
+
+    public Task<WatchedValue> ExchangeAsync(byte[] guard, WatchToken token, IReadOnlyList<KeyChange> changes)
+    {
+        _named.UnionWith(changes.Select(change => Convert.ToHexString(change.Key)));
+        Task<WatchedValue> Send() => _shard.ExchangeAsync(guard, token, changes);
+        return changes.Count > 0 && OnWrite is { } intercept ? intercept(Send) : Send();
+    }
+
+    public async Task<int> CountStoredAsync() =>
+        (await GetAsync([.. _named.Select(Convert.FromHexString)], local: false)).Count(value => value is not null);
+}

@@ -6,7 +6,7 @@ namespace Cluster.Actors.PageLogs;
 /// The history of one paged database in the system keys of a shard (docs/design/page-log.md). Level 0 holds every transaction.
 /// Higher levels hold what the owner has merged from them. The bytes of an entry are opaque here. Thread-safe.
 /// </summary>
-public sealed class PageLog
+public sealed class PageLog : IPageLogReader
 {
     private const int EntriesPerRead = 256;
 
@@ -29,7 +29,6 @@ public sealed class PageLog
     public async Task<PageLogHead> ReadHeadAsync(CancellationToken cancellation) =>
         PageLogFormat.ReadHead(await GetAsync(PageLogFormat.HeadKey(Name), cancellation).ConfigureAwait(false));
 
-    /// <summary>The entries of a level that end after a transaction, oldest first.</summary>
     public async Task<IReadOnlyList<PageLogEntry>> ListAsync(int level, long after, CancellationToken cancellation)
     {
         var state = (await ReadHeadAsync(cancellation).ConfigureAwait(false)).Levels[level];
@@ -47,7 +46,6 @@ public sealed class PageLog
         return found;
     }
 
-    /// <summary>One part of the entry that ends with transaction <paramref name="last"/>. The entry must have been listed.</summary>
     public async Task<byte[]> ReadPartAsync(int level, long last, long part, CancellationToken cancellation) =>
         await GetAsync(PageLogFormat.PartKey(Name, level, last, part), cancellation).ConfigureAwait(false)
         ?? throw new PageLogException(PageLogProblem.NotFound, $"{Name} has no part {part} of transaction {last} at level {level}");
@@ -56,8 +54,9 @@ public sealed class PageLog
     public Task RequestReleaseAsync(long generation, CancellationToken cancellation) =>
         Keys.SetAsync(PageLogFormat.RequestKey(Name), PageLogFormat.WriteRequest(generation)).WaitAsync(cancellation);
 
-    public async Task<bool> IsReleaseRequestedAsync(long generation, CancellationToken cancellation) =>
-        PageLogFormat.ReadRequest(await GetAsync(PageLogFormat.RequestKey(Name), cancellation).ConfigureAwait(false)) == generation;
+    /// <summary>The generation of the last request, or 0.</summary>
+    public async Task<long> ReadReleaseRequestAsync(CancellationToken cancellation) =>
+        PageLogFormat.ReadRequest(await GetAsync(PageLogFormat.RequestKey(Name), cancellation).ConfigureAwait(false));
 
     /// <summary>At most <see cref="EntriesPerRead"/> entries from an index on, without those that were trimmed meanwhile.</summary>
     internal async Task<List<PageLogEntry>> ReadEntriesAsync(int level, long start, long end, CancellationToken cancellation)

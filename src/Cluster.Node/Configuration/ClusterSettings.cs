@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Cluster.Actors.Peers.Security;
 using Cluster.Actors.Shards.Core;
 using Cluster.Node.Resp;
+using Cluster.Node.SqliteCluster;
 using Cluster.Storage;
 using Cluster.Storage.Log;
 using Cluster.Storage.Slots;
@@ -115,6 +116,8 @@ public sealed record ClusterSettings
 
     /// <summary>Additional host names that browsers may use for HTTP.</summary>
     public required IReadOnlyList<string> HttpAllowedHosts { get; init; }
+
+    public required SqliteClusterSettings Sqlite { get; init; }
 
     public required Endpoint Remoting { get; init; }
 

@@ -4,6 +4,7 @@ using Cluster.Actors.Peers.Security;
 using Cluster.Actors.Shards.Core;
 using Cluster.Node.Configuration.Hocon;
 using Cluster.Node.Resp;
+using Cluster.Node.SqliteCluster;
 using Cluster.Storage;
 using Cluster.Storage.Log;
 using Cluster.Storage.Slots;
@@ -127,6 +128,7 @@ public static class SettingsLoader
             FreeBytesHigh = reader.Size("cluster.free-bytes-high", 0, 1L << 50),
             ReserveBytes = reader.Size("cluster.reserve-bytes", 0, 1L << 40),
             Archive = ArchiveTarget.Read(reader),
+            Sqlite = SqliteClusterSettings.Read(reader),
             Routing = reader.Choice("cluster.routing", ("forward", Routing.Forward), ("redirect", Routing.Redirect)),
             KeyScope = reader.Choice(
                 "cluster.key-scope", ("auto", KeyScope.Auto), ("cluster", KeyScope.Cluster), ("node", KeyScope.Node)),

@@ -12,6 +12,7 @@ using Cluster.Node.CommandLine;
 using Cluster.Node.Configuration;
 using Cluster.Node.Http;
 using Cluster.Node.Resp;
+using Cluster.Node.SqliteCluster;
 using Cluster.Storage.Time;
 using Microsoft.Extensions.Logging;
 
@@ -100,6 +101,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         foreach (string warning in _loaded.Warnings) _log.LogWarning("{Warning}", warning);
         _storage = NodeStorage.Open(_settings, _logs);
         RefuseUnfit(_storage);
+        if (_settings.Sqlite.Databases.Count > 0) _health.Sqlite = new ClusterDatabases(_settings);
         _health.Space = _storage.Environment.Space;
         _health.Clocks = _clocks;
         _clockKeeper = new ClockService(_clocks, _storage, _logs.CreateLogger("clock"));
@@ -267,6 +269,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         _certificate?.Dispose();
         _health.NotReadyBecause = "stopping";
         if (_listeners is not null) await _listeners.StopAcceptingClientsAsync().ConfigureAwait(false);
+        if (_health.Sqlite is { } sqlite) await sqlite.DisposeAsync().ConfigureAwait(false);
         await HandOverAsync().ConfigureAwait(false);
         if (_listeners is not null) await _listeners.DisposeAsync().ConfigureAwait(false);
         if (_actors is not null) await _actors.StopAsync(LeaveTimeout).ConfigureAwait(false);
@@ -308,6 +311,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         while (MayWait() && !(availability.KnowsAllLeaders && queues.All(queue => queue.IsServed)))
             await timer.WaitForNextTickAsync().ConfigureAwait(false);
         if (_stopping) return;
+        _health.Sqlite?.Start(_node!, _logs);
         _resp!.Backend = new RespBackend(shards.Router, shards.Directory)
         {
             Links = _node!.Links, Archive = shards.Archive, Changes = new ChangeFeed(_node, new SlotClient(shards.Router)), Slots = new SlotManagerClient(_node),

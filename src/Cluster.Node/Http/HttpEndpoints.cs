@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Globalization;
 using Cluster.Node.Resp;
+using Cluster.Node.SqliteCluster;
 using Microsoft.AspNetCore.Http;
 
 namespace Cluster.Node.Http;
@@ -41,6 +42,12 @@ internal sealed class HttpEndpoints(RespServices resp, NodeHealth health, Topolo
             return;
         }
 
+        if (path.StartsWithSegments(SqliteEndpoint.Path, StringComparison.Ordinal))
+        {
+            await new SqliteEndpoint(resp, health, context).HandleAsync().ConfigureAwait(false);
+            return;
+        }
+
         bool isOrder = path.Value == ArchiveGatherer.SnapshotPath;
         bool isAllowed = isOrder ? HttpMethods.IsPost(context.Request.Method) : HttpMethods.IsGet(context.Request.Method) || HttpMethods.IsHead(context.Request.Method);
         if (!isAllowed)
@@ -69,6 +76,7 @@ internal sealed class HttpEndpoints(RespServices resp, NodeHealth health, Topolo
                 break;
             case "/metrics":
                 NodeMetrics.Write(new PrometheusWriter(body), resp, health);
+                health.Sqlite?.WriteMetrics(new PrometheusWriter(body));
                 health.Restore?.Test?.Write(new PrometheusWriter(body));
                 await Answer(context, StatusCodes.Status200OK, PrometheusWriter.ContentType, body, null).ConfigureAwait(false);
                 break;

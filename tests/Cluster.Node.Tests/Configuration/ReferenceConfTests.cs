@@ -21,6 +21,7 @@ public class ReferenceConfTests
         // Settings that are read from keys of another name.
         var renamed = new Dictionary<string, string> { ["RespAnnounced"] = "resp.announce-host", ["Remoting"] = "", ["SeedNodes"] = "", ["Resp"] = "resp.host", ["Http"] = "http.host", ["Archive"] = "archive.url", ["Merge"] = "merge.garbage-percent", ["RespPassword"] = "resp.password", ["RespTls"] = "resp.tls", ["Tls"] = "tls.certificate", ["EnableSsl"] = "", ["SlotLimits"] = "slots.max-bytes" };
         renamed["HttpAllowedHosts"] = "http.allowed-hosts";
+        renamed["Sqlite"] = "sqlite.databases";
         renamed["ClientLimits"] = "resp.max-clients";
         var keys = KeyPaths.Of(SettingsLoader.Reference).ToHashSet();
         foreach (var property in typeof(ClusterSettings).GetProperties().Where(property => property.Name != "EqualityContract"))

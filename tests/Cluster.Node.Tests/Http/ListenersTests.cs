@@ -56,6 +56,8 @@ public class ListenersTests
         using var client = new HttpClient { BaseAddress = new Uri($"http://127.0.0.1:{listeners.HttpPort}") };
         var refused = await client.GetAsync("/metrics");
         Assert.Equal(HttpStatusCode.Unauthorized, refused.StatusCode);
+        Assert.Equal(HttpStatusCode.Unauthorized, (await client.GetAsync("/api/sqlite/app/ltx/0")).StatusCode);
+        Assert.Equal(HttpStatusCode.Unauthorized, (await client.DeleteAsync("/api/sqlite/app")).StatusCode);
         Assert.Equal(["Bearer", "Basic"], refused.Headers.WwwAuthenticate.Select(way => way.Scheme));
         Assert.Equal("live\n", await client.GetStringAsync("/health/live"));
         Assert.Equal(HttpStatusCode.OK, await StatusAsync("Bearer", Secret));

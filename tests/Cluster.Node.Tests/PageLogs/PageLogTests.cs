@@ -1,6 +1,9 @@
 using System.Text;
 using Cluster.Actors.PageLogs;
+using Cluster.Actors.Slots;
+using Cluster.Actors.Slots.Changes;
 using Cluster.Node.Tests.Resp;
+using Cluster.Storage;
 using Xunit;
 
 namespace Cluster.Node.Tests.PageLogs;
@@ -37,9 +40,9 @@ public sealed class PageLogTests : IAsyncLifetime, IAsyncDisposable
             Assert.Empty(await _log.ListAsync(0, 0, default));
             return await send();
         };
-        long before = await LastLsnAsync();
+        int before = CountKeyRecords();
         await AppendAsync(writer, 1, bytes);
-        Assert.Equal(records, await LastLsnAsync() - before);
+        Assert.Equal(records, CountKeyRecords() - before);
         await AssertEntriesAsync(1, 1);
     }
 
@@ -49,12 +52,12 @@ public sealed class PageLogTests : IAsyncLifetime, IAsyncDisposable
         using var deposed = await AcquireAsync();
         await AppendAsync(deposed, 1);
         using var current = await AcquireAsync();
-        long before = await LastLsnAsync();
+        int before = CountKeyRecords();
         await AssertLostAsync(AppendAsync(deposed, 2));
         await AssertLostAsync(deposed.TrimAsync(0, 1));
         await AssertLostAsync(deposed.ReleaseAsync());
         Assert.Null(await PageLogWriter.TryAcquireAsync(_log, Guid.NewGuid(), deposed.Head.Generation, default));
-        Assert.Equal(before, await LastLsnAsync());
+        Assert.Equal(before, CountKeyRecords());
         await AppendAsync(current, 2);
         await AssertEntriesAsync(1, 2);
     }
@@ -163,6 +166,25 @@ public sealed class PageLogTests : IAsyncLifetime, IAsyncDisposable
         Assert.Equal(":0", await client.CallAsync("DBSIZE"));
     }
 
+    [Fact]
+    public async Task Change_feeds_omit_a_page_log()
+    {
+        await using var client = _shards.Connect();
+        using var writer = await AcquireAsync();
+        await client.CallAsync("SET", "a", "1");
+        await AppendAsync(writer, 1);
+        using var records = new CommittedRecords(0, default, Lsn.None, null);
+        using (var log = _shards.StoreOf(0).ReadCommitted(Lsn.None))
+        {
+            while (log.MoveNext()) records.Add(log.Current, 0);
+        }
+
+        var changes = new ChangeReader(records);
+        Assert.True(changes.TryNext(out var change));
+        Assert.Equal("a"u8, change.Key.Span);
+        Assert.False(changes.TryNext(out _));
+    }
+
     private static byte[] ContentOf(long number, long bytes)
     {
         byte[] content = new byte[bytes];
@@ -179,7 +201,13 @@ public sealed class PageLogTests : IAsyncLifetime, IAsyncDisposable
     private async Task<PageLogWriter> AcquireAsync() =>
         (await PageLogWriter.TryAcquireAsync(_log, Guid.NewGuid(), (await _log.ReadHeadAsync(default)).Generation, default))!;
 
-    private async Task<long> LastLsnAsync() => (await _keys.ExchangeAsync([1], default, [])).Token.Lsn;
+    private int CountKeyRecords()
+    {
+        using var log = _shards.StoreOf(0).ReadCommitted(Lsn.None);
+        int count = 0;
+        while (log.MoveNext()) count += log.Current.Kind == RecordKind.Keys ? 1 : 0;
+        return count;
+    }
 
     private async Task AssertEntriesAsync(int first, int last)
     {

@@ -68,6 +68,8 @@ internal sealed class LiveShards : IAsyncDisposable
 
     public Guid NodeId => _services.NodeId;
 
+    public ShardStore StoreOf(int shard) => _locals[shard].Store;
+
     public RespClient Connect() => new(Backend);
 
     public async ValueTask DisposeAsync()

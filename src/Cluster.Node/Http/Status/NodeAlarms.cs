@@ -31,6 +31,7 @@ internal static class NodeAlarms
         if (health.Clocks is { Verdict: not ClockVerdict.Trusted }) yield return "the wall clock disagrees with the other nodes";
         if (health.Certificate?.NotAfter.ToUniversalTime() is { } end && end - DateTime.UtcNow < CertificateNotice)
             yield return $"the certificate is not valid after {end:u}";
+        foreach (string alarm in health.Sqlite?.Alarms ?? []) yield return alarm;
     }
 
     private static List<string> OfData(RespBackend backend, Guid self)

@@ -1,5 +1,6 @@
 using Cluster.Actors.Time;
 using Cluster.Node.Hosting;
+using Cluster.Node.SqliteCluster;
 using Cluster.Storage.Log;
 
 namespace Cluster.Node.Http;
@@ -20,6 +21,9 @@ public sealed class NodeHealth
 
     /// <summary>The cluster.tls certificate, or null.</summary>
     internal NodeCertificate? Certificate { get; set; }
+
+    /// <summary>Null without SQLite databases.</summary>
+    internal ClusterDatabases? Sqlite { get; set; }
 
     internal SpaceGuard? Space { get; set; }
 

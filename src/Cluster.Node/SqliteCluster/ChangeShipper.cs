@@ -1,0 +1,75 @@
+using Cluster.Actors.PageLogs;
+using Cluster.Sqlite;
+using Cluster.Sqlite.Capture;
+
+namespace Cluster.Node.SqliteCluster;
+
+/// <summary>Appends what applications commit to a writer file to the page log. Blocks; one caller at a time.</summary>
+internal sealed class ChangeShipper : IDisposable
+{
+    private const int CheckpointFrames = 1000;
+    private const long TruncateWalBytes = 256L << 20;
+    private static readonly TimeSpan BusyTimeout = TimeSpan.FromMilliseconds(100);
+
+    private readonly string _path;
+    private readonly PageLogWriter _log;
+    private readonly DatabaseFolder _folder;
+    private readonly DatabaseCapture _capture;
+
+    /// <summary>A checkpoint captures under SQLite's write lock, which must not be held while a quorum is awaited.</summary>
+    private readonly Queue<(PageLogEntry Entry, Spool Content)> _captured = [];
+
+    /// <param name="path">Equals the log's newest state, or is missing if the log is empty. No application knows it yet.</param>
+    public ChangeShipper(string path, PageLogWriter log, DatabaseFolder folder)
+    {
+        (_path, _log, _folder) = (path, log, folder);
+        if (log.Head.Position == 0) File.WriteAllBytes(path, []);
+        _capture = DatabaseCapture.Open(path, BusyTimeout);
+        if (log.Head.Position > 0) _capture.AssumeCaptured();
+    }
+
+    /// <summary>On return the log holds every transaction that was committed before the call.</summary>
+    /// <exception cref="InvalidDataException">The file was changed outside SQLite.</exception>
+    public void Sync()
+    {
+        if (_capture.IsReplaced) throw new InvalidDataException($"{_path} or its WAL was deleted or replaced");
+        _capture.Capture(Encode);
+        while (_captured.TryPeek(out var next))
+        {
+            using var content = next.Content.OpenRead();
+            _log.AppendAsync(next.Entry, content, CancellationToken.None).Await();
+            _captured.Dequeue().Content.Dispose();
+        }
+    }
+
+    public void CheckpointIfDue()
+    {
+        if (_capture.WalFrames >= CheckpointFrames) _capture.Checkpoint(truncate: _capture.WalFileBytes > TruncateWalBytes, Encode);
+    }
+
+    public void Dispose()
+    {
+        _capture.Abandon();
+        while (_captured.TryDequeue(out var next)) next.Content.Dispose();
+    }
+
+    private void Encode(DatabaseChange change)
+    {
+        long number = _log.Head.Position + _captured.Count + 1;
+        // A file that has lost its continuity may have lost acknowledged transactions. It must not replace the log's state.
+        if (number > 1 && change.FullCopyReason is { } reason) throw new InvalidDataException($"{_path}: {reason}");
+        var content = new Spool(_folder.Work, CancellationToken.None);
+        try
+        {
+            var time = TimeProvider.System.GetUtcNow();
+            change.WriteLtx(content, (ulong)number, (ulong)number, time);
+            using var written = content.OpenRead();
+            _captured.Enqueue((new PageLogEntry(0, number, number, written.Length, time), content));
+        }
+        catch
+        {
+            content.Dispose();
+            throw;
+        }
+    }
+}

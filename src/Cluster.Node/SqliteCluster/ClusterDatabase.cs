@@ -1,0 +1,196 @@
+using System.Diagnostics;
+using Cluster.Actors.PageLogs;
+using Cluster.Actors.Shards;
+using Cluster.Actors.Topology;
+using Cluster.Sqlite.Capture;
+using Microsoft.Extensions.Logging;
+
+namespace Cluster.Node.SqliteCluster;
+
+/// <summary>What a database needs to know of its node.</summary>
+internal sealed record DatabaseNode(Guid Id, Func<int> FeatureLevel, Func<Guid, bool> CanReach)
+{
+    /// <summary>How long a reachable writer gets for its last sync.</summary>
+    public TimeSpan ReleaseTimeout { get; init; } = TimeSpan.FromSeconds(5);
+}
+
+/// <summary>
+/// One database on one node. It keeps the replica file current and decides when this node is the writer (docs/design/page-log.md).
+/// Invariants:
+///   I1 a writer file begins as the standby copy at exactly the position at which its lease began;
+///   I2 a writer file serves one lease and is never read into the log again.
+/// </summary>
+internal sealed class ClusterDatabase : IAsyncDisposable
+{
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(25);
+    private static readonly TimeSpan StandbyInterval = TimeSpan.FromMilliseconds(250);
+
+    private readonly DatabaseContext _database;
+    private readonly DatabaseNode _node;
+    private readonly CancellationTokenSource _stop = new();
+    private readonly DatabaseFollower _replica;
+    private readonly RepeatedStep _following;
+    private readonly RepeatedStep _leasing;
+    private readonly Task _running;
+    private readonly LocalHead _head;
+    private volatile DatabaseWriter? _writer;
+    private DatabaseFollower? _standby;
+    private long _standbyUpdatedAt;
+    private (long Generation, long At) _requested;
+
+    public ClusterDatabase(DatabaseContext database, DatabaseNode node)
+    {
+        (_database, _node, _head) = (database, node, new LocalHead(database));
+        _replica = new DatabaseFollower(database, database.Folder.Replica);
+        _following = new RepeatedStep("updating the replica file", database.Logger);
+        _leasing = new RepeatedStep("preparing the writer", database.Logger);
+        _running = Task.WhenAll(
+            _following.Start(() => _replica.Follow(_head.Refresh(_stop.Token), _stop.Token), PollInterval, _stop.Token),
+            _leasing.Start(Step, PollInterval, _stop.Token));
+    }
+
+    public string Name => _database.Name;
+
+    public int Shard => _database.Shard.Shard;
+
+    /// <summary>The newest that this node has seen.</summary>
+    public PageLogHead Head => _writer?.Head is { } own && own.Revision > _head.Current.Revision ? own : _head.Current;
+
+    public DatabaseWriter? Writer => _writer;
+
+    public string ReplicaPath => _database.Folder.Replica;
+
+    public long ReplicaPosition => _replica.Position;
+
+    public int SetAsideCount { get; private set; }
+
+    public string? Problem => _leasing.Problem ?? _writer?.Problem ?? _following.Problem ?? _replica.Delay
+        ?? (Head.Holder is var holder && (holder == _node.Id || _node.CanReach(holder))
+            ? null
+            : $"no writer is reachable; shard {Shard} needs a leader that lists the database in cluster.sqlite.databases");
+
+    private bool Leads => _database.Shard.State == ShardState.Leading;
+
+    public async ValueTask DisposeAsync()
+    {
+        await _stop.CancelAsync().ConfigureAwait(false);
+        await _running.ConfigureAwait(false);
+        await Blocking.Start(() =>
+        {
+            _writer?.Release(_node.ReleaseTimeout);
+            new RepeatedStep("closing the writer", _database.Logger).TryRun(EndWriter, CancellationToken.None);
+            _standby?.Dispose();
+            _replica.Dispose();
+        }).ConfigureAwait(false);
+        _stop.Dispose();
+    }
+
+    private void Step()
+    {
+        if (_node.FeatureLevel() < FeatureLevels.SystemKeys)
+            throw new IOException($"it needs feature level {FeatureLevels.SystemKeys}; upgrade all nodes and run `cluster level raise`");
+        if (_writer is null && _standby is null)
+        {
+            SetAsideWriterFiles();
+            File.Delete(_database.Folder.Standby);
+            _standby = new DatabaseFollower(_database, _database.Folder.Standby);
+        }
+
+        var head = _head.Refresh(_stop.Token);
+        if (_writer is { } writer)
+        {
+            if (_head.ReleaseRequested == writer.Head.Generation) writer.Release(_node.ReleaseTimeout);
+            if (writer.IsEnding || head.Generation > writer.Head.Generation) EndWriter();
+        }
+        else if (Leads || Stopwatch.GetElapsedTime(_standbyUpdatedAt) > StandbyInterval)
+        {
+            _standby!.Follow(head, _stop.Token);
+            _standbyUpdatedAt = Stopwatch.GetTimestamp();
+            if (Leads) TakeOver();
+        }
+    }
+
+    private void TakeOver()
+    {
+        // This read needs a quorum, so a deposed leader steps down before it disturbs the writer.
+        var head = _database.Log.ReadHeadAsync(_stop.Token).Await();
+        if (!Leads || AwaitsRelease(head)) return;
+        var lifetime = new CancellationTokenSource();
+        PageLogWriter? lease = null;
+        try
+        {
+            using (_stop.Token.Register(lifetime.Cancel))
+                lease = PageLogWriter.TryAcquireAsync(_database.Log, _node.Id, head.Generation, lifetime.Token).Await();
+            if (lease is null) return;
+            PromoteStandby(lease.Head);
+            _writer = new DatabaseWriter(_database, lease, lifetime);
+            _database.Logger.LogInformation("this node is the writer after transaction {Position}: {Path}", head.Position, _writer.Path);
+        }
+        finally
+        {
+            if (_writer is null)
+            {
+                lease?.Dispose();
+                lifetime.Dispose();
+            }
+        }
+    }
+
+    private bool AwaitsRelease(PageLogHead head)
+    {
+        if (head.Holder == _node.Id || !_node.CanReach(head.Holder)) return false;
+        if (_requested.Generation == head.Generation) return Stopwatch.GetElapsedTime(_requested.At) < _node.ReleaseTimeout;
+        _database.Log.RequestReleaseAsync(head.Generation, _stop.Token).Await();
+        _requested = (head.Generation, Stopwatch.GetTimestamp());
+        return true;
+    }
+
+    private void PromoteStandby(PageLogHead head)
+    {
+        _standby!.Follow(head, _stop.Token);
+        long position = _standby.Position;
+        _standby.Dispose();
+        _standby = null;
+        if (position != head.Position) throw new IOException($"the standby copy is at transaction {position}, not {head.Position}"); // I1
+        string path = _database.Folder.WriterFile(DatabaseFolder.LeaseOf(head));
+        Directory.CreateDirectory(Path.GetDirectoryName(path)!);
+        if (position > 0) File.Move(_database.Folder.Standby, path);
+    }
+
+    private void EndWriter()
+    {
+        if (_writer is not { } writer) return;
+        _writer = null;
+        writer.Dispose();
+        _database.Logger.LogInformation("lease {Lease} has ended", writer.Lease);
+        if (writer.IsFullyReplicated) Directory.Delete(Path.GetDirectoryName(writer.Path)!, recursive: true);
+        else SetAsideWriterFiles();
+    }
+
+    private void SetAsideWriterFiles()
+    {
+        foreach (string path in _database.Folder.WriterFiles()) // I2
+        {
+            if (Seal(path) is { } cause)
+                _database.Logger.LogWarning("open connections to {Path} get no error when they write: {Cause}", path, cause);
+            string folder = _database.Folder.SetAside(path);
+            SetAsideCount++;
+            _database.Logger.LogWarning("a former writer file may hold unreplicated transactions and is set aside in {Folder}", folder);
+        }
+    }
+
+    /// <summary>Returns the cause if it fails.</summary>
+    private static string? Seal(string path)
+    {
+        try
+        {
+            using var fence = WriteFence.TryLock(path);
+            fence?.Seal();
+            return fence is null ? "an application holds the write lock" : null;
+        }
+        catch (SqliteException e)
+        {
+            return e.Message;
+        }
+    }
+}

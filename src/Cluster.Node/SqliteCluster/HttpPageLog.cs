@@ -1,0 +1,84 @@
+using System.Globalization;
+using System.Net;
+using System.Text;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Cluster.Actors.PageLogs;
+using Cluster.Node.CommandLine;
+using Cluster.Node.Configuration;
+
+namespace Cluster.Node.SqliteCluster;
+
+/// <summary>The page log of a database, read from any node over HTTP. Its URL is cluster://HOST:PORT/NAME.</summary>
+internal sealed class HttpPageLog : IPageLogReader, IDisposable
+{
+    private readonly HttpClient _client;
+
+    /// <exception cref="SettingsException">The URL is malformed.</exception>
+    public HttpPageLog(string url)
+    {
+        if (!Uri.TryCreate(url, UriKind.Absolute, out var uri) || uri is not { Port: > 0, UserInfo: "", Query: "" }
+            || uri.AbsolutePath.Trim('/') is var name && !SqliteClusterSettings.IsName(name))
+            throw new SettingsException("expected cluster://HOST:PORT/NAME, with the HTTP port of a node and the name of a database");
+        Name = url;
+        _client = new HttpClient(new SocketsHttpHandler { UseProxy = false, AllowAutoRedirect = false })
+        {
+            BaseAddress = new Uri($"http://{uri.Authority}{SqliteEndpoint.Path}/{name}/ltx/"),
+            Timeout = TimeSpan.FromSeconds(30),
+        };
+        OperatorSecret.ShowTo(_client);
+    }
+
+    public string Name { get; }
+
+    public static bool IsUrl(string text) => text.StartsWith("cluster://", StringComparison.OrdinalIgnoreCase);
+
+    public static JsonObject ToJson(PageLogEntry entry) =>
+        new() { ["minTxid"] = entry.First, ["maxTxid"] = entry.Last, ["bytes"] = entry.Bytes, ["time"] = entry.Time };
+
+    public async Task<IReadOnlyList<PageLogEntry>> ListAsync(int level, long after, CancellationToken cancellation)
+    {
+        byte[] body = await GetAsync($"{level}?after={after}", cancellation).ConfigureAwait(false);
+        try
+        {
+            using var json = JsonDocument.Parse(body);
+            return
+            [
+                .. json.RootElement.GetProperty("files").EnumerateArray().Select(file => new PageLogEntry(
+                    level, file.GetProperty("minTxid").GetInt64(), file.GetProperty("maxTxid").GetInt64(),
+                    file.GetProperty("bytes").GetInt64(), file.GetProperty("time").GetDateTimeOffset())),
+            ];
+        }
+        catch (Exception e) when (e is JsonException or KeyNotFoundException or InvalidOperationException or FormatException)
+        {
+            throw new PageLogException(PageLogProblem.Unreadable, "the reply is not a list of files; check that this is a node's HTTP port");
+        }
+    }
+
+    public Task<byte[]> ReadPartAsync(int level, long last, long part, CancellationToken cancellation) =>
+        GetAsync($"{level}/{last}/{part}", cancellation);
+
+    public void Dispose() => _client.Dispose();
+
+    private async Task<byte[]> GetAsync(FormattableString path, CancellationToken cancellation)
+    {
+        try
+        {
+            using var response = await _client.GetAsync(path.ToString(CultureInfo.InvariantCulture), cancellation).ConfigureAwait(false);
+            byte[] body = await response.Content.ReadAsByteArrayAsync(cancellation).ConfigureAwait(false);
+            if (response.IsSuccessStatusCode) return body;
+            var problem = response.StatusCode switch
+            {
+                HttpStatusCode.NotFound => PageLogProblem.NotFound,
+                HttpStatusCode.ServiceUnavailable => PageLogProblem.Unavailable,
+                _ => PageLogProblem.Unreadable,
+            };
+            string text = Encoding.UTF8.GetString(body, 0, Math.Min(body.Length, 400)).ReplaceLineEndings("");
+            throw new PageLogException(problem, $"HTTP {(int)response.StatusCode}: {text}");
+        }
+        catch (Exception e) when (e is HttpRequestException or TaskCanceledException && !cancellation.IsCancellationRequested)
+        {
+            throw new PageLogException(PageLogProblem.Unavailable, $"{e.GetBaseException().Message}; expected the HTTP port of a running node");
+        }
+    }
+}

@@ -1,0 +1,31 @@
+using Cluster.Actors.PageLogs;
+
+namespace Cluster.Node.SqliteCluster;
+
+/// <summary>The head of a page log as this node has it. Polling an idle shard costs no command. Thread-safe.</summary>
+internal sealed class LocalHead(DatabaseContext database)
+{
+    private readonly Lock _gate = new();
+    private readonly PageLog _log = database.Log.Local;
+    private volatile PageLogHead _current = PageLogHead.Empty;
+    private long _requested;
+    private long _lsn = -1;
+
+    public PageLogHead Current => _current;
+
+    /// <summary>The generation that was last asked to release its lease.</summary>
+    public long ReleaseRequested => Volatile.Read(ref _requested);
+
+    public PageLogHead Refresh(CancellationToken cancellation)
+    {
+        lock (_gate)
+        {
+            long lsn = database.Shard.CommitLsn;
+            if (lsn == _lsn && database.Shard.IsRunning) return _current;
+            _current = _log.ReadHeadAsync(cancellation).Await();
+            Volatile.Write(ref _requested, _log.ReadReleaseRequestAsync(cancellation).Await());
+            _lsn = lsn;
+            return _current;
+        }
+    }
+}

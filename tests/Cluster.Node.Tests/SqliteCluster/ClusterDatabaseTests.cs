@@ -1,0 +1,132 @@
+using Cluster.Actors.PageLogs;
+using Cluster.Actors.Topology;
+using Cluster.Node.SqliteCluster;
+using Cluster.Node.Tests.PageLogs;
+using Cluster.Node.Tests.Resp;
+using Cluster.Sqlite;
+using Cluster.Sqlite.Capture;
+using Xunit;
+using static Cluster.Node.Tests.SqliteCluster.TestDatabase;
+
+namespace Cluster.Node.Tests.SqliteCluster;
+
+public sealed class ClusterDatabaseTests : IAsyncLifetime, IAsyncDisposable
+{
+    private const string Table = "CREATE TABLE t(v)";
+    private const string Values = "SELECT group_concat(v) FROM t";
+
+    private readonly LiveShards _shards = new(1);
+
+    private PageLog Log => DatabaseContext.LogOf(_shards.Backend.Router, "app");
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    Task IAsyncLifetime.DisposeAsync() => DisposeAsync().AsTask();
+
+    public ValueTask DisposeAsync() => _shards.DisposeAsync();
+
+    [Fact]
+    public async Task A_deposed_writer_is_sealed_and_its_tail_is_set_aside()
+    {
+        await using TestDatabase first = new(Log), second = new(Log);
+        var deposed = await first.TakeOverAsync();
+        Run(deposed.Path, Table, "CREATE TABLE \"o\"\"dd\"(v)", "CREATE VIRTUAL TABLE f USING fts5(v)", "INSERT INTO t VALUES('acked')");
+        await deposed.SyncAsync();
+        using var application = SqliteConnection.Open(deposed.Path, Patience);
+        application.Execute("INSERT INTO t VALUES('tail')");
+
+        var writer = await second.TakeOverAsync();
+        Assert.Null(await deposed.SyncAsync());
+        await first.UntilAsync(() => first.Database.SetAsideCount == 1);
+        Assert.Contains("lease", Assert.Throws<SqliteException>(() => application.Execute("DELETE FROM t")).Message);
+        Assert.Equal("acked,tail", Run(first.SetAside.Single(), Values));
+        Run(writer.Path, "INSERT INTO t VALUES('new')");
+        Assert.Equal("acked,new", await first.QueryReplicaAsync(await writer.SyncAsync(), Values));
+    }
+
+    [Fact]
+    public async Task A_leadership_transfer_and_a_shutdown_lose_no_unacknowledged_transaction()
+    {
+        await using var first = new TestDatabase(Log, reachesOthers: true);
+        var writer = await first.TakeOverAsync();
+        Run(writer.Path, Table, "INSERT INTO t VALUES(1)");
+        await using (var second = new TestDatabase(Log, reachesOthers: true))
+            Run((await second.TakeOverAsync()).Path, "INSERT INTO t VALUES(2)");
+        await first.UntilAsync(() => !File.Exists(writer.Path));
+        Assert.Equal("1,2", Run((await first.TakeOverAsync()).Path, Values));
+        Assert.Equal(0, first.Database.SetAsideCount);
+    }
+
+    [Fact]
+    public async Task A_sync_under_way_does_not_acknowledge_a_later_transaction()
+    {
+        var keys = new ObservedKeys(_shards.Backend.Router);
+        await using var node = new TestDatabase(new PageLog(keys, Log.Name));
+        var writer = await node.TakeOverAsync();
+        Task<long?>? later = null;
+        keys.OnWrite = send =>
+        {
+            keys.OnWrite = null;
+            Run(writer.Path, "INSERT INTO t VALUES(1)");
+            later = writer.SyncAsync();
+            return send();
+        };
+        Run(writer.Path, Table);
+        Assert.Equal(await writer.SyncAsync() + 1, await later!);
+    }
+
+    [Fact]
+    public async Task A_deleted_writer_file_ends_the_lease_and_old_files_do_not_pile_up()
+    {
+        await using var node = new TestDatabase(Log);
+        for (int round = 1; round <= 3; round++)
+        {
+            var writer = await node.TakeOverAsync();
+            Run(writer.Path, "CREATE TABLE IF NOT EXISTS t(v)", $"INSERT INTO t VALUES({round})");
+            await writer.SyncAsync();
+            File.Delete(writer.Path + "-wal");
+            Assert.Null(await writer.SyncAsync());
+            await node.UntilAsync(() => node.Database.SetAsideCount == round);
+        }
+
+        Assert.Equal("1,2,3", Run((await node.TakeOverAsync()).Path, Values));
+        Assert.Equal(2, node.SetAside.Length);
+    }
+
+    [Fact]
+    public async Task Compaction_bounds_the_log_and_a_blocked_replica_bridges_the_gap()
+    {
+        const string digest = "SELECT hex(substr(v, 1, 8)) || hex(substr(v, -8)) FROM t";
+        await using var node = new TestDatabase(Log, OnRequest with { CompactionInterval = TimeSpan.FromMilliseconds(20) });
+        var writer = await node.TakeOverAsync();
+        Run(writer.Path, Table, "INSERT INTO t VALUES('old')");
+        await node.QueryReplicaAsync(await writer.SyncAsync(), Values);
+        using (var reader = SqliteConnection.Open(node.Database.ReplicaPath, Patience))
+        {
+            reader.BeginRead();
+            for (int round = 0; round < 16; round++)
+            {
+                Run(writer.Path, "UPDATE t SET v = randomblob(600000)", round % 5 == 0 ? "VACUUM" : "SELECT 1");
+                await writer.SyncAsync();
+                await node.UntilAsync(() => writer.Head.Levels[1].Last == writer.Head.Position);
+            }
+
+            await node.UntilAsync(() => writer.Head.Bytes < 6 << 20);
+            Assert.Equal("old", reader.Execute(Values));
+        }
+
+        Assert.Equal(Run(writer.Path, digest), await node.QueryReplicaAsync(writer.Head.Position, digest));
+        Assert.Equal("ok", Run(node.Database.ReplicaPath, "PRAGMA integrity_check"));
+        await using var late = new TestDatabase(Log);
+        Assert.Equal(Run(writer.Path, digest), Run((await late.TakeOverAsync()).Path, digest));
+        Assert.Empty(await ReplicaValidator.ValidateAsync(new PageLogStore(Log), readFiles: true));
+    }
+
+    [Fact]
+    public async Task A_cluster_below_the_feature_level_gets_an_alarm_that_names_the_remedy()
+    {
+        await using var node = new TestDatabase(Log, level: FeatureLevels.ClockRecords);
+        await node.UntilAsync(() => node.Database.Problem!.Contains("cluster level raise", StringComparison.Ordinal));
+        Assert.Equal(0, (await Log.ReadHeadAsync(default)).Revision);
+    }
+}

@@ -1,0 +1,93 @@
+using System.Globalization;
+using System.Net;
+using Cluster.Scenarios.Harness;
+using Xunit;
+using Xunit.Abstractions;
+
+namespace Cluster.Scenarios.Sqlite;
+
+public sealed class SqliteRestoreScenarios(ITestOutputHelper output) : IDisposable
+{
+    private const string Values = "SELECT group_concat(v) FROM (SELECT v FROM t ORDER BY v)";
+
+    private readonly Folder _folder = new();
+    private readonly NodeLog _log = new("command");
+
+    private string Archive => Path.Combine(_folder.Path, "archive");
+
+    [Fact]
+    public async Task A_database_survives_FLUSHALL_merges_a_resync_and_a_restore_to_a_microsecond()
+    {
+        using var cluster = new ThreeNodes(
+            SqliteApi.Setting, "cluster.shards=1", "cluster.segment-bytes=64KiB", "cluster.wal-keep-bytes=128KiB",
+            "cluster.merge.min-bytes=0", "cluster.merge.garbage-percent=1", "cluster.merge.bytes-per-second=1GiB",
+            $"cluster.archive.url={Archive}", "cluster.archive.rpo-target=200ms", "cluster.sqlite.transaction-retention=1h");
+        try
+        {
+            await cluster.StartAsync();
+            await SqliteApi.WriteAsync(cluster.All, "CREATE TABLE IF NOT EXISTS t(v PRIMARY KEY, body)");
+            var (writer, first) = await SqliteApi.WriteAsync(cluster.All, "REPLACE INTO t VALUES('a', randomblob(1200000))");
+            var away = cluster.Except(writer.Node)[0];
+            await away.KillAsync();
+            await SqliteApi.WriteAsync(cluster.Living, "REPLACE INTO t VALUES('b', 0)");
+            long moment = (DateTime.UtcNow - DateTime.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond;
+            var (_, last) = await SqliteApi.WriteAsync(cluster.Living, "REPLACE INTO t VALUES('c', 0)");
+
+            await FlushUntilTheLogIsReleasedAsync([.. cluster.Living]);
+            await away.StartAsync();
+            Assert.Equal("a,b,c", SqliteFile.Query(await SqliteApi.ReplicaAsync(away, last), Values));
+            Assert.Equal("a", await RestoreAsync(away, "-txid", $"{first:x16}"));
+            await ArchiveCommand.SucceedsAsync(
+                "the moment is restored", _log, "restore", "--from", Archive, "--time", $"{moment}", "--to", Path.Combine(_folder.Path, "new"));
+            await Task.WhenAll(cluster.All.Select(node => node.KillAsync()));
+            await CheckRestoredAsync();
+        }
+        catch
+        {
+            output.WriteLine(cluster.Logs());
+            output.WriteLine(_log.Tail());
+            throw;
+        }
+    }
+
+    public void Dispose() => _folder.Dispose();
+
+    /// <summary>Afterwards everything so far is in data files, and an absent replica can return only by a resync.</summary>
+    private static async Task FlushUntilTheLogIsReleasedAsync(Member[] nodes)
+    {
+        long end = (await nodes[0].TopologyAsync()).Shards[0].CommitLsn;
+        using var client = nodes[0].Connect();
+        await Poll.UntilAsync("the log is released", async () =>
+        {
+            await client.AnswerAsync("SET", "filler", new string('x', 60_000));
+            await client.AnswerAsync("FLUSHALL");
+            var segments = nodes.SelectMany(node => Directory.EnumerateFiles(Path.Combine(node.Folder, "shard-0000"), "wal-*"));
+            return segments.FirstOrDefault(path =>
+                long.Parse(Path.GetFileName(path).AsSpan(4, 16), NumberStyles.HexNumber, CultureInfo.InvariantCulture) <= end + 10);
+        });
+    }
+
+    /// <summary>The restored node does not list the database. It serves and deletes the page log without loading SQLite.</summary>
+    private async Task CheckRestoredAsync()
+    {
+        using var node = new Member("new", Path.Combine(_folder.Path, "new"), 0);
+        await node.StartAsync();
+        Assert.Equal("a,b", await RestoreAsync(node));
+        string url = SqliteApi.UrlOf(node);
+        Assert.Equal(HttpStatusCode.OK, (await SqliteApi.Http.DeleteAsync(url + "?force=true")).StatusCode);
+        Assert.Equal(HttpStatusCode.NotFound, (await SqliteApi.Http.DeleteAsync(url)).StatusCode);
+        Assert.DoesNotMatch(@"e_sqlite3|SQLitePCL|Cluster\.Sqlite", await File.ReadAllTextAsync($"/proc/{node.Process!.Id}/maps"));
+    }
+
+    private async Task<string?> RestoreAsync(Member from, params string[] options)
+    {
+        string path = Path.Combine(_folder.Path, from.Name + ".db");
+        await Poll.UntilAsync("the database is restored", async () =>
+        {
+            using var restore = NodeProcess.Start(_log, ["sqlite", "restore", "-o", path, .. options, $"cluster://127.0.0.1:{from.HttpPort}/app"]);
+            return await restore.ExitCodeAsync() == 0 ? null : string.Join('\n', restore.Errors);
+        });
+        Assert.Equal("ok", SqliteFile.Query(path, "PRAGMA integrity_check"));
+        return SqliteFile.Query(path, Values);
+    }
+}

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Cluster.Node.Configuration;
+using Cluster.Node.SqliteCluster;
 using Cluster.Sqlite;
 
 namespace Cluster.Node.CommandLine.Sqlite;
@@ -9,7 +10,7 @@ internal sealed class ReplicaArgument
 {
     private readonly Argument<string> _source = new("DB_PATH|REPLICA_URL")
     {
-        Description = "A database of the configuration, a replica's folder, or a file:// or s3:// URL.",
+        Description = "A database of the configuration, a replica's folder, a file:// or s3:// URL, or cluster://HOST:HTTP_PORT/NAME.",
     };
 
     private readonly Option<string> _identity = new("--identity")
@@ -31,6 +32,8 @@ internal sealed class ReplicaArgument
     {
         string source = parsed.GetRequiredValue(_source);
         if (string.IsNullOrWhiteSpace(source)) throw new SettingsException("database path or replica URL required");
+        databasePath = null;
+        if (HttpPageLog.IsUrl(source)) return new PageLogStore(new HttpPageLog(source));
         (databasePath, var replica) = _config.Resolve(parsed, source);
         if (parsed.GetValue(_identity) is not { } file) return ReplicaStore.Open(replica);
 

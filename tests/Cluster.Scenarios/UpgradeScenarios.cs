@@ -77,7 +77,7 @@ public class UpgradeScenarios(SharedCluster shared, ITestOutputHelper output)
             Assert.Equal(2, await last.Process!.ExitCodeAsync());
             string line = Assert.Single(last.Process.Errors, line => line.StartsWith("cluster: ", StringComparison.Ordinal));
             output.WriteLine(line);
-            Assert.Contains("runs at the feature levels 1 to 1, and the cluster is at 4, for good: start this node with a build", line);
+            Assert.Contains("supports feature levels 1 to 1, but the cluster is at level 4, which cannot be lowered: start this node with a build", line);
             await load.MoreAsync(50);
             await load.StopAsync();
             output.WriteLine($"{load.Acknowledged} acknowledged, {load.Refusals} refused and repeated, {load.Unknown} unknown, {load.Closed} connections closed, longest pause {load.LongestPause.TotalMilliseconds:F0} ms");

@@ -18,7 +18,7 @@ internal static class PathRules
             if (path is "~" or ['~', '/', ..])
                 reader.Warnings.Add($"{key} names a folder '~' in the working directory; write out the path of the home directory");
             if (!path.Any(char.IsControl)) continue;
-            // A folder that has such a name already may hold data.
+            // An existing folder with such a name may hold data.
             if (!Path.Exists(path)) throw reader.Wrong(key, @"a path without control characters (in quotes a backslash is written \\)");
             reader.Warnings.Add($"{key} has a control character in its path: {Definition.Quote(path)}");
         }

@@ -271,7 +271,7 @@ public sealed partial class PeerLinkTests : IAsyncLifetime
         var refusal = b.Warning("rejected the link");
         a.Know(b);
         b.Know(a);
-        Assert.Contains("runs at the feature levels 1 to 1, and the cluster is at 2, for good: start ", await refusal.WaitAsync(Limit));
+        Assert.Contains("supports feature levels 1 to 1, but the cluster is at level 2, which cannot be lowered: start ", await refusal.WaitAsync(Limit));
         a.Peers.Send(b.Node, 7, Ack(1));
         b.Peers.Send(a.Node, 7, Ack(1));
         Assert.False(a.Events.Reader.TryRead(out _));

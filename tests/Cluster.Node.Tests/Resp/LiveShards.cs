@@ -9,7 +9,9 @@ using Cluster.Storage.Time;
 
 namespace Cluster.Node.Tests.Resp;
 
-/// <summary>The shards of one node alone, over real files in a folder of its own: what a client of a node sees, without the network.</summary>
+/// <summary>
+/// The shards of one node alone, over real files in a folder of its own: what a client of a node sees, without the network.
+/// </summary>
 internal sealed class LiveShards : IAsyncDisposable
 {
     private readonly ActorSystem _system = ActorSystem.Create("live-shards");

@@ -1,8 +1,8 @@
 namespace Cluster.Actors.Shards;
 
 /// <summary>
-/// One command of a <see cref="CommandBatch"/>. Offsets point into the batch's argument bytes, the value right behind the key.
-/// The value of <see cref="CommandKind.SetMany"/> is a list of pairs, see <see cref="PairReader"/>.
+/// One command of a <see cref="CommandBatch"/>. Offsets point into the batch's argument bytes, where the value follows the key. The value
+/// of <see cref="CommandKind.SetMany"/> is a list of pairs; see <see cref="PairReader"/>.
 /// </summary>
 public struct Command
 {
@@ -12,10 +12,13 @@ public struct Command
     public int KeyLength;
     public int ValueLength;
 
-    /// <summary>The record that this command appended on the leader, 0 while there is none. Such a command may only be answered with its result or as unknown.</summary>
+    /// <summary>
+    /// The record that this command appended on the leader, 0 while there is none. Such a command may only be answered with its result or
+    /// as unknown.
+    /// </summary>
     public long AppendedLsn;
 
-    /// <summary>The record that an earlier attempt on this node appended, whatever became of it; 0 if none is known. Only to say so.</summary>
+    /// <summary>The record that an earlier attempt on this node appended, committed or not; 0 if unknown. Used only in replies.</summary>
     internal long EarlierLsn;
 
     public readonly int ValueOffset => KeyOffset + KeyLength;

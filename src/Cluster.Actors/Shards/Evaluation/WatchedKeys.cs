@@ -4,10 +4,10 @@ using Cluster.Storage.Keys;
 namespace Cluster.Actors.Shards;
 
 /// <summary>
-/// Which watched keys have changed, for one leadership of one shard: nobody tells when a client has lost interest, so a watch is remembered for one to two
-/// minutes, and of at most two times 65,536 keys. Whatever is not remembered counts as changed: an EXEC that comes too late, or after a failover,
-/// does not take place. Owned by the shard's actor.
-/// Invariant: an entry of a generation knows the newest change of its key behind its <see cref="Entry.Since"/>.
+/// Tracks changes to watched keys during one leadership. Clients never report the end of a watch, so entries last one to two minutes, in
+/// two generations of at most 65,536 keys. An unknown key counts as changed, so a late EXEC, or one after a failover, aborts. Owned by the
+/// shard's actor.
+/// Invariant: an entry has the latest change of its key after its <see cref="Entry.Since"/>.
 /// </summary>
 internal sealed class WatchedKeys
 {
@@ -22,7 +22,7 @@ internal sealed class WatchedKeys
     /// <param name="AbsentSince">The key has not existed from there on, so FLUSHALL has not changed it. Null: it may exist.</param>
     private readonly record struct Entry(Lsn Since, Lsn Changed, Lsn? AbsentSince);
 
-    /// <summary>Nothing is watched: changes need not be told.</summary>
+    /// <summary>Nothing is watched, so changes need not be reported.</summary>
     public bool IsEmpty => _newer.Count == 0 && _older.Count == 0;
 
     /// <param name="last">The newest record of the shard: changes up to there are what the client sees.</param>
@@ -46,7 +46,7 @@ internal sealed class WatchedKeys
 
     public void AllChanged(Lsn lsn) => _allChanged = lsn;
 
-    /// <summary>The key is as it was at that LSN of this leadership, for certain.</summary>
+    /// <summary>Whether the key is known to be unchanged since that LSN of this leadership.</summary>
     public bool IsUnchanged(in KeyHash key, Lsn since) => IsUnchanged(_newer, key, since) || IsUnchanged(_older, key, since);
 
     /// <summary>Forgets what is old. Monotonic µs.</summary>

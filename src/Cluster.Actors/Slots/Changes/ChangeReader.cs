@@ -4,7 +4,7 @@ using Cluster.Storage.Time;
 
 namespace Cluster.Actors.Slots.Changes;
 
-/// <summary>The changes of keys in committed records, one by one, in place. Records that change no key are passed over.</summary>
+/// <summary>Iterates in place over the key changes in committed records. It skips records that change no key.</summary>
 public struct ChangeReader(CommittedRecords records)
 {
     private int _record;
@@ -42,7 +42,7 @@ public struct ChangeReader(CommittedRecords records)
     private Change Operation(ReadOnlyMemory<byte> bytes, in RecordView record)
     {
         bool isWhole = KeyOperationView.TryParse(record.Payload[_operation..], out var operation);
-        Invariant.Check(isWhole, "what is committed was checked when it was appended");
+        Invariant.Check(isWhole, "committed records were validated when they were appended");
         int key = _record + record.PayloadOffset + _operation + operation.Length - operation.Key.Length - operation.Value.Length;
         _operation += operation.Length;
         long expiresAt = operation.HasExpiry ? HybridClock.Shift(operation.ExpiresAt, -records.ExpiryOffset) : 0;

@@ -1,15 +1,16 @@
 namespace Cluster.Actors.Topology;
 
 /// <summary>
-/// What a cluster as a whole writes and says, in levels that each contain those before. Append only. A format or message that some build in use could not read begins with a new level here, and whoever
-/// writes it asks <see cref="TopologyContent.Level"/> first: so nodes of several builds can be mixed, and what they write is what the oldest of them reads (DESIGN.md).
+/// The cumulative levels of formats and messages that a cluster may use. Append only. Anything that an older build cannot read needs a new
+/// level, and its writer must check <see cref="TopologyContent.Level"/>. So a mixed cluster writes only what its oldest build reads
+/// (DESIGN.md).
 /// </summary>
 public static class FeatureLevels
 {
-    /// <summary>All there was before clusters had a level: peer protocol 3, topologies of formats 1 to 3. Builds of that time say nothing of levels.</summary>
+    /// <summary>Everything that predates levels: peer protocol 3 and topology formats 1 to 3. Such builds report no levels.</summary>
     public const int First = 1;
 
-    /// <summary>The topology has a format that names the level (4).</summary>
+    /// <summary>Topology format 4, which includes the level.</summary>
     public const int NamedInTopology = 2;
 
     /// <summary>Logs may hold clock records, at which timestamps may go back.</summary>

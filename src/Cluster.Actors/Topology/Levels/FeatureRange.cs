@@ -3,21 +3,23 @@ using System.Globalization;
 namespace Cluster.Actors.Topology;
 
 /// <summary>
-/// The levels at which a build can run: it understands what nodes say to each other at them, and can do without what begins above. Files of lower levels than the lowest stay readable: their formats have
-/// versions of their own.
+/// The feature levels that a build supports: it understands their messages and needs nothing from higher ones. Files from lower levels stay
+/// readable, because file formats have their own versions.
 /// </summary>
 public sealed record FeatureRange(int Lowest, int Highest)
 {
-    /// <summary>Raised with the newest of <see cref="FeatureLevels"/>; the lowest when it gives up speaking as at that level.</summary>
+    /// <summary>
+    /// Raise the highest with each new entry in <see cref="FeatureLevels"/>, and the lowest when support for a level is dropped.
+    /// </summary>
     public static readonly FeatureRange OfThisBuild = new(FeatureLevels.First, FeatureLevels.SystemKeys);
 
-    /// <summary>Of a node that says nothing of levels.</summary>
+    /// <summary>The range of a node that reports no levels.</summary>
     public static readonly FeatureRange Unsaid = new(FeatureLevels.First, FeatureLevels.First);
 
-    /// <summary>For tests of mixed clusters: a process takes itself for an older build, e.g. 1-1.</summary>
+    /// <summary>Makes a process act as an older build, such as 1-1, for tests of mixed clusters.</summary>
     public const string Variable = "CLUSTER_FEATURE_LEVELS";
 
-    /// <exception cref="FormatException">The variable names no part of what this build can.</exception>
+    /// <exception cref="FormatException">The variable is not a range within this build's.</exception>
     public static FeatureRange OfThisProcess()
     {
         string? text = Environment.GetEnvironmentVariable(Variable);
@@ -31,17 +33,20 @@ public sealed record FeatureRange(int Lowest, int Highest)
 
     public bool Contains(int level) => level >= Lowest && level <= Highest;
 
-    /// <summary>Why a node of this range has no place in a cluster that requires the level, and what to do; null if it has.</summary>
+    /// <summary>Why a node with this range cannot run at the required level, and what to do; null if it can.</summary>
     public string? Refusal(string node, int required)
     {
         if (Contains(required)) return null;
-        string cause = $"{node} runs at the feature levels {this}, and the cluster is at {required}, for good";
+        string cause = $"{node} supports feature levels {this}, but the cluster is at level {required}";
         return required > Highest
-            ? $"{cause}: start {node} with a build that `cluster version` says to run at {required}"
-            : $"{cause} until it is raised: start {node} with the build of the others, give all of them one that runs at {required} and at {Lowest}, and then `cluster level raise`";
+            ? $"{cause}, which cannot be lowered: start {node} with a build that supports level {required} (see `cluster version`)"
+            : $"{cause}: start {node} with the same build as the others, upgrade all nodes to a build that supports levels {required} and "
+                + $"{Lowest}, then run `cluster level raise`";
     }
 
-    /// <summary>As above, but only for a build that is too old. Who asks may be behind himself, and levels never fall: a low one that he has heard of says nothing.</summary>
+    /// <summary>
+    /// Rejects only a build that is too old. The caller's topology may be stale and levels only rise, so a low level proves nothing.
+    /// </summary>
     public string? RefusalOfOlder(string node, int required) => required > Highest ? Refusal(node, required) : null;
 
     public override string ToString() => $"{Lowest} to {Highest}";

@@ -69,7 +69,7 @@ public sealed class LevelRaiseTests
     {
         var state = new BootstrapState(null, [], Content with { RequiredLevel = 2 });
         Assert.Null(state.Refusal("data", Content.ClusterId, New));
-        Assert.Contains("start this node with a build that `cluster version` says to run at 2", state.Refusal("data", Content.ClusterId, Old));
+        Assert.Contains("start this node with a build that supports level 2 (see `cluster version`)", state.Refusal("data", Content.ClusterId, Old));
         Assert.Contains("`cluster level raise`", state.Refusal("data", Content.ClusterId, new FeatureRange(3, 4)));
     }
 

@@ -5,7 +5,7 @@ namespace Cluster.Actors.Tests.Shards;
 
 public sealed class BackOffTests
 {
-    /// <summary>Else the first short break after a long outage costs as long a wait as the outage ended with.</summary>
+    /// <summary>Otherwise a short break after a long outage would start with the longest wait.</summary>
     [Fact]
     public void A_cancel_or_a_new_cause_resets_the_wait()
     {

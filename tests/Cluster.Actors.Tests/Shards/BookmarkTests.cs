@@ -36,7 +36,8 @@ public sealed class BookmarkTests : ShardTestKit
         client.ReadOnly = true;
         Assert.StartsWith("BOOKMARKLOST ", await client.WaitBookmark(0, lsn, term + 1, TimeSpan.FromSeconds(10)));
         Assert.StartsWith("BOOKMARKLOST ", await client.WaitBookmark(0, lsn + 5, term - 1, TimeSpan.FromSeconds(10)));
-        Assert.StartsWith("TRYAGAIN the replica on this node has not reached", await client.WaitBookmark(0, lsn + 5, term, TimeSpan.FromMilliseconds(30)));
+        Assert.StartsWith("TRYAGAIN the replica on this node has not reached",
+            await client.WaitBookmark(0, lsn + 5, term, TimeSpan.FromMilliseconds(30)));
         var waits = client.WaitBookmark(0, lsn + 1, term, TimeSpan.FromSeconds(10));
         var writer = shards.Nodes[0].Client();
         await writer.SetUntilAcknowledged(0, "k", "2");

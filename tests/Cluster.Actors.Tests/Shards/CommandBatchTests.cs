@@ -58,7 +58,7 @@ public sealed class CommandBatchTests
         copy.Release();
         Assert.False(CommandBatch.Rent().HasStamp);
 
-        // Flags without a stamp, an unknown flag, a stamp of nobody, of no sequence, and one that is cut short.
+        // Flags without a stamp, an unknown flag, an empty session id, sequence 0, and a truncated stamp.
         var good = new byte[batch.EncodedCommandsBytes];
         batch.WriteCommands(good);
         Assert.Throws<CommandFormatException>(() => Read(good, b => b[0] = 4));

@@ -13,11 +13,12 @@ public sealed class DivergenceTests : ShardTestKit
         shards.StartAll();
         var client = shards.Nodes[0].Client();
         await client.SetUntilAcknowledged(0, "a", "1");
-        // Whoever leads, the last node is told of other bytes than its own: it must find that out as a follower, or stay one for the test to mean something.
+        // One follower receives wrong digests.
         TestShardNode? strange = null;
         await Until(() => shards.Leader is { } leader && (strange = shards.Nodes.First(n => n != leader)) is not null);
-        shards.Network.Tamper = (to, answer) => to == strange!.Id && !answer.DigestLsn.IsNone ? answer with { Digest = ~answer.Digest } : answer;
-        // If it was elected meanwhile it pulls from nobody: others are written through until it follows.
+        shards.Network.Tamper = (to, answer) =>
+            to == strange!.Id && !answer.DigestLsn.IsNone ? answer with { Digest = ~answer.Digest } : answer;
+        // If it was elected meanwhile, it does not pull. Keep writing until it follows.
         await UntilHolds(
             async () =>
             {

@@ -3,7 +3,7 @@ using Xunit;
 
 namespace Cluster.Actors.Tests.Shards;
 
-/// <summary>Keys past their time, seen through the shard's actor: their end is a record of the leader.</summary>
+/// <summary>Expiry through the shard's actor. The leader deletes an expired key with a record.</summary>
 public sealed class ExpiryTests : ShardTestKit
 {
     private const long Hour = 3_600_000_000;
@@ -15,7 +15,7 @@ public sealed class ExpiryTests : ShardTestKit
         shards.StartAll();
         var client = shards.Nodes[0].Client();
 
-        // 1970 is over: the command behind sees the key gone, whether anything swept it already or not.
+        // The key expired in 1970. The next command must not see it, with or without a sweep.
         Assert.Equal(["OK", "nil", "0", "-2", "0"], await client.Submit(0, b =>
         {
             b.AddExpiring("a"u8, 1, "old"u8, CommandFlags.None);

@@ -17,10 +17,10 @@ internal sealed class FaultyFiles : IFileLayer
     /// <summary>No free space is reported; writes still succeed.</summary>
     public volatile bool IsNearlyFull;
 
-    /// <summary>The system has every file in memory. Else it has none, whatever the real one has: what is in no buffer is read by a thread that may wait.</summary>
+    /// <summary>Whether reads find their data in the page cache, regardless of the real one.</summary>
     public volatile bool AreCached;
 
-    /// <summary>Of these files only; null: of none.</summary>
+    /// <summary>Selects the files whose syncs fail.</summary>
     public Func<string, bool>? FailingSyncs { get; set; }
 
     public int FailedSyncs => Volatile.Read(ref _failedSyncs);
@@ -59,7 +59,8 @@ internal sealed class FaultyFiles : IFileLayer
             return real.Read(offset, destination);
         }
 
-        public bool TryReadCached(long offset, Span<byte> destination) => layer.AreCached && real.Read(offset, destination) == destination.Length;
+        public bool TryReadCached(long offset, Span<byte> destination) =>
+            layer.AreCached && real.Read(offset, destination) == destination.Length;
 
         public void Write(long offset, ReadOnlySpan<byte> source) => real.Write(offset, source);
 

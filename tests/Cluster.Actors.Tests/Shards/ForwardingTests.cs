@@ -5,7 +5,7 @@ using Xunit;
 
 namespace Cluster.Actors.Tests.Shards;
 
-/// <summary>The two ends of a forward stream, with everything between them in the test's hand.</summary>
+/// <summary>The two ends of a forward stream. The test controls the wire between them.</summary>
 public sealed class ForwardingTests
 {
     private static readonly Guid Client = new("00000000-0000-0000-0000-0000000000c1");
@@ -404,12 +404,13 @@ public sealed class ForwardingTests
         Tell(ForwardOutcome.Moving);
     }
 
-    /// <summary>What the leader says to those who have a stream; here there is one, or there would have been.</summary>
+    /// <summary>The leader's notice to the senders of streams.</summary>
     private void Tell(ForwardOutcome outcome)
     {
         var says = new Wire();
         _receiver.TellSenders(outcome, 3, Leader, says);
-        if (says.Sent.Count == 0) says.Sent.Add((Client, new ForwardReply(((ForwardRequest)_wire.Sent[0].Message).Stream, 1, outcome, 1, Leader, null, default)));
+        if (says.Sent.Count == 0)
+            says.Sent.Add((Client, new ForwardReply(((ForwardRequest)_wire.Sent[0].Message).Stream, 1, outcome, 1, Leader, null, default)));
         foreach (var (_, message) in says.Sent) _sender.Receive(Leader, (ForwardReply)message, now: 0);
     }
 
@@ -450,7 +451,8 @@ public sealed class ForwardingTests
                 for (int i = 0; i < there.Count; i++) there.SetOk(i);
                 bytes = new byte[there.EncodedRepliesBytes];
                 there.WriteReplies(bytes);
-                _sender.Receive(to, new ForwardReply(request.Stream, request.Number, ForwardOutcome.Answered, request.Term, to, null, bytes), now: 0);
+                _sender.Receive(
+                    to, new ForwardReply(request.Stream, request.Number, ForwardOutcome.Answered, request.Term, to, null, bytes), now: 0);
             }
             else if (verdict != ForwardVerdict.Duplicate)
             {

@@ -5,7 +5,7 @@ using Xunit;
 
 namespace Cluster.Actors.Tests.Shards;
 
-/// <summary>Values that are larger than an answer to a pull, by what travels for them.</summary>
+/// <summary>The messages that carry values larger than one reply to a pull.</summary>
 public sealed class LargeValueTests : ShardTestKit
 {
     private static readonly string Large = string.Concat(Enumerable.Range(0, 300_000).Select(i => $"{i:x8}"));
@@ -15,7 +15,8 @@ public sealed class LargeValueTests : ShardTestKit
     [InlineData(false)]
     public async Task A_large_value_is_sent_ahead_and_its_record_travels_by_reference(bool atLeader)
     {
-        using var shards = new TestShards(Sys, nodes: 3, settings: s => s with { ElectionTimeout = TimeSpan.FromSeconds(5), WriteTimeout = TimeSpan.FromSeconds(30) });
+        using var shards = new TestShards(
+            Sys, nodes: 3, settings: s => s with { ElectionTimeout = TimeSpan.FromSeconds(5), WriteTimeout = TimeSpan.FromSeconds(30) });
         int parts = 0, references = 0, without = 0;
         shards.Network.Passes = (_, _, message) =>
         {
@@ -37,7 +38,8 @@ public sealed class LargeValueTests : ShardTestKit
     [Fact]
     public async Task A_large_value_is_written_even_if_the_bytes_sent_ahead_are_lost()
     {
-        using var shards = new TestShards(Sys, nodes: 3, settings: s => s with { ElectionTimeout = TimeSpan.FromSeconds(5), WriteTimeout = TimeSpan.FromSeconds(30) });
+        using var shards = new TestShards(
+            Sys, nodes: 3, settings: s => s with { ElectionTimeout = TimeSpan.FromSeconds(5), WriteTimeout = TimeSpan.FromSeconds(30) });
         shards.Network.Passes = (_, _, message) => message is not ArgumentsAhead;
         shards.StartAll();
         await shards.Nodes[0].Client().SetUntilAcknowledged(0, "first", "1");
@@ -49,7 +51,8 @@ public sealed class LargeValueTests : ShardTestKit
     [Fact]
     public async Task A_replica_that_lacks_a_referenced_value_gets_the_record_in_parts()
     {
-        using var shards = new TestShards(Sys, nodes: 3, settings: s => s with { ElectionTimeout = TimeSpan.FromSeconds(5), WriteTimeout = TimeSpan.FromSeconds(30) });
+        using var shards = new TestShards(
+            Sys, nodes: 3, settings: s => s with { ElectionTimeout = TimeSpan.FromSeconds(5), WriteTimeout = TimeSpan.FromSeconds(30) });
         shards.StartAll();
         await shards.Nodes[0].Client().SetUntilAcknowledged(0, "first", "1");
         var leader = await LeaderOf(shards);
@@ -75,17 +78,18 @@ public sealed class LargeValueTests : ShardTestKit
             await node.Client().SetUntilAcknowledged(0, "k", "0");
             var client = ClientOf(node);
             var replies = await Task.WhenAll(client.Set(0, "k", Large), client.Set(0, "k", "1"), client.Get(0, "k"));
-            // An election on a machine that pauses may refuse any of them, but never turn them round.
+            // An election on a busy machine may reject any of them, but must not reorder them.
             if (replies.Take(2).All(reply => reply == "OK")) Assert.Equal("1", await client.GetUntilAnswered(0, "k"));
             if (replies.All(reply => !TestClient.IsRefusal(reply))) Assert.Equal("1", replies[2]);
         }
     }
 
-    /// <summary>Both are among the same arguments, which the first record must not take with it.</summary>
+    /// <summary>The values share one block of arguments. The first record must not release it.</summary>
     [Fact]
     public async Task All_large_values_of_a_batch_travel_by_reference()
     {
-        using var shards = new TestShards(Sys, nodes: 3, settings: s => s with { ElectionTimeout = TimeSpan.FromSeconds(2), WriteTimeout = TimeSpan.FromSeconds(30) });
+        using var shards = new TestShards(
+            Sys, nodes: 3, settings: s => s with { ElectionTimeout = TimeSpan.FromSeconds(2), WriteTimeout = TimeSpan.FromSeconds(30) });
         int parts = 0;
         shards.Network.Passes = (_, _, message) =>
         {
@@ -104,11 +108,12 @@ public sealed class LargeValueTests : ShardTestKit
         Assert.Equal(0, parts);
     }
 
-    /// <summary>More than a new leader evaluates in one turn waits there for its election.</summary>
+    /// <summary>More batches wait for the election than the new leader evaluates in one turn.</summary>
     [Fact]
     public async Task A_large_write_stays_after_earlier_writes_of_its_connection_at_a_new_leader()
     {
-        using var shards = new TestShards(Sys, nodes: 3, settings: s => s with { ElectionTimeout = TimeSpan.FromSeconds(2), WriteTimeout = TimeSpan.FromSeconds(30) });
+        using var shards = new TestShards(
+            Sys, nodes: 3, settings: s => s with { ElectionTimeout = TimeSpan.FromSeconds(2), WriteTimeout = TimeSpan.FromSeconds(30) });
         shards.StartAll();
         await shards.Nodes[0].Client().SetUntilAcknowledged(0, "k", "0");
         var leader = await LeaderOf(shards);
@@ -116,7 +121,7 @@ public sealed class LargeValueTests : ShardTestKit
         var third = shards.Nodes.First(n => n != leader && n != next);
         long term = leader.Cell.Leadership.Term;
         var held = new TaskCompletionSource<ArgumentsHeld>(TaskCreationOptions.RunContinuationsAsynchronously);
-        // The next leader's forwards are lost, and it hears that the large value has arrived only when it leads: so all of it is still there when it is elected.
+        // The next leader's forwards are lost, and ArgumentsHeld reaches it only once it leads. So all writes still wait there.
         shards.Network.Passes = (from, to, message) =>
         {
             if (to == next.Id && message is ArgumentsHeld arrived)
@@ -125,7 +130,8 @@ public sealed class LargeValueTests : ShardTestKit
                 return false;
             }
 
-            if (from == next.Id && next.Cell.Leadership.Leader == from && held.Task.IsCompletedSuccessfully) next.Actor!.Tell(new ShardInbound(third.Id, held.Task.Result), ActorRefs.NoSender);
+            if (from == next.Id && next.Cell.Leadership.Leader == from && held.Task.IsCompletedSuccessfully)
+                next.Actor!.Tell(new ShardInbound(third.Id, held.Task.Result), ActorRefs.NoSender);
             return from != next.Id || message is not ForwardRequest;
         };
         var client = ClientOf(next);
@@ -134,16 +140,17 @@ public sealed class LargeValueTests : ShardTestKit
         await leader.Client().One(0, b => b.Add(CommandKind.Transfer, next.Id.ToByteArray(bigEndian: true)));
         shards.Network.Passes = null;
         var replies = await Task.WhenAll(writes);
-        // Behind a later write of its session none may be applied. Another election, on a machine that pauses, may refuse them as well.
+        // An overtaken write would be rejected. A further election on a busy machine may also reject writes.
         if (next.Cell.Leadership.Term <= term + 1) Assert.Equal(0, replies.Count(reply => reply != "OK"));
         if (replies[^1] == "OK") Assert.True(await client.GetUntilAnswered(0, "k") == Large, "an earlier write came last");
     }
 
-    /// <summary>Numbers of its stream are being given out all the time.</summary>
+    /// <summary>The small writes keep taking numbers of the same stream.</summary>
     [Fact]
     public async Task A_large_value_is_forwarded_once_even_among_small_writes()
     {
-        using var shards = new TestShards(Sys, nodes: 3, settings: s => s with { ElectionTimeout = TimeSpan.FromSeconds(5), WriteTimeout = TimeSpan.FromSeconds(30) });
+        using var shards = new TestShards(
+            Sys, nodes: 3, settings: s => s with { ElectionTimeout = TimeSpan.FromSeconds(5), WriteTimeout = TimeSpan.FromSeconds(30) });
         shards.StartAll();
         await shards.Nodes[0].Client().SetUntilAcknowledged(0, "first", "1");
         var leader = await LeaderOf(shards);
@@ -166,13 +173,14 @@ public sealed class LargeValueTests : ShardTestKit
         Assert.Equal(0, whole);
     }
 
-    /// <summary>A record that is flushed leaves the log's buffer. Each of its parts would cost a reading of all of it.</summary>
+    /// <summary>A flushed record leaves the log's buffer.</summary>
     [Fact]
     public async Task A_large_record_is_not_read_again_for_each_part()
     {
         using var shards = new TestShards(
             Sys, nodes: 3, bufferBytes: 64 << 10,
-            settings: s => s with { AnswerBytesMax = 16 << 10, ElectionTimeout = TimeSpan.FromSeconds(5), WriteTimeout = TimeSpan.FromSeconds(30) });
+            settings: s =>
+                s with { AnswerBytesMax = 16 << 10, ElectionTimeout = TimeSpan.FromSeconds(5), WriteTimeout = TimeSpan.FromSeconds(30) });
         shards.Network.Passes = (_, _, message) => message is not ArgumentsAhead;
         shards.StartAll();
         await shards.Nodes[0].Client().SetUntilAcknowledged(0, "first", "1");
@@ -186,7 +194,7 @@ public sealed class LargeValueTests : ShardTestKit
         var local = away.Client();
         local.ReadOnly = true;
         await UntilHolds(async () => Assert.Equal("5", await local.Count(0)));
-        // It has some forty parts. Read are the record, what is beside it, and for hints and merges all of it again.
+        // The limit allows for reading the record, its neighbours, hints and merges, but not for one read per part.
         Assert.InRange(leader.Files.ReadBytes - before, 0, 16L * Large.Length);
     }
 

@@ -7,7 +7,7 @@ namespace Cluster.Actors.Tests.Shards;
 /// <summary>A planned change of the leader.</summary>
 public sealed class LeadershipTransferTests : ShardTestKit
 {
-    /// <summary>An election of its own, on a busy machine, may refuse what a hand-over must not: the test is then made again.</summary>
+    /// <summary>An unplanned election on a busy machine may reject commands. The attempt is then repeated.</summary>
     private const int Attempts = 4;
 
     [Fact]
@@ -21,7 +21,8 @@ public sealed class LeadershipTransferTests : ShardTestKit
             var leader = await LeaderOf(shards);
             long before = leader.Cell.Leadership.Term;
             int answered = 0;
-            var replies = await Task.WhenAll(shards.Nodes.Select((node, n) => Load(node, n, attempt, () => Interlocked.Increment(ref answered))).Append(HandOver()));
+            var replies = await Task.WhenAll(
+                shards.Nodes.Select((node, n) => Load(node, n, attempt, () => Interlocked.Increment(ref answered))).Append(HandOver()));
             long after = shards.Nodes.Max(n => n.Cell.Leadership.Term);
             var wrong = replies.SelectMany(r => r).Where(r => r != "OK").ToArray();
             if (wrong.Length > 0 && after > before + 1 && attempt < Attempts) continue;
@@ -39,11 +40,11 @@ public sealed class LeadershipTransferTests : ShardTestKit
             }
         }
 
-        // Each write waits for the one before it, and the last of a node stays: were one lost or repeated late, another value would.
+        // The writes are sequential. A lost or late one would leave another final value.
         static async Task<string[]> Load(TestShardNode node, int n, int attempt, Action noted)
         {
             var client = node.Client();
-            // As every connection has one: a batch that crosses the news of the next leader is sent to that one.
+            // Every real connection has a session. It lets a batch in flight be repeated at the next leader.
             client.Session = new ConnectionSession();
             var replies = new List<string>();
             for (int i = 0; i < 300; i++)
@@ -91,7 +92,8 @@ public sealed class LeadershipTransferTests : ShardTestKit
             return true;
         };
         leaving.Actor!.Tell(NodeLeaves.Instance);
-        await UntilHolds(async () => Assert.Equal("OK", await leader.Client().One(0, b => b.Add(CommandKind.Transfer, leaving.Id.ToByteArray(bigEndian: true)))));
+        await UntilHolds(async () =>
+            Assert.Equal("OK", await leader.Client().One(0, b => b.Add(CommandKind.Transfer, leaving.Id.ToByteArray(bigEndian: true)))));
         await Until(() => Volatile.Read(ref handedOn));
         await Until(() => shards.Leader is { } next && next != leaving);
         Assert.Equal("1", await leaving.Client().GetUntilAnswered(0, "first"));
@@ -104,7 +106,8 @@ public sealed class LeadershipTransferTests : ShardTestKit
         shards.StartAll();
         var client = shards.Nodes[0].Client();
         await client.SetUntilAcknowledged(0, "first", "1");
-        Assert.StartsWith("ERR that node is no voter of the shard", await client.One(0, b => b.Add(CommandKind.Transfer, Guid.NewGuid().ToByteArray(bigEndian: true))));
+        Assert.StartsWith("ERR that node is not a voter of the shard",
+            await client.One(0, b => b.Add(CommandKind.Transfer, Guid.NewGuid().ToByteArray(bigEndian: true))));
         Assert.Equal("OK", await client.Set(0, "second", "2"));
     }
 
@@ -126,7 +129,8 @@ public sealed class LeadershipTransferTests : ShardTestKit
         shards.StartAll();
         await shards.Nodes[0].Client().SetUntilAcknowledged(0, "a", "1");
         var leader = await LeaderOf(shards);
-        shards.Network.Passes = (_, _, message) => message is LeaderNoticeMessage { Notice.Resigned: true } ? throw new InvalidOperationException("a bug") : true;
+        shards.Network.Passes = (_, _, message) =>
+            message is LeaderNoticeMessage { Notice.Resigned: true } ? throw new InvalidOperationException("a bug") : true;
         await leader.StopActor();
         shards.Network.Passes = null;
         leader.StartActor();

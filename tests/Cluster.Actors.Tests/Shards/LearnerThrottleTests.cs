@@ -24,7 +24,7 @@ public sealed class LearnerThrottleTests
         var copies = new LearnerThrottle(new CopyThrottle(_time, Limit));
         const long Before = 20 << 20;
         double seconds = CatchUp(copies, Before, growth);
-        // What may be caught up at once, and one answer, are for nothing.
+        // The burst and one reply are free.
         Assert.InRange(seconds, (Before - (3 << 20)) / (double)Limit, Before / (double)Limit + 1);
     }
 
@@ -65,7 +65,8 @@ public sealed class LearnerThrottleTests
         while (sent < appended)
         {
             Assert.True(_now - since < 100_000_000, $"{appended - sent} bytes behind after 100 s");
-            while (sent < appended && (asks ? !copies.TryHold(Answer(), _now) : copies.TryTakeDue(_now, out _) && !copies.TryHold(Answer(), _now)))
+            while (sent < appended
+                && (asks ? !copies.TryHold(Answer(), _now) : copies.TryTakeDue(_now, out _) && !copies.TryHold(Answer(), _now)))
             {
                 int bytes = (int)Math.Min(AnswerMax, appended - sent);
                 copies.Sent(_learner, bytes, appended);

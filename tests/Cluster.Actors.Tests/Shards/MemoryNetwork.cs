@@ -7,8 +7,7 @@ using Cluster.Actors.Wire;
 namespace Cluster.Actors.Tests.Shards;
 
 /// <summary>
-/// The peer layer of several nodes in one process. Messages are copied as a wire would, so that nothing is shared; they can be lost,
-/// repeated, or kept from nodes that are cut off.
+/// The peer layer of several nodes in one process. It copies messages as a wire would. It can lose or repeat them, and isolate nodes.
 /// </summary>
 internal sealed class MemoryNetwork(int seed)
 {
@@ -29,7 +28,7 @@ internal sealed class MemoryNetwork(int seed)
     /// <summary>Sees every message that is sent, on the sender's thread; false loses it.</summary>
     public Func<Guid, Guid, ShardMessage, bool>? Passes { get; set; }
 
-    /// <summary>Messages by which a leader said that it gives up.</summary>
+    /// <summary>Resignation notices sent so far.</summary>
     public int Resignations => Volatile.Read(ref _resignations);
 
     /// <summary>Messages of shards so far.</summary>

@@ -4,7 +4,9 @@ using Cluster.Actors.Shards;
 
 namespace Cluster.Actors.Tests.Shards;
 
-/// <summary>The heartbeats between the nodes of a <see cref="MemoryNetwork"/>, as their links would exchange them: at an interval, and at once when more is parked.</summary>
+/// <summary>
+/// The heartbeats between the nodes of a <see cref="MemoryNetwork"/>. They are sent at an interval, and at once when a shard parks.
+/// </summary>
 internal sealed class MemoryParking : IDisposable
 {
     private readonly MemoryNetwork _network;
@@ -51,7 +53,8 @@ internal sealed class MemoryParking : IDisposable
                 var vouched = new List<VouchChange>();
                 long now = _clock.Now;
                 _pairs[(to, from)].Take(heartbeat, now, vouched);
-                foreach (var (shard, term) in vouched) _network.ActorOf(to, shard)?.Tell(new ShardVouched(from, term, now), ActorRefs.NoSender);
+                foreach (var (shard, term) in vouched)
+                    _network.ActorOf(to, shard)?.Tell(new ShardVouched(from, term, now), ActorRefs.NoSender);
             }
 
             Interlocked.Increment(ref _rounds);

@@ -10,7 +10,8 @@ public sealed class MetaShardTests : ShardTestKit
     [Fact]
     public async Task A_committed_proposal_reaches_every_node_and_a_competing_one_is_rejected()
     {
-        using var shards = new TestShards(Sys, nodes: 3, shard: ShardId.Meta, settings: s => s with { ElectionTimeout = TimeSpan.FromSeconds(1) });
+        using var shards =
+            new TestShards(Sys, nodes: 3, shard: ShardId.Meta, settings: s => s with { ElectionTimeout = TimeSpan.FromSeconds(1) });
         shards.StartAll();
         var probes = shards.Nodes.Select(n =>
         {
@@ -40,7 +41,8 @@ public sealed class MetaShardTests : ShardTestKit
     [Fact]
     public async Task An_isolated_leader_does_not_confirm_its_leadership()
     {
-        using var shards = new TestShards(Sys, nodes: 3, shard: ShardId.Meta, settings: s => s with { ElectionTimeout = TimeSpan.FromSeconds(1) });
+        using var shards =
+            new TestShards(Sys, nodes: 3, shard: ShardId.Meta, settings: s => s with { ElectionTimeout = TimeSpan.FromSeconds(1) });
         shards.StartAll();
         var leader = await ConfirmedLeader(shards);
         shards.Nodes.First(n => n != leader).Actor!.Tell(new ConfirmMetaLeadership(2), TestActor);
@@ -54,7 +56,7 @@ public sealed class MetaShardTests : ShardTestKit
         Assert.False(answers.OfType<MetaLeadership>().Single().Confirmed);
     }
 
-    /// <summary>A first leader may be deposed again on a machine that is busy: the one that proves itself is taken.</summary>
+    /// <summary>A busy machine may depose the first leader, so this waits for one that confirms its leadership.</summary>
     private async Task<TestShardNode> ConfirmedLeader(TestShards shards)
     {
         while (true)

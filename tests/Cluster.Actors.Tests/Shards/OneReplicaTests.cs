@@ -131,7 +131,7 @@ public sealed class OneReplicaTests : ShardTestKit
             b.Add(CommandKind.Increment, "n0"u8); // without its number: no client can send this
         });
         var behind = client.Set(0, "b", "1");
-        // What is answered here comes behind it.
+        // This reply proves that the shard has taken the batches above.
         Assert.Equal("OK", await node.Client().Set(0, "mark", "1"));
         using var later = new Later();
         Assert.True(node.Workers.TryRun(later));
@@ -143,7 +143,7 @@ public sealed class OneReplicaTests : ShardTestKit
 
         string[] replies = await fatal;
         Assert.All(replies, reply => Assert.StartsWith("UNKNOWN", reply, StringComparison.Ordinal));
-        // At once, with all that waited: nobody is answered twice, which would end the answers to the others.
+        // A second reply to one batch would throw and leave the other batches without theirs.
         Assert.StartsWith("CLUSTERDOWN the shard is stopping on this node", await behind);
         Assert.NotEqual("", await read);
     }
@@ -181,10 +181,10 @@ public sealed class OneReplicaTests : ShardTestKit
         Assert.Equal("2", await client.Count(0));
     }
 
-    /// <summary>A request that the shard has no execution for.</summary>
+    /// <summary>A request that the shard has no handler for.</summary>
     private sealed record UnheardOf() : SlotRequest(Tag: null);
 
-    /// <summary>Keeps the reader thread from when it comes to it until it is opened.</summary>
+    /// <summary>Blocks the reader thread from its turn until it is opened.</summary>
     private sealed class Later : IBlockingWork, IDisposable
     {
         private readonly ManualResetEventSlim _open = new();

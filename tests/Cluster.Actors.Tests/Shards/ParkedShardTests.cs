@@ -13,7 +13,7 @@ public sealed class ParkedShardTests : ShardTestKit
     {
         using var shards = Idle(out var parking);
         await shards.Nodes[0].Client().SetUntilAcknowledged(0, "a", "1");
-        // A busy machine may delay heartbeats; then replicas go on by themselves for a while. It is enough that they rest at some time.
+        // Late heartbeats on a busy machine unpark the replicas. One quiet period is enough.
         await UntilHolds(
             async () =>
             {
@@ -49,14 +49,14 @@ public sealed class ParkedShardTests : ShardTestKit
         var other = shards.Nodes.First(n => n != leader);
         await other.Client().SetUntilAcknowledged(0, "a", "2");
 
-        // It held the shard parked while the others went on: it must notice, and not answer from what it knows.
+        // The old leader was parked during the election. It must notice and must not serve old data.
         await UntilHolds(() => Assert.NotEqual(ShardState.Leading, leader.Cell.State));
         shards.Network.Reconnect(leader.Id);
         Assert.Equal("2", await leader.Client().GetUntilAnswered(0, "a"));
         await AllParked(shards);
     }
 
-    /// <summary>It ends that the shard is vouched for, so it has to end that the replica rests as well: nobody else would wake it when its leader dies.</summary>
+    /// <summary>The notice ends the vouching, so it must also unpark the replica. Nothing else would wake it.</summary>
     [Fact]
     public async Task A_late_notice_of_a_former_leader_does_not_prevent_a_parked_shards_failover()
     {

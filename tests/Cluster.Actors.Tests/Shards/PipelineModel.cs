@@ -8,7 +8,7 @@ namespace Cluster.Actors.Tests.Shards;
 /// The only client of a shard. It sends random pipelines and compares every reply with a dictionary that executes them in order.
 /// Filler writes push values out of the log's buffer, so that many commands wait for the disk.
 /// </summary>
-/// <param name="mayBeRefused">Definite refusals are allowed. Replies are then short enough for the session table.</param>
+/// <param name="mayBeRefused">Definite rejections are allowed. Replies are then short enough for the session table.</param>
 internal sealed partial class PipelineModel(TestClient client, int seed, bool mayBeRefused)
 {
     private const int BatchesInFlight = 12;
@@ -19,7 +19,7 @@ internal sealed partial class PipelineModel(TestClient client, int seed, bool ma
 
     private sealed record Step(CommandKind Kind, string Key = "", string Value = "", CommandFlags Flags = CommandFlags.None);
 
-    /// <summary>Replies so far that were no refusals.</summary>
+    /// <summary>Replies so far that were no rejections.</summary>
     public int Checked => Volatile.Read(ref _checked);
 
     public async Task Run(CancellationToken stop)

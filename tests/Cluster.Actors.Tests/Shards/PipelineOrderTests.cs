@@ -3,7 +3,7 @@ using Xunit;
 
 namespace Cluster.Actors.Tests.Shards;
 
-/// <summary>The commands of one connection take effect in their order, also when they wait for the disk and the leader changes.</summary>
+/// <summary>A connection's commands take effect in order, even if they wait for the disk and the leader changes.</summary>
 public sealed class PipelineOrderTests : ShardTestKit
 {
     [Fact]

@@ -29,7 +29,7 @@ public sealed class PlacementFollowTests : ShardTestKit
         await stop.CancelAsync();
         string[] last = await Task.WhenAll(loads);
         for (int n = 0; n < last.Length; n++) Assert.Equal(last[n], await shards.Nodes[(n + 1) % 4].Client().GetUntilAnswered(0, $"k{n}"));
-        // Those that were removed hear of it, and tidy up, after the leader has answered everybody.
+        // Removed replicas delete their data in the background.
         await Until(() => shards.Nodes.Skip(1).All(node => !Directory.Exists(node.ShardFolder)));
     }
 
@@ -98,19 +98,22 @@ public sealed class PlacementFollowTests : ShardTestKit
     public async Task A_node_without_a_replica_bounds_its_queue_while_no_leader_exists()
     {
         const int waiting = 16;
-        using var shards = new TestShards(Sys, nodes: 1, settings: s => s with { QueueBatchesMax = waiting, WriteTimeout = TimeSpan.FromSeconds(18) }, local: options => options with { StartsVacant = true });
+        using var shards =
+            new TestShards(Sys, nodes: 1, settings: s => s with { QueueBatchesMax = waiting, WriteTimeout = TimeSpan.FromSeconds(18) },
+            local: options => options with { StartsVacant = true });
         shards.StartAll();
         var client = shards.Nodes[0].Client();
         var commands = new List<Task<string>>();
         for (int i = 0; i < 10 * waiting; i++)
         {
             commands.Add(client.Set(0, "k", "v"));
-            // So that none is refused by the queue before the actor.
+            // The queue in front of the actor must not be what rejects them.
             await Until(() => shards.Nodes[0].Router.QueueOf(0).Count == 0);
         }
 
         await Until(() => commands.Count(command => command.IsCompleted) == 9 * waiting);
-        Assert.All(commands.Where(command => command.IsCompleted), command => Assert.StartsWith("CLUSTERDOWN", command.Result, StringComparison.Ordinal));
+        Assert.All(commands.Where(command => command.IsCompleted), command =>
+            Assert.StartsWith("CLUSTERDOWN", command.Result, StringComparison.Ordinal));
     }
 
     [Fact]
@@ -123,7 +126,8 @@ public sealed class PlacementFollowTests : ShardTestKit
         await first.Kill();
         Directory.Delete(first.ShardFolder, recursive: true);
         first.Start();
-        await Until(() => shards.Leader?.Cell.Report.Replicas.Any(replica => replica.Node == first.Id && replica.Role != ShardRole.Learner) == true
+        await Until(
+            () => shards.Leader?.Cell.Report.Replicas.Any(replica => replica.Node == first.Id && replica.Role != ShardRole.Learner) == true
             && first.Cell.State is ShardState.Replicating or ShardState.Leading);
         var reader = first.Client();
         reader.ReadOnly = true;
@@ -133,7 +137,7 @@ public sealed class PlacementFollowTests : ShardTestKit
     [Fact]
     public async Task A_copy_from_the_log_obeys_the_limit_and_is_stale_until_complete()
     {
-        // Two MiB may leave at once, and one answer passes the limit by what it holds.
+        // The burst is 2 MiB, and one reply may exceed the limit.
         const int Limit = 2 << 20, AtOnce = 3 << 20, ValueBytes = 256 << 10, Values = 24;
         using var shards = BornOnTheFirst(nodes: 2, Limit);
         var (first, anew) = (shards.Nodes[0], shards.Nodes[1]);
@@ -234,7 +238,8 @@ public sealed class PlacementFollowTests : ShardTestKit
     private TestShards BornOnTheFirst(int nodes, long copyBytesPerSecond = 0)
     {
         var first = new Guid("00000000-0000-0000-0000-000000000001");
-        var shards = new TestShards(Sys, nodes, settings: s => s with { BalanceLeadersAfter = TimeSpan.FromSeconds(1) }, local: options => options with
+        var shards = new TestShards(
+            Sys, nodes, settings: s => s with { BalanceLeadersAfter = TimeSpan.FromSeconds(1) }, local: options => options with
         {
             Initial = new Configuration(Lsn.None, [new Member(first, 1)], []),
             InitialIncarnation = options.StateFile.NodeId == first ? 1 : 0,
@@ -252,17 +257,19 @@ public sealed class PlacementFollowTests : ShardTestKit
         Publish(shards, nodes);
         var wanted = nodes.Select(n => shards.Nodes[n].Id).ToHashSet();
         await Until(() => shards.Leader is { } leader && leader.Id == shards.Nodes[nodes[0]].Id
-            && leader.Cell.Report is { Leads: true } report && report.Replicas.All(r => r.Role != ShardRole.Learner) && wanted.SetEquals(report.Replicas.Select(r => r.Node)));
+            && leader.Cell.Report is { Leads: true } report && report.Replicas.All(r => r.Role != ShardRole.Learner)
+                && wanted.SetEquals(report.Replicas.Select(r => r.Node)));
     }
 
     private void Publish(TestShards shards, int[] nodes)
     {
         var entries = shards.Nodes.Select((n, i) => new NodeEntry(n.Id, $"n{i}", $"akka.tcp://c@h:{i + 1}", "", "", "")).ToImmutableArray();
-        var content = TopologyContent.Initial(shards.ClusterId, 1, 3, entries) with { Placements = [[.. nodes.Select(n => shards.Nodes[n].Id)]] };
+        var content =
+            TopologyContent.Initial(shards.ClusterId, 1, 3, entries) with { Placements = [[.. nodes.Select(n => shards.Nodes[n].Id)]] };
         Sys.EventStream.Publish(new TopologySnapshot(1, content, [.. entries.Select(_ => NodeStatus.Up)]));
     }
 
-    /// <summary>Writes one key after the other value until it is stopped; returns the last one. Every write has to succeed.</summary>
+    /// <summary>Overwrites one key until it is stopped, and returns the last value. Every write must succeed.</summary>
     private static async Task<string> Load(TestShardNode node, int n, CancellationToken stop)
     {
         var client = node.Client();

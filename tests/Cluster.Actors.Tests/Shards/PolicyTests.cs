@@ -4,7 +4,7 @@ using Xunit;
 
 namespace Cluster.Actors.Tests.Shards;
 
-/// <summary>When a write is answered, from the connection to the replicas: the sentences of docs/guarantees.md that need more than the core.</summary>
+/// <summary>The commit policies of docs/guarantees.md, from the connection to the replicas.</summary>
 public sealed class PolicyTests : ShardTestKit
 {
     [Fact]
@@ -13,7 +13,8 @@ public sealed class PolicyTests : ShardTestKit
         using var shards = new TestShards(Sys, nodes: 3) { Regions = [0, 1, 1] };
         shards.StartAll();
         await shards.Nodes[0].Client().SetUntilAcknowledged(0, "first", "1");
-        WritePolicy[] policies = [WritePolicy.Local, WritePolicy.AckN(1), WritePolicy.AckN(2), WritePolicy.Quorum, WritePolicy.All, WritePolicy.Regions(2)];
+        WritePolicy[] policies =
+            [WritePolicy.Local, WritePolicy.AckN(1), WritePolicy.AckN(2), WritePolicy.Quorum, WritePolicy.All, WritePolicy.Regions(2)];
         foreach (var node in shards.Nodes)
         {
             var client = node.Client();
@@ -71,7 +72,8 @@ public sealed class PolicyTests : ShardTestKit
         await client.SetUntilAcknowledged(0, "quorum", "1");
         client.Policy = WritePolicy.All;
         await UntilHolds(
-            async () => Assert.Matches("^UNKNOWN outcome unknown, shard=0 term=[1-9][0-9]* lsn=[1-9][0-9]*$", await client.Set(0, "all", "1")));
+            async () =>
+                Assert.Matches("^UNKNOWN outcome unknown, shard=0 term=[1-9][0-9]* lsn=[1-9][0-9]*$", await client.Set(0, "all", "1")));
         Assert.Equal("1", await client.GetUntilAnswered(0, "all"));
         shards.Network.Reconnect(silent.Id);
         await client.SetUntilAcknowledged(0, "all", "2");
@@ -88,7 +90,8 @@ public sealed class PolicyTests : ShardTestKit
         await client.SetUntilAcknowledged(0, "near", "1");
         var silent = shards.Nodes.First(n => n != leader);
         shards.Network.Isolate(silent.Id);
-        await UntilHolds(async () => Assert.StartsWith("NOREPLICAS regions 3 needs voters in 3 regions, but only 2 can be reached", await client.Set(0, "far", "1")));
+        await UntilHolds(async () => Assert.StartsWith(
+            "NOREPLICAS regions 3 needs voters in 3 regions, but only 2 can be reached", await client.Set(0, "far", "1")));
         client.Policy = WritePolicy.Regions(2);
         await client.SetUntilAcknowledged(0, "near", "2");
         shards.Network.Reconnect(silent.Id);
@@ -108,7 +111,8 @@ public sealed class PolicyTests : ShardTestKit
         var client = shards.Nodes.First(n => n != leader && n != other).Client();
         await Change(CommandKind.RemoveVoter);
         client.Policy = WritePolicy.AckN(2);
-        await UntilHolds(async () => Assert.Equal("NOREPLICAS ack-n 2 needs 2 voters beside the leader, there are 1", await client.Set(0, "a", "1")));
+        await UntilHolds(
+            async () => Assert.Equal("NOREPLICAS ack-n 2 needs 2 voters beside the leader, there are 1", await client.Set(0, "a", "1")));
         await Change(CommandKind.AddVoter);
         await UntilHolds(async () => Assert.Equal("OK", await client.Set(0, "a", "2")));
 

@@ -3,7 +3,7 @@ using Xunit;
 
 namespace Cluster.Actors.Tests.Shards;
 
-/// <summary>Records of 1,000 bytes over simulated time; how many clients want to write, and how many the quorum makes durable, each test says.</summary>
+/// <summary>Records of 1,000 bytes in simulated time. Each test sets the demand and the quorum's rate.</summary>
 public sealed class QuorumThrottleTests
 {
     private const long Floor = 100_000;

@@ -145,12 +145,13 @@ public sealed class ReadBeforeWriteTests : ShardTestKit
             b.Add(CommandKind.Set, "n0"u8, "later"u8);
         });
         var behind = client.Set(0, "n1", "later");
-        // Those are in the log once this is; then the log is merged and released up to behind them.
+        // The mark follows those writes in the log. The log is then merged and released past it.
         var writer = leader.Client();
         await writer.SetUntilAcknowledged(0, "mark", "1");
         long mark = leader.Cell.AppendedLsn;
         string filler = new('g', 8 << 10);
-        for (int i = 0; leader.Store.FirstLsn.Value <= mark && i < 20_000; i++) await writer.SetUntilAcknowledged(0, $"filler{i % 20}", filler);
+        for (int i = 0; leader.Store.FirstLsn.Value <= mark && i < 20_000; i++)
+            await writer.SetUntilAcknowledged(0, $"filler{i % 20}", filler);
         gate.Open();
 
         string[] replies = await read;

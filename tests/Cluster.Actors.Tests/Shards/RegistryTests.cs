@@ -22,7 +22,8 @@ public sealed class RegistryTests : ShardTestKit
                 Assert.Equal(3, report.Replicas.Length);
                 foreach (var replica in report.Replicas)
                 {
-                    Assert.Equal((leader.Cell.CommitLsn, 0L, 0L, 0L), (replica.AppliedLsn, replica.LagRecords, replica.LagMicros, replica.ApplyErrors));
+                    Assert.Equal((leader.Cell.CommitLsn, 0L, 0L, 0L),
+                        (replica.AppliedLsn, replica.LagRecords, replica.LagMicros, replica.ApplyErrors));
                     if (replica.Node != leader.Id) Assert.Equal(leader.Cell.AppendedLsn, replica.SentLsn);
                 }
 

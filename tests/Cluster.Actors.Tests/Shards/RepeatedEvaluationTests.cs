@@ -96,7 +96,7 @@ public sealed class RepeatedEvaluationTests : IDisposable
         Assert.Equal(2, Evaluate(batch, 1));
         Assert.Equal(2, batch.ReplyTo(1).Integer);
 
-        // Of the same, found by a retry with a command more.
+        // A retry with one more command finds the earlier ones.
         var again = Batch(commands: 1);
         Increment(again, "a");
         Increment(again, "a");

@@ -14,7 +14,7 @@ public sealed partial class ResyncTests
         using var shards = WithShortLog(settings => settings with { SlowedWritersBytesPerSecond = 16 });
         var away = await LeaveBehind(shards);
         long passed = 0;
-        // The manifest and a little comes, nothing behind it: the receiver asks again and again.
+        // Only the manifest and one chunk arrive, so the receiver keeps asking.
         shards.Network.Passes = (_, to, message) =>
             to != away.Id || message is not SnapshotAnswer { Chunk: not null } || Interlocked.Increment(ref passed) <= 2;
         away.Start();
@@ -23,12 +23,12 @@ public sealed partial class ResyncTests
         await AwaitAssertAsync(
             async () =>
             {
-                // More than they may, and too little to use up the log that is kept for the copy: without that nobody is slowed.
+                // Above the minimum rate, but too little to revoke the snapshot's pin, which would end the throttling.
                 await writer.Set(0, "more", "0");
                 Assert.Contains(shards.Nodes, n => n.Cell.Resyncs.WritersLimit < double.PositiveInfinity);
             },
             Patience, TimeSpan.FromMilliseconds(20));
-        // Slowed, not stopped.
+        // Throttled writes still succeed.
         await writer.SetUntilAcknowledged(0, "more", "1");
         shards.Network.Passes = null;
         await Until(() => away.Cell.FullResyncs > 0 && shards.Nodes.All(n => double.IsPositiveInfinity(n.Cell.Resyncs.WritersLimit)));
@@ -51,9 +51,10 @@ public sealed partial class ResyncTests
         await shards.Nodes.First(n => n != away).Client().SetUntilAcknowledged(0, "first", "while it was away");
         var leader = await LeaderOf(shards);
         int notices = 0;
-        // What the leader says when its end of the link opens comes too early; and no time-out of the replica helps it.
+        // The leader's first notice is lost, and so are the replica's vote requests.
         shards.Network.Passes = (from, to, message) =>
-            message is LeaderNoticeMessage && to == away.Id ? Interlocked.Increment(ref notices) > 1 : message is not VoteRequestMessage || from != away.Id;
+            message is LeaderNoticeMessage && to == away.Id ? Interlocked.Increment(ref notices) > 1 : message is not VoteRequestMessage
+                || from != away.Id;
         shards.Network.Reconnect(away.Id);
         Sys.EventStream.Publish(new Cluster.Actors.Peers.PeerUp(leader.Id, ProcessId: 1));
         await Until(() => away.Cell.PartialResyncs > before || away.Cell.State == ShardState.Leading);
@@ -73,7 +74,8 @@ public sealed partial class ResyncTests
             {
                 var bytes = new byte[chunk.Length];
                 chunk.CopyTo(bytes);
-                if (SnapshotChunk.TryRead(bytes, out var read) && read.Position == SnapshotPosition.Start) began[answer.Stream] = read.Snapshot;
+                if (SnapshotChunk.TryRead(bytes, out var read) && read.Position == SnapshotPosition.Start)
+                    began[answer.Stream] = read.Snapshot;
             }
 
             return true;
@@ -85,14 +87,15 @@ public sealed partial class ResyncTests
         await shards.Nodes.First(n => n != away).Client().SetUntilAcknowledged(0, "second", "behind the first copy");
         Assert.NotEqual(first, await SnapshotFor(known));
 
-        // Whoever leads, which may be another node each time.
+        // Asks the current leader, which may change between attempts.
         async Task<Guid> SnapshotFor(long known)
         {
             long from = stream + 1;
             await UntilHolds(() =>
             {
                 if (shards.Leader is { } leader)
-                    shards.Network.PeersOf(away.Id).Send(leader.Id, 0, new SnapshotRequest(++stream, Guid.Empty, SnapshotPosition.Start, 0, known));
+                    shards.Network.PeersOf(away.Id).Send(
+                        leader.Id, 0, new SnapshotRequest(++stream, Guid.Empty, SnapshotPosition.Start, 0, known));
                 Assert.Contains(began.Keys, number => number >= from);
             });
             return began[began.Keys.Where(number => number >= from).Min()];

@@ -10,7 +10,6 @@ public sealed partial class ResyncTests : ShardTestKit
 {
     private const int Keys = 40;
 
-    /// <summary>The default is a tenth of the patience.</summary>
     [Fact]
     public async Task A_replica_behind_the_retained_log_resyncs_by_snapshot_over_a_lossy_link()
     {
@@ -29,7 +28,7 @@ public sealed partial class ResyncTests : ShardTestKit
         Assert.True(away.Cell.FullResyncs > 0, "no snapshot was installed");
         Assert.True(restored > 0, "it came back without a snapshot");
         await Until(() => !away.Cell.IsStale);
-        // What was kept for the transfer is let go once the replica goes on by itself.
+        // The source ends its session once the replica follows the log.
         await Until(() => shards.Nodes.All(n => n.Cell.SnapshotsSent == 0));
     }
 
@@ -46,7 +45,8 @@ public sealed partial class ResyncTests : ShardTestKit
         Assert.Equal("before", await reader.GetUntilAnswered(0, "first"));
         Assert.Equal(0, away.Cell.FullResyncs);
         Assert.Contains("the log of leader", away.Cell.Bootstrap!.Cause, StringComparison.Ordinal);
-        Assert.StartsWith("TRYAGAIN the replica on this node needs a new copy", await reader.WaitBookmark(0, 1, 1, TimeSpan.FromSeconds(10)), StringComparison.Ordinal);
+        Assert.StartsWith("TRYAGAIN the replica on this node needs a resync", await reader.WaitBookmark(0, 1, 1, TimeSpan.FromSeconds(10)),
+            StringComparison.Ordinal);
         shards.Network.Passes = null;
         await ServesAll(shards, away);
         await Until(() => !away.Cell.IsStale && away.Cell.Bootstrap is null);
@@ -68,7 +68,7 @@ public sealed partial class ResyncTests : ShardTestKit
         };
         away.Start();
         await halfway.Task.WaitAsync(Patience);
-        // What was sent is not yet what was taken: without the manifest there is nothing to go on with.
+        // The receiver can resume only after it has stored the manifest.
         await Until(() => away.Cell.Bootstrap is { BytesTotal: > 0 });
         await away.Kill();
         var resumed = new TaskCompletionSource<SnapshotRequest>(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -96,7 +96,7 @@ public sealed partial class ResyncTests : ShardTestKit
         await away.Kill();
         await shards.Nodes.First(n => n != away).Client().SetUntilAcknowledged(0, "second", "while it was away");
         away.Start();
-        // One that is elected has nobody to catch up with.
+        // An elected replica has no leader to catch up with.
         await Until(() => away.Cell.PartialResyncs > before || away.Cell.State == ShardState.Leading);
         Assert.Equal(0, away.Cell.FullResyncs);
     }
@@ -176,13 +176,14 @@ public sealed partial class ResyncTests : ShardTestKit
         await away.Kill();
         writer = others[0].Client();
         var until = DateTime.UtcNow + Patience;
-        // Written again and again, so that there is garbage to merge, until both that are left have released what the third would need.
+        // Overwrites create garbage to merge. Repeat until both nodes have released the records that the third needs.
         do
         {
             Assert.True(DateTime.UtcNow < until, "the log was not released");
             await Fill(writer, padding);
         }
-        while (!await AwaitConditionNoThrowAsync(() => Task.FromResult(others.All(n => n.Store.FirstLsn.Value > end + 1)), TimeSpan.FromMilliseconds(500), TimeSpan.FromMilliseconds(10)));
+        while (!await AwaitConditionNoThrowAsync(() => Task.FromResult(others.All(n => n.Store.FirstLsn.Value > end + 1)),
+            TimeSpan.FromMilliseconds(500), TimeSpan.FromMilliseconds(10)));
         return away;
     }
 

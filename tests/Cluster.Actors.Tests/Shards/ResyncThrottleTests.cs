@@ -3,7 +3,7 @@ using Xunit;
 
 namespace Cluster.Actors.Tests.Shards;
 
-/// <summary>Figures in bytes per second over simulated time: a copy of 100 MB whose speed, and the log's growth, each test says.</summary>
+/// <summary>A copy of 100 MB in simulated time. Each test sets its rate and the log's growth, in bytes per second.</summary>
 public sealed class ResyncThrottleTests
 {
     private const long Floor = 2_000_000;
@@ -97,7 +97,8 @@ public sealed class ResyncThrottleTests
             _now += StepMicros;
             _left = Math.Max(1, _left - transfer * StepMicros / 1_000_000);
             _throttle.Update(new TransferPace(_left, room), _appended, _now);
-            for (long wanted = demand * StepMicros / 1_000_000; wanted > 0 && _throttle.MayWrite(_appended, _now); wanted -= 1_000) _appended += 1_000;
+            for (long wanted = demand * StepMicros / 1_000_000; wanted > 0 && _throttle.MayWrite(_appended, _now); wanted -= 1_000)
+                _appended += 1_000;
         }
     }
 }

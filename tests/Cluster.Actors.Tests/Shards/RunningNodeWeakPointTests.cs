@@ -4,10 +4,7 @@ using Xunit;
 
 namespace Cluster.Actors.Tests.Shards;
 
-/// <summary>
-/// What other stores have as parts that are tested one by one, and nobody calls in the running node: here the whole is run, over real files, and no operator
-/// says a word.
-/// </summary>
+/// <summary>Recovery steps that must run automatically in a node, on real files.</summary>
 public sealed class RunningNodeWeakPointTests : ShardTestKit
 {
     [Fact]
@@ -18,10 +15,11 @@ public sealed class RunningNodeWeakPointTests : ShardTestKit
         await shards.Nodes[0].Client().SetUntilAcknowledged(0, "common", "1");
         var old = await LeaderOf(shards);
         shards.Network.Isolate(old.Id);
-        // What only the old leader has: acknowledged under a policy that a failover may lose, and never under quorum.
+        // Only the old leader has this write. Its policy allows a failover to lose it.
         var writer = old.Client();
         writer.Policy = WritePolicy.Local;
-        Assert.True(NamedWrite.TryReadId(TestClient.Bytes(NamedWrite.NewId(new(TimeProvider.System))), new(TimeProvider.System), out var session));
+        Assert.True(
+            NamedWrite.TryReadId(TestClient.Bytes(NamedWrite.NewId(new(TimeProvider.System))), new(TimeProvider.System), out var session));
         bool kept = await SetNamed(writer) == "OK";
         var (lsn, term) = (old.Cell.AppendedLsn, old.Cell.Leadership.Term);
         var others = shards.Nodes.Where(n => n != old).ToArray();
@@ -36,7 +34,7 @@ public sealed class RunningNodeWeakPointTests : ShardTestKit
         if (!kept) return;
         Assert.NotEmpty(Directory.GetFiles(old.ShardFolder, "cut-*.tail"));
         Assert.StartsWith("BOOKMARKLOST ", await reader.WaitBookmark(0, lsn, term, TimeSpan.FromSeconds(10)));
-        // Its session has forgotten it with the record: under its name it is applied after all.
+        // The truncation also removed the write from its session, so the repetition is applied.
         writer.Policy = WritePolicy.Quorum;
         await UntilHolds(async () => Assert.Equal("OK", await SetNamed(writer)));
         Assert.Equal("sent again", await others[0].Client().GetUntilAnswered(0, "alone"));
@@ -56,7 +54,7 @@ public sealed class RunningNodeWeakPointTests : ShardTestKit
         await shards.Nodes[0].Client().SetUntilAcknowledged(0, "a", "1");
         var leader = await LeaderOf(shards);
         var waiting = shards.Nodes.First(n => n != leader);
-        // Nothing comes any more, and nothing says that nothing comes.
+        // All messages to it are lost, without a notice of a broken link.
         shards.Network.Passes = (_, to, _) => to != waiting.Id;
         await waiting.StopActor();
         shards.Network.Passes = null;

@@ -3,7 +3,7 @@ using Xunit;
 
 namespace Cluster.Actors.Tests.Shards;
 
-/// <summary>Commands whose second application would show: increments and transactions, repeated after their leader was lost (R11).</summary>
+/// <summary>Increments and transactions that are repeated after a failover (R11). Applying one twice would show.</summary>
 public sealed class SessionRetryTests : ShardTestKit
 {
     [Fact]
@@ -20,7 +20,7 @@ public sealed class SessionRetryTests : ShardTestKit
         string[] late = await load;
         Assert.All(late, reply => Assert.Equal("", reply));
 
-        // Several batches of a connection are under way all the time. Each adds three, so what it is answered tells how often all before it were applied.
+        // Several batches are always in flight. Each adds three, so its reply shows how often the earlier ones were applied.
         async Task<string> Load(TestShardNode node, int n)
         {
             var client = node.Client();
@@ -62,7 +62,8 @@ public sealed class SessionRetryTests : ShardTestKit
         shards.StartAll();
         var first = shards.Nodes[0].Client();
         await first.SetUntilAcknowledged(0, "big", new string('b', 1000));
-        Assert.True(NamedWrite.TryReadId(TestClient.Bytes(NamedWrite.NewId(new(TimeProvider.System))), new(TimeProvider.System), out var session));
+        Assert.True(
+            NamedWrite.TryReadId(TestClient.Bytes(NamedWrite.NewId(new(TimeProvider.System))), new(TimeProvider.System), out var session));
         var commands = new (string Reply, Action<CommandBatch> Add)[]
         {
             ("5", b => b.AddWithNumber(CommandKind.Increment, "counter"u8, 5)),
@@ -74,7 +75,8 @@ public sealed class SessionRetryTests : ShardTestKit
                 c.AddWithNumber(CommandKind.Increment, "k"u8, 1);
                 c.Add(CommandKind.GetDelete, "k"u8);
             })),
-            ("nil", b => TestClient.AddTransaction(b, c => c.AddWithNumber(CommandKind.Increment, "counter"u8, 1), ("counter", WatchToken.Unknown))),
+            ("nil", b =>
+                TestClient.AddTransaction(b, c => c.AddWithNumber(CommandKind.Increment, "counter"u8, 1), ("counter", WatchToken.Unknown))),
             ("6", b => TestClient.AddTransaction(b, c => c.Add(CommandKind.Get, "counter"u8), isWrite: true)),
             ("ERR value is not an integer or out of range", b => b.AddWithNumber(CommandKind.Increment, "big"u8, 1)),
             ("2", b => b.Add(CommandKind.Append, "text"u8, "ab"u8)),
@@ -94,9 +96,11 @@ public sealed class SessionRetryTests : ShardTestKit
         var survivor = shards.Nodes.First(n => n.Actor is not null).Client();
         for (int i = commands.Length; i > 0; i--) Assert.Equal(commands[i - 1].Reply, await Named(survivor, i, commands[i - 1].Add));
         // Too long to be kept; and a reply that the command could not have had.
-        Assert.StartsWith("APPLIED this sequence was applied before", await Named(survivor, commands.Length + 1, b => b.Add(CommandKind.GetDelete, "big"u8)));
+        Assert.StartsWith("APPLIED this sequence was applied before",
+            await Named(survivor, commands.Length + 1, b => b.Add(CommandKind.GetDelete, "big"u8)));
         Assert.StartsWith("APPLIED this sequence was applied before", await Named(survivor, 2, b => b.Add(CommandKind.Get, "k"u8)));
-        Assert.StartsWith("APPLIED this sequence was applied before", await Named(survivor, 1, b => TestClient.AddTransaction(b, c => c.Add(CommandKind.Get, "k"u8))));
+        Assert.StartsWith("APPLIED this sequence was applied before",
+            await Named(survivor, 1, b => TestClient.AddTransaction(b, c => c.Add(CommandKind.Get, "k"u8))));
         Assert.Equal("100", await survivor.GetUntilAnswered(0, "counter"));
         Assert.Equal("other", await survivor.GetUntilAnswered(0, "text"));
 
@@ -118,13 +122,14 @@ public sealed class SessionRetryTests : ShardTestKit
     [Fact]
     public async Task A_batch_that_waits_for_the_disk_during_a_failover_applies_exactly_once()
     {
-        using var shards = new TestShards(Sys, nodes: 3, settings: s => s with { WriteTimeout = TimeSpan.FromSeconds(18) }, bufferBytes: 64 << 10);
+        using var shards =
+            new TestShards(Sys, nodes: 3, settings: s => s with { WriteTimeout = TimeSpan.FromSeconds(18) }, bufferBytes: 64 << 10);
         shards.StartAll();
         await ReadBeforeWriteTests.Prepare(shards.Nodes[0].Client());
         var leader = await LeaderOf(shards);
         using var gate = new ReadBeforeWriteTests.Gate(leader.Workers);
         var held = shards.Nodes.Select((node, n) => Begin(node, $"hot{n}", $"n{n}")).ToArray();
-        // What stands before the command that waits is in the log and commits by itself.
+        // The commands before the waiting one are appended and commit independently.
         var reader = leader.Client();
         for (int n = 0; n < held.Length; n++)
         {
@@ -167,7 +172,7 @@ public sealed class SessionRetryTests : ShardTestKit
         var client = leader.Client();
         client.Session = new ConnectionSession();
         using var gate = new ReadBeforeWriteTests.Gate(leader.Workers);
-        // From now on nothing commits there, and nobody confirms that it leads.
+        // From now on it can neither commit nor confirm its leadership.
         shards.Network.Isolate(leader.Id);
         var read = client.Get(0, "n0");
         long before = leader.Cell.AppendedLsn;
@@ -210,11 +215,12 @@ public sealed class SessionRetryTests : ShardTestKit
     public async Task A_write_queued_at_a_paused_leader_is_never_applied_after_later_ones()
     {
         using var goesOn = new ManualResetEventSlim();
-        using var shards = new TestShards(Sys, nodes: 3, settings: s => s with { ElectionTimeout = TimeSpan.FromSeconds(2), WriteTimeout = TimeSpan.FromMilliseconds(300) });
+        using var shards = new TestShards(Sys, nodes: 3, settings: s =>
+            s with { ElectionTimeout = TimeSpan.FromSeconds(2), WriteTimeout = TimeSpan.FromMilliseconds(300) });
         shards.StartAll();
         await shards.Nodes[0].Client().SetUntilAcknowledged(0, "first", "1");
         var paused = await LeaderOf(shards);
-        // Whatever it has to say next, it stops there; what others send it waits in its mailbox.
+        // It blocks at its next send. Incoming messages wait in its mailbox.
         shards.Network.Passes = (from, _, _) =>
         {
             if (from == paused.Id) goesOn.Wait(Patience);
@@ -230,7 +236,8 @@ public sealed class SessionRetryTests : ShardTestKit
         await Until(() => paused.Cell.State == ShardState.Replicating);
 
         // It leads again, in a newer term.
-        await UntilHolds(async () => Assert.Equal("OK", await client.One(0, b => b.Add(CommandKind.Transfer, paused.Id.ToByteArray(bigEndian: true)))));
+        await UntilHolds(
+            async () => Assert.Equal("OK", await client.One(0, b => b.Add(CommandKind.Transfer, paused.Id.ToByteArray(bigEndian: true)))));
         int last = await AppendUntilAnswered();
         string list = await client.GetUntilAnswered(0, "list");
         int[] applied = [.. list.Split(';', StringSplitOptions.RemoveEmptyEntries).Select(int.Parse)];
@@ -250,7 +257,8 @@ public sealed class SessionRetryTests : ShardTestKit
 
     private async Task<TestShards> WithColdValues()
     {
-        var shards = new TestShards(Sys, nodes: 3, settings: s => s with { ElectionTimeout = TimeSpan.FromSeconds(2), WriteTimeout = TimeSpan.FromSeconds(18) }, bufferBytes: 64 << 10);
+        var shards = new TestShards(Sys, nodes: 3, settings: s =>
+            s with { ElectionTimeout = TimeSpan.FromSeconds(2), WriteTimeout = TimeSpan.FromSeconds(18) }, bufferBytes: 64 << 10);
         shards.StartAll();
         await ReadBeforeWriteTests.Prepare(shards.Nodes[0].Client());
         return shards;

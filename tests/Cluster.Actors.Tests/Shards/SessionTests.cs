@@ -70,7 +70,8 @@ public sealed class SessionTests : ShardTestKit
         shards.StartAll();
         await shards.Nodes[0].Client().SetUntilAcknowledged(0, "first", "1");
         var session = Guid.Empty;
-        Assert.True(NamedWrite.TryReadId(TestClient.Bytes(NamedWrite.NewId(new(TimeProvider.System))), new(TimeProvider.System), out session));
+        Assert.True(
+            NamedWrite.TryReadId(TestClient.Bytes(NamedWrite.NewId(new(TimeProvider.System))), new(TimeProvider.System), out session));
         var (one, two) = (shards.Nodes[1].Client(), shards.Nodes[2].Client());
         Assert.Equal("OK", await Named(one, 1, "a", "1", CommandFlags.IfAbsent));
         Assert.Equal("nil", await Named(one, 2, "a", "2", CommandFlags.IfAbsent));
@@ -110,7 +111,8 @@ public sealed class SessionTests : ShardTestKit
         shards.StartAll();
         var client = shards.Nodes[0].Client();
         await client.SetUntilAcknowledged(0, "n", "1");
-        Assert.True(NamedWrite.TryReadId(TestClient.Bytes(NamedWrite.NewId(new(TimeProvider.System))), new(TimeProvider.System), out var session));
+        Assert.True(
+            NamedWrite.TryReadId(TestClient.Bytes(NamedWrite.NewId(new(TimeProvider.System))), new(TimeProvider.System), out var session));
         client.Policy = WritePolicy.AckN(1);
         Assert.StartsWith("NOREPLICAS ", await Increment(1));
         client.Policy = WritePolicy.Quorum;
@@ -132,7 +134,8 @@ public sealed class SessionTests : ShardTestKit
         shards.StartAll();
         var client = shards.Nodes[0].Client();
         await client.SetUntilAcknowledged(0, "first", "1");
-        Assert.True(NamedWrite.TryReadId(TestClient.Bytes(NamedWrite.NewId(new(TimeProvider.System))), new(TimeProvider.System), out var session));
+        Assert.True(
+            NamedWrite.TryReadId(TestClient.Bytes(NamedWrite.NewId(new(TimeProvider.System))), new(TimeProvider.System), out var session));
         for (int i = 1; i <= 66; i++) Assert.Equal("OK", await Named(i));
         Assert.StartsWith("UNKNOWN outcome unknown", await Named(1));
         Assert.Equal("OK", await Named(3));

@@ -4,7 +4,7 @@ using Xunit;
 
 namespace Cluster.Actors.Tests.Shards;
 
-/// <summary>What tests of shards wait with. All waits are for events that come: how long they may take matters only when they don't.</summary>
+/// <summary>Waits for shard tests. Each waits for an event, so the timeout matters only on a failure.</summary>
 public abstract class ShardTestKit : TestKit
 {
     protected static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
@@ -18,7 +18,7 @@ public abstract class ShardTestKit : TestKit
 
     protected Task UntilHolds(Func<Task> assertion) => AwaitAssertAsync(assertion, Patience, Look);
 
-    /// <summary>The leader at this moment. A machine that pauses longer than the election timeout may depose it at any other: it is a node to aim at, nothing more.</summary>
+    /// <summary>The current leader. A pause of the machine may depose it at any time.</summary>
     private protected async Task<TestShardNode> LeaderOf(TestShards shards)
     {
         TestShardNode? leader = null;

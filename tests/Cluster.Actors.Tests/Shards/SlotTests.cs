@@ -7,7 +7,7 @@ using Xunit;
 
 namespace Cluster.Actors.Tests.Shards;
 
-/// <summary>Replication slots of running replicas: what is promised stays, whoever leads.</summary>
+/// <summary>Replication slots on running replicas, across leader changes.</summary>
 public sealed class SlotTests : ShardTestKit
 {
     private const int Keys = 40;
@@ -24,13 +24,14 @@ public sealed class SlotTests : ShardTestKit
         Assert.NotEqual(SlotVerdict.Done, lost.Verdict);
         shards.Network.Reconnect(leader.Id);
 
-        // To ask again is harmless, and whoever says "done" has it on every replica.
+        // The request can be repeated. After a success, every replica gets the slot.
         var slot = (await Create(shards, "archive"))!;
         await Until(() => shards.Nodes.All(n => n.Store.ReplicationSlots.Committed.Find("archive")?.Created == slot.Created));
         Assert.Equal(slot.Created, (await Create(shards, "archive"))!.Created);
         var other = await AskLeader(shards, new CreateSlot("archive", ReplicationSlotKind.Consumer, Lsn.None));
         Assert.Equal(SlotVerdict.NameTaken, other.Verdict);
-        Assert.Equal(SlotVerdict.InvalidName, (await AskLeader(shards, new CreateSlot("replica:1", ReplicationSlotKind.Archiver, Lsn.None))).Verdict);
+        Assert.Equal(SlotVerdict.InvalidName,
+            (await AskLeader(shards, new CreateSlot("replica:1", ReplicationSlotKind.Archiver, Lsn.None))).Verdict);
         Assert.Equal(SlotVerdict.NoSuchSlot, (await AskLeader(shards, new AdvanceSlot("other", new Lsn(1)))).Verdict);
     }
 
@@ -66,16 +67,18 @@ public sealed class SlotTests : ShardTestKit
         }
 
         await Fill(writer);
-        await UntilHolds(() => Assert.All(shards.Nodes, n => Assert.True(n.Cell.Storage is { MergedThrough.Value: > 0 } || n.Store.LogBytesFrom(Lsn.First) > 0)));
+        await UntilHolds(() => Assert.All(shards.Nodes, n =>
+            Assert.True(n.Cell.Storage is { MergedThrough.Value: > 0 } || n.Store.LogBytesFrom(Lsn.First) > 0)));
         Assert.All(shards.Nodes, n => Assert.True(n.Store.FirstLsn <= slot.Restart, $"the log begins with {n.Store.FirstLsn}"));
 
-        // All of it can be read, on any node; and once the slot has moved, it goes everywhere.
+        // Any node can read the held log. Once the slot advances, every node releases it.
         var after = slot.Restart - 1;
         var end = shards.Nodes.Max(n => n.Store.CommitLsn);
         var reader = shards.Nodes[1];
         while (after < end)
         {
-            using var records = await reader.Actor!.Ask<CommittedRecords>(new ReadRecords(after, 100_000, TimeSpan.FromSeconds(1)), Patience);
+            using var records =
+                await reader.Actor!.Ask<CommittedRecords>(new ReadRecords(after, 100_000, TimeSpan.FromSeconds(1)), Patience);
             Assert.NotEqual(ReadVerdict.Released, records.Verdict);
             for (var rest = records.Bytes.Span; !rest.IsEmpty;)
             {
@@ -106,7 +109,8 @@ public sealed class SlotTests : ShardTestKit
         using var read = await shards.Nodes[0].Actor!.Ask<CommittedRecords>(new ReadRecords(Lsn.None, 1000), Patience);
         Assert.Equal(ReadVerdict.Done, read.Verdict);
         Assert.Equal(SlotVerdict.NoSuchSlot, (await AskLeader(shards, new AdvanceSlot("stranger", Lsn.None, Record: true))).Verdict);
-        Assert.Equal(SlotVerdict.OfReplica, (await AskLeader(shards, new AdvanceSlot(ReplicationSlotName.OfReplica(shards.Nodes[0].Id), new Lsn(2)))).Verdict);
+        Assert.Equal(SlotVerdict.OfReplica,
+            (await AskLeader(shards, new AdvanceSlot(ReplicationSlotName.OfReplica(shards.Nodes[0].Id), new Lsn(2)))).Verdict);
         Assert.All(shards.Nodes, n => Assert.Equal(3, n.Store.ReplicationSlots.Newest.Slots.Length));
     }
 
@@ -127,7 +131,8 @@ public sealed class SlotTests : ShardTestKit
             Assert.True(records.Last > last);
         }
 
-        using var none = await node.Actor!.Ask<CommittedRecords>(new ReadRecords(node.Store.CommitLsn + 100, 1000, TimeSpan.FromMilliseconds(50)), Patience);
+        using var none = await node.Actor!.Ask<CommittedRecords>(
+            new ReadRecords(node.Store.CommitLsn + 100, 1000, TimeSpan.FromMilliseconds(50)), Patience);
         Assert.Equal((ReadVerdict.Done, 0), (none.Verdict, none.Bytes.Length));
     }
 
@@ -144,7 +149,7 @@ public sealed class SlotTests : ShardTestKit
 
     private static Task<SlotAnswer> Ask(TestShardNode node, SlotRequest request) => node.Actor!.Ask<SlotAnswer>(request, Patience);
 
-    /// <summary>Until somebody leads who can say.</summary>
+    /// <summary>Repeats the request until a leader gives a definite reply.</summary>
     private async Task<SlotAnswer> AskLeader(TestShards shards, SlotRequest request)
     {
         SlotAnswer? answer = null;

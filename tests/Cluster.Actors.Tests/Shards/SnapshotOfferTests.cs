@@ -27,7 +27,7 @@ public sealed class SnapshotOfferTests : ShardTestKit
         {
             if (from != shortLog.Id && to != shortLog.Id && !_hearsLongLog) return false;
             if (to != replica.Id) return true;
-            // The core learns a moment late that its log was released; the cut has to wait for the next leader.
+            // The core learns late that its log was released. The truncation must wait for the next leader.
             if (from == shortLog.Id && message is PullAnswerMessage { Answer.Outcome: PullOutcome.Diverged }) return false;
             if (message is SnapshotAnswer { Chunk: not null }) return _getsAllChunks || Interlocked.Increment(ref chunks) <= 1;
             // One answer only, so that the log still ends before the snapshot at the next tick.

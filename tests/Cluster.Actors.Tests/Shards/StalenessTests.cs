@@ -27,7 +27,8 @@ public sealed class StalenessTests : ShardTestKit
             {
                 string refused = await reader.Get(0, "key");
                 Assert.StartsWith("TRYAGAIN shard 0 on this node is up to ", refused, StringComparison.Ordinal);
-                Assert.Contains($"its leader {shards.Nodes.First(node => node != follower && refused.Contains(node.Id.ToString("N"), StringComparison.Ordinal)).Id:N}", refused, StringComparison.Ordinal);
+                Assert.Contains(
+                    $"its leader {shards.Nodes.First(node => node != follower && refused.Contains(node.Id.ToString("N"), StringComparison.Ordinal)).Id:N}", refused, StringComparison.Ordinal);
                 Assert.Contains("300 ms are allowed", refused, StringComparison.Ordinal);
             });
         reader.MaxStaleness = TimeSpan.Zero;
@@ -36,15 +37,17 @@ public sealed class StalenessTests : ShardTestKit
         await shards.Nodes.First(node => node != follower).Client().SetUntilAcknowledged(0, "key", "after");
         shards.Network.Reconnect(follower.Id);
         reader.MaxStaleness = TimeSpan.FromMilliseconds(300);
-        // Within the bound of now is behind the write, which was acknowledged longer ago once it is answered at all.
+        // The write is older than the bound, so a bounded read must see it.
         await UntilHolds(async () => Assert.Equal("after", await reader.Get(0, "key")));
-        Assert.Matches(@"^shard=0 behind-ms=\d+ applied=\d+ leader=([0-9a-f]{40}|none) copy-needed=0$", await reader.One(0, batch => batch.Add(CommandKind.Staleness)));
+        Assert.Matches(@"^shard=0 behind-ms=\d+ applied=\d+ leader=([0-9a-f]{40}|none) copy-needed=0$",
+            await reader.One(0, batch => batch.Add(CommandKind.Staleness)));
     }
 
     [Fact]
     public async Task A_parked_replica_answers_reads_with_a_bound()
     {
-        using var shards = new TestShards(Sys, nodes: 3, settings: s => s with { ParkAfter = TimeSpan.FromMilliseconds(100) }, parking: true);
+        using var shards =
+            new TestShards(Sys, nodes: 3, settings: s => s with { ParkAfter = TimeSpan.FromMilliseconds(100) }, parking: true);
         shards.StartAll();
         await shards.Nodes[0].Client().SetUntilAcknowledged(0, "key", "value");
         await Until(() => shards.Nodes.All(node => node.Cell.Parked));
@@ -67,12 +70,14 @@ public sealed class StalenessTests : ShardTestKit
         await Until(() => shards.Nodes.All(node => node.Cell.CommitLsn == old.Cell.CommitLsn));
         var known = new Lsn(old.Cell.CommitLsn);
         // The others get the record, and never hear from the old leader that it was committed.
-        shards.Network.Passes = (from, _, message) => from != old.Id || message is not PullAnswerMessage answer || answer.Answer.Commit <= known;
+        shards.Network.Passes = (from, _, message) =>
+            from != old.Id || message is not PullAnswerMessage answer || answer.Answer.Commit <= known;
         Assert.Equal("OK", await old.Client().Set(0, "key", "after"));
         var last = new Lsn(old.Cell.AppendedLsn);
         var survivors = shards.Nodes.Where(node => node != old).ToArray();
-        // Nor can the next one commit anything: nobody tells it that its own first record is durable.
-        shards.Network.Passes = (_, _, message) => !(message is AckMessage ack && ack.Ack.Durable > last) && !(message is PullMessage pull && pull.Pull.Durable > last);
+        // The next leader cannot commit either: the acknowledgements of its first record are lost.
+        shards.Network.Passes = (_, _, message) =>
+            !(message is AckMessage ack && ack.Ack.Durable > last) && !(message is PullMessage pull && pull.Pull.Durable > last);
         shards.Network.Isolate(old.Id);
         // By then the write is older than the bound.
         await Until(() => survivors.Any(node => node.Cell.State == ShardState.Leading));

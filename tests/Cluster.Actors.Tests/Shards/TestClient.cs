@@ -71,7 +71,7 @@ internal sealed class TestClient(ShardRouter router) : IBatchOwner
         return One(shard, b => b.Add(CommandKind.WaitBookmark, place));
     }
 
-    /// <summary>Repeats a write until it is acknowledged; only definite refusals and unknown outcomes are repeated.</summary>
+    /// <summary>Repeats a write until it is acknowledged; only definite rejections and unknown outcomes are repeated.</summary>
     public async Task SetUntilAcknowledged(int shard, string key, string value)
     {
         var until = DateTime.UtcNow + Patience;
@@ -83,7 +83,7 @@ internal sealed class TestClient(ShardRouter router) : IBatchOwner
         }
     }
 
-    /// <summary>Repeats a read until it is answered: a read that met an election is refused, which is right and not the test's matter.</summary>
+    /// <summary>Repeats a read that an election has rejected.</summary>
     public async Task<string> GetUntilAnswered(int shard, string key)
     {
         var until = DateTime.UtcNow + Patience;
@@ -151,7 +151,8 @@ internal sealed class TestClient(ShardRouter router) : IBatchOwner
         AddTransaction(batch, commands, isWrite: false, watches);
 
     /// <param name="isWrite">Also if none of its commands is.</param>
-    public static void AddTransaction(CommandBatch batch, Action<CommandBatch> commands, bool isWrite, params (string Key, WatchToken Token)[] watches)
+    public static void AddTransaction(
+        CommandBatch batch, Action<CommandBatch> commands, bool isWrite, params (string Key, WatchToken Token)[] watches)
     {
         var nested = CommandBatch.Rent();
         commands(nested);

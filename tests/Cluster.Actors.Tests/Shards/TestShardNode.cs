@@ -46,7 +46,7 @@ internal sealed class TestShardNode : IDisposable
 
     public IActorRef? Actor { get; private set; }
 
-    /// <summary>What its peers' clocks say of its own.</summary>
+    /// <summary>Compares the node's clock with those of its peers.</summary>
     public NodeClocks? Clocks { get; private set; }
 
     /// <summary>The node's threads for reads from disk: one.</summary>

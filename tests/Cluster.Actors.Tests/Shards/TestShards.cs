@@ -6,13 +6,15 @@ namespace Cluster.Actors.Tests.Shards;
 /// <summary>The replicas of one shard on several nodes of one process.</summary>
 internal sealed class TestShards : IDisposable
 {
-    public TestShards(ActorSystem system, int nodes, Func<ShardSettings, ShardSettings>? settings = null, int seed = 1, long bufferBytes = 4 << 20, int shard = 0, bool parking = false, Func<LocalShardOptions, LocalShardOptions>? local = null)
+    public TestShards(ActorSystem system, int nodes, Func<ShardSettings, ShardSettings>? settings = null, int seed = 1,
+        long bufferBytes = 4 << 20, int shard = 0, bool parking = false, Func<LocalShardOptions, LocalShardOptions>? local = null)
     {
         System = system;
         Shard = shard;
         BufferBytes = bufferBytes;
         Local = local ?? (static options => options);
-        var defaults = new ShardSettings { ElectionTimeout = TimeSpan.FromMilliseconds(600), WriteTimeout = TimeSpan.FromSeconds(5), TickInterval = TimeSpan.FromMilliseconds(10) };
+        var defaults = new ShardSettings { ElectionTimeout = TimeSpan.FromMilliseconds(600), WriteTimeout = TimeSpan.FromSeconds(
+            5), TickInterval = TimeSpan.FromMilliseconds(10) };
         Settings = settings?.Invoke(defaults) ?? defaults;
         Network = new MemoryNetwork(seed);
         Nodes = [.. Enumerable.Range(0, nodes).Select(i => new TestShardNode(this, i))];

@@ -36,7 +36,8 @@ public sealed class ThreeReplicaTests : ShardTestKit
                     Assert.Equal(3, node.Cell.Replicas.Count);
                     foreach (var replica in node.Cell.Replicas)
                     {
-                        Assert.Equal(replica.Node == leader.Id ? (ShardRole.Leader, ShardState.Leading) : (ShardRole.Follower, ShardState.Replicating), (replica.Role, replica.State));
+                        Assert.Equal(replica.Node == leader.Id ? (ShardRole.Leader, ShardState.Leading) : (ShardRole.Follower,
+                            ShardState.Replicating), (replica.Role, replica.State));
                         Assert.Equal((leader.Cell.CommitLsn, leader.Cell.DurableLsn), (replica.AppliedLsn, replica.DurableLsn));
                     }
 
@@ -91,12 +92,12 @@ public sealed class ThreeReplicaTests : ShardTestKit
         shards.Network.Duplication = 0.05;
         var leader = await LeaderOf(shards);
         var client = shards.Nodes.First(n => n != leader).Client();
-        // One connection pipelines writes of one key. Definite refusals leave gaps, but what is acknowledged must be in order.
+        // One connection pipelines writes of one key. Definite rejections leave gaps, but what is acknowledged must be in order.
         int lastAcknowledged = 0;
         var until = DateTime.UtcNow + Patience;
         for (int burst = 0; lastAcknowledged == 0 && DateTime.UtcNow < until; burst++)
         {
-            // An election of a busy machine may refuse a whole burst: that proves nothing either way.
+            // An election of a busy machine may reject a whole burst: that proves nothing either way.
             int first = (burst * 300) + 1;
             var replies = await Task.WhenAll(Enumerable.Range(first, 300).Select(i => client.Set(0, "counter", $"{i}")));
             int last = Array.LastIndexOf(replies, "OK");
@@ -239,13 +240,14 @@ public sealed class ThreeReplicaTests : ShardTestKit
         shards.StartAll();
         var client = shards.Nodes[0].Client();
         await client.SetUntilAcknowledged(0, "a", "1");
-        // Who hears that its clock is wrong hands over, if another takes over in time: asked again until one did.
+        // A leader with a wrong clock transfers its leadership. Repeat until a transfer succeeds.
         TestShardNode? accused = null;
         await Until(() => (accused = shards.Leader) is not null);
         await UntilHolds(
             async () =>
             {
-                foreach (var peer in shards.Nodes.Where(n => n != accused)) accused!.Clocks!.HeardWall(peer.Id, accused.Clocks.Hybrid.MachineWall + 10_000_000);
+                foreach (var peer in shards.Nodes.Where(n => n != accused))
+                    accused!.Clocks!.HeardWall(peer.Id, accused.Clocks.Hybrid.MachineWall + 10_000_000);
                 accused!.Clocks!.SetNodes(accused.Id, [.. shards.Nodes.Select(n => n.Id)], [], recordsAllowed: true);
                 await client.SetUntilAcknowledged(0, "a", "2");
                 Assert.True(accused!.Clocks!.IsWrong);

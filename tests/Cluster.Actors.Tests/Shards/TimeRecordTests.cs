@@ -10,16 +10,18 @@ public sealed class TimeRecordTests : ShardTestKit
     {
         using var shards = new TestShards(Sys, 3, static settings => settings with
         {
-            TimeRecordInterval = TimeSpan.FromMilliseconds(200), SegmentAgeMax = TimeSpan.FromMilliseconds(500), ParkAfter = TimeSpan.FromMilliseconds(50),
+            TimeRecordInterval = TimeSpan.FromMilliseconds(200), SegmentAgeMax = TimeSpan.FromMilliseconds(500),
+                ParkAfter = TimeSpan.FromMilliseconds(50),
         }, parking: true);
         shards.StartAll();
         await shards.Nodes[0].Client().SetUntilAcknowledged(0, "a", "1");
 
-        // The records are committed, on every replica, by a shard that rests between them; and they end the segment with the write in it.
+        // The shard parks between time records. They commit on every replica and end the segment that holds the write.
         await Until(() => shards.Leader is { Cell.Parked: true });
         long parked = shards.Leader!.Cell.CommitLsn;
         await Until(() => shards.Nodes.All(node => node.Cell.CommitLsn > parked + 3) && shards.Leader is { Cell.Parked: true });
-        await Until(() => shards.Leader is { } leader && leader.Store.Log.SegmentBegunAt is not null && Directory.GetFiles(leader.ShardFolder, "wal-*.seg").Length > 1);
+        await Until(() => shards.Leader is { } leader && leader.Store.Log.SegmentBegunAt is not null
+            && Directory.GetFiles(leader.ShardFolder, "wal-*.seg").Length > 1);
 
         using var reader = shards.Nodes[0].Store.ReadCommitted(new Lsn(parked));
         Assert.True(reader.MoveNext());

@@ -64,7 +64,7 @@ public sealed class TransactionTests : ShardTestKit
         using var shards = new TestShards(Sys, nodes: 3);
         shards.StartAll();
         await shards.Nodes[0].Client().SetUntilAcknowledged(0, "k", "1");
-        // Whoever leads, two of the three forward.
+        // Two of the three nodes forward.
         for (int round = 0; round < 6; round++)
         {
             var one = shards.Nodes[round % 3].Client();
@@ -72,7 +72,8 @@ public sealed class TransactionTests : ShardTestKit
             var token = await one.Watch(0, "k");
             string mine = await one.Execute(0, b => b.Add(CommandKind.Set, "k"u8, "mine"u8), ("k", token));
             // A leader that changed in between makes it nil or an error; it is never made with a stale token.
-            if (mine == "OK") Assert.Equal("nil", await other.Execute(0, b => b.Add(CommandKind.Set, "k"u8, "other"u8), ("k", token)).ContinueWith(t => t.Result.StartsWith("TRYAGAIN", StringComparison.Ordinal) ? "nil" : t.Result));
+            if (mine == "OK") Assert.Equal("nil", await other.Execute(0, b => b.Add(CommandKind.Set, "k"u8, "other"u8),
+                ("k", token)).ContinueWith(t => t.Result.StartsWith("TRYAGAIN", StringComparison.Ordinal) ? "nil" : t.Result));
         }
 
         var stale = await shards.Nodes[0].Client().Watch(0, "k");
@@ -97,7 +98,8 @@ public sealed class TransactionTests : ShardTestKit
         using var shards = new TestShards(Sys, nodes: 1);
         shards.StartAll();
         var client = shards.Nodes[0].Client();
-        Assert.StartsWith("ERR the transaction is malformed", await client.One(0, b => b.Add(CommandKind.Transaction, default, value)), StringComparison.Ordinal);
+        Assert.StartsWith("ERR the transaction is malformed", await client.One(0, b => b.Add(CommandKind.Transaction, default, value)),
+            StringComparison.Ordinal);
         Assert.Equal("OK", await client.Set(0, "a", "1"));
     }
 }

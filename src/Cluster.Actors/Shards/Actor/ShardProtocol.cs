@@ -2,21 +2,17 @@ using System.Collections.Immutable;
 
 namespace Cluster.Actors.Shards;
 
-// Messages that others tell a shard's actor. Local only; what crosses the network is a ShardMessage inside a peer frame, told
-// here as ShardInbound. Topology proposals of the meta shard: see Cluster.Actors.Topology.
+// Local messages to a shard's actor. Messages from other nodes arrive as ShardInbound.
 
-/// <summary>
-/// Stop: give up leadership, answer everything that waits, then end. From the node's guardian; watch the actor to see it end. The
-/// local shard stays open for the next actor.
-/// </summary>
+/// <summary>From the node's guardian. The actor resigns, replies to everything that waits, and stops. The store stays open.</summary>
 public sealed class StopShard
 {
     public static readonly StopShard Instance = new();
 }
 
 /// <summary>
-/// The node is about to leave: the shard's other replicas are told, so that none of them makes this one its leader, and what comes here nevertheless is handed on. Before
-/// <see cref="HandOverShard"/>. From the node's guardian.
+/// From the node's guardian, before <see cref="HandOverShard"/>. The other replicas learn not to transfer leadership to this node. A
+/// leadership that arrives anyway is passed on.
 /// </summary>
 public sealed class NodeLeaves
 {
@@ -24,21 +20,20 @@ public sealed class NodeLeaves
 }
 
 /// <summary>
-/// The node leaves: if the replica leads, give that to another voter, without a client noticing. Answered with <see cref="ShardHandedOver"/> once the
-/// next leader is known, or nobody could take over: after about a second at the latest. From the node's guardian.
+/// From the node's guardian. A leader transfers its leadership. The reply is <see cref="ShardHandedOver"/>, within two election timeouts.
 /// </summary>
 public sealed class HandOverShard
 {
     public static readonly HandOverShard Instance = new();
 }
 
-/// <summary>This node does not lead the shard (any more), or nobody else can.</summary>
+/// <summary>This node does not lead the shard, or no other node can take over.</summary>
 public sealed class ShardHandedOver
 {
     public static readonly ShardHandedOver Instance = new();
 }
 
-/// <summary>Who leads the shard, for an actor that has no replica and hears it from nobody else. From the node's topology actor.</summary>
+/// <summary>From the topology actor: the shard's leader, for a node that has no replica.</summary>
 public sealed record ShardLedElsewhere(Guid Leader, long Term);
 
 /// <summary>The nodes that should have a replica, the preferred leader first, and the region of each node of the cluster.</summary>

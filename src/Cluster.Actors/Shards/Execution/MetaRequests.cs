@@ -5,10 +5,7 @@ using Cluster.Storage.Time;
 
 namespace Cluster.Actors.Shards;
 
-/// <summary>
-/// What the meta shard does instead of commands: topology proposals, proofs of leadership, and the news of committed topologies.
-/// Part of the meta shard's actor. Rare, so it allocates as it likes.
-/// </summary>
+/// <summary>The meta shard's requests: topology proposals, leadership checks and subscriptions. They are rare and may allocate.</summary>
 internal sealed class MetaRequests(HybridClock hybrid, ShardSettings settings)
 {
     private readonly ReleaseQueue<Waiter> _release = new();
@@ -73,12 +70,14 @@ internal sealed class MetaRequests(HybridClock hybrid, ShardSettings settings)
         }
 
         var lsn = _store.AppendTopology(_term, _store.Stamp(hybrid), proposal.Payload.Span);
-        Add(new Waiter { ReplyTo = from, Tag = proposal.Tag, ExpiresAt = now + _timeoutMicros, Lsn = lsn }, ReplyDependency.BlindWrite(lsn, CommitPolicy.Quorum));
+        Add(new Waiter { ReplyTo = from, Tag = proposal.Tag, ExpiresAt = now + _timeoutMicros, Lsn = lsn },
+            ReplyDependency.BlindWrite(lsn, CommitPolicy.Quorum));
     }
 
     public void Confirm(ConfirmMetaLeadership question, IShardMailbox from, long now)
     {
-        if (_leading) Add(new Waiter { ReplyTo = from, Tag = question.Tag, ExpiresAt = now + _timeoutMicros }, ReplyDependency.Look(Lsn.None));
+        if (_leading)
+            Add(new Waiter { ReplyTo = from, Tag = question.Tag, ExpiresAt = now + _timeoutMicros }, ReplyDependency.Look(Lsn.None));
         else from.Post(new MetaLeadership(Confirmed: false, question.Tag));
     }
 
@@ -110,7 +109,7 @@ internal sealed class MetaRequests(HybridClock hybrid, ShardSettings settings)
         PublishTopology();
     }
 
-    /// <summary>Tells the newest committed topology, if it was not told yet.</summary>
+    /// <summary>Sends the newest committed topology to the subscribers, once.</summary>
     public void PublishTopology()
     {
         if (_store?.CommittedTopology is not { } newest || newest.Lsn <= _published) return;
@@ -122,10 +121,11 @@ internal sealed class MetaRequests(HybridClock hybrid, ShardSettings settings)
     {
         while (_release.TryTakeReleased(out var waiter))
         {
-            // Not there any more: its time had run out.
+            // It has timed out already.
             if (!_waiting.Remove(waiter)) continue;
             waiter.ReplyTo.Post(
-                waiter.Lsn.IsNone ? new MetaLeadership(Confirmed: true, waiter.Tag) : new TopologyProposed(TopologyProposal.Committed, waiter.Lsn, waiter.Tag));
+                waiter.Lsn.IsNone ? new MetaLeadership(Confirmed: true, waiter.Tag) : new TopologyProposed(
+                    TopologyProposal.Committed, waiter.Lsn, waiter.Tag));
         }
     }
 
@@ -145,5 +145,7 @@ internal sealed class MetaRequests(HybridClock hybrid, ShardSettings settings)
     }
 
     private void GiveUp(Waiter waiter) => waiter.ReplyTo.Post(
-        waiter.Lsn.IsNone ? new MetaLeadership(Confirmed: false, waiter.Tag) : new TopologyProposed(TopologyProposal.Unknown, waiter.Lsn, waiter.Tag));
+        waiter.Lsn.IsNone
+            ? new MetaLeadership(Confirmed: false, waiter.Tag)
+            : new TopologyProposed(TopologyProposal.Unknown, waiter.Lsn, waiter.Tag));
 }

@@ -1,8 +1,8 @@
 namespace Cluster.Actors.Shards;
 
 /// <summary>
-/// Forwarded batches of ended streams that have no answer yet. They were possibly appended, so they are never sent again:
-/// they end with a late answer, with a definite refusal, or by time as unknown.
+/// Unanswered batches of closed streams. They may have been appended, so they are never sent again. Each ends with a late reply, a definite
+/// rejection, or a timeout.
 /// </summary>
 internal sealed class ForwardDoubts(int shard)
 {
@@ -12,7 +12,8 @@ internal sealed class ForwardDoubts(int shard)
 
     public int Count => _doubts.Count;
 
-    public void Add(CommandBatch batch, long stream, long number, long term) => _doubts.Add(new Doubt(batch, stream, number, term, long.MaxValue));
+    public void Add(CommandBatch batch, long stream, long number, long term) =>
+        _doubts.Add(new Doubt(batch, stream, number, term, long.MaxValue));
 
     /// <summary>Whether one that was added at index <paramref name="from"/> or later belongs to that lane.</summary>
     public bool HasLane(int from, object? lane)
@@ -35,14 +36,14 @@ internal sealed class ForwardDoubts(int shard)
         return null;
     }
 
-    /// <summary>A newer leader is known: the one of an older term answers soon or not at all.</summary>
+    /// <summary>A newer leader is known. An older one replies soon or never.</summary>
     public void GiveUpOlderTerms(long term, long at)
     {
         for (int i = 0; i < _doubts.Count; i++)
             if (_doubts[i].Term < term && at < _doubts[i].GiveUpAt) _doubts[i] = _doubts[i] with { GiveUpAt = at };
     }
 
-    /// <summary>The receiver has not accepted these. Later batches of the same connection may be on their way already, so they are not sent again.</summary>
+    /// <summary>These were not accepted. They are not sent again, because later batches of their connection may be in flight.</summary>
     public void Refuse(long stream, long firstNumber)
     {
         for (int i = _doubts.Count - 1; i >= 0; i--)
@@ -50,8 +51,7 @@ internal sealed class ForwardDoubts(int shard)
             if (_doubts[i].Stream != stream || _doubts[i].Number < firstNumber) continue;
             var batch = _doubts[i].Batch;
             _doubts.RemoveAt(i);
-            batch.RefuseUnanswered(ShardErrors.LeaderChanged);
-            batch.Complete();
+            batch.Reject(ShardErrors.LeaderChanged);
         }
     }
 
@@ -72,7 +72,7 @@ internal sealed class ForwardDoubts(int shard)
         _doubts.Clear();
     }
 
-    /// <summary>No answer came: writes are unknown, reads have certainly changed nothing.</summary>
+    /// <summary>No reply arrived. Writes have an unknown outcome, and reads are rejected.</summary>
     public static void GiveUp(CommandBatch batch, int shard, long term)
     {
         batch.ClearReplies();

@@ -5,7 +5,7 @@ internal enum ForwardVerdict
 {
     Accept,
 
-    /// <summary>A copy of one that was accepted: its answer is under way or was sent.</summary>
+    /// <summary>A duplicate of an accepted request. The original gets the reply.</summary>
     Duplicate,
 
     /// <summary>Answer <see cref="ForwardOutcome.Refused"/> with the number given.</summary>
@@ -16,10 +16,9 @@ internal enum ForwardVerdict
 }
 
 /// <summary>
-/// The receiving side of the forward streams of one shard. It accepts number n of a stream only while it leads in the
-/// stream's term, only directly after n−1, and, once it has refused one, nothing more of that stream: so a refusal is
-/// definite for all that follows it. The memory of the last leadership is kept until the next, so that a late copy of an
-/// accepted forward is never taken for one that was not accepted. Of each node it knows the newest stream only.
+/// The receiving side of a shard's forward streams. It accepts number n only directly after n−1, and only while it leads in the stream's
+/// term. After a rejection it accepts nothing more of that stream, so the rejection is definite for all later numbers. It remembers each
+/// node's newest stream until its next leadership, so it never reports a late duplicate as rejected.
 /// </summary>
 internal sealed class ForwardReceiver
 {
@@ -42,13 +41,13 @@ internal sealed class ForwardReceiver
         _leading = true;
     }
 
-    /// <summary>Nothing is accepted from now on; also while leadership is being handed over.</summary>
+    /// <summary>Also called when a leadership transfer starts.</summary>
     public void StopLeading() => _leading = false;
 
-    /// <summary>The hand-over has failed. What was refused meanwhile comes again in new streams.</summary>
+    /// <summary>The transfer has failed. Rejected batches arrive again in new streams.</summary>
     public void ResumeLeading() => _leading = true;
 
-    /// <summary>Says to the sender of each stream of this leadership where it ended, or that it may begin again.</summary>
+    /// <summary>Notifies each sender of where its stream ended, or that it may start a new one.</summary>
     public void TellSenders(ForwardOutcome outcome, int shard, Guid self, IShardPeers peers)
     {
         foreach (var (from, state) in _streams)
@@ -80,7 +79,7 @@ internal sealed class ForwardReceiver
             number = state.Next;
             return ForwardVerdict.Refuse;
         }
-        // All below the number have arrived: nothing to say.
+        // All lower numbers have arrived, so no reply is needed.
         if (check) return ForwardVerdict.Duplicate;
         state.Next++;
         return ForwardVerdict.Accept;
@@ -99,16 +98,17 @@ internal sealed class ForwardOrigin(Guid from, int shard, long stream, long term
 {
     private bool _given;
 
-    /// <summary>A newer stream of the same node has begun: what it has sent with a stamp and is not answered comes again there.</summary>
+    /// <summary>The node has started a newer stream and repeats its unanswered session writes there.</summary>
     public bool IsOver { get; set; }
 
     /// <summary>
-    /// The leadership is over before the batch could be answered. Its sender is told once that nothing can be said about the stream, and sends what is unanswered to the
-    /// next leader, as an attempt that may have been appended. Only for batches that this is safe for: with a stamp, or without writes.
+    /// Leadership ended before the reply. The sender is notified once that the stream is stale, and repeats its unanswered batches at the
+    /// next leader. That is safe only for batches with a stamp or without writes.
     /// </summary>
     public void GiveBack(CommandBatch batch)
     {
-        if (!_given) peers.Send(from, shard, new ForwardReply(stream, batch.OwnerTag, ForwardOutcome.Stale, term, Guid.Empty, batch: null, replies: default));
+        if (!_given) peers.Send(
+            from, shard, new ForwardReply(stream, batch.OwnerTag, ForwardOutcome.Stale, term, Guid.Empty, batch: null, replies: default));
         _given = true;
         batch.Release();
     }

@@ -9,23 +9,25 @@ using Cluster.Storage.State;
 namespace Cluster.Actors.Shards;
 
 /// <summary>
-/// What a node runs only once it leads is compiled before that. Else the writers of the first shards that it is given since its start wait until some 450 methods have been compiled, one after the other
-/// as they are called: 80 ms on two busy cores (docs/reports/failover.md). Where the program was compiled ahead, little is left to do.
+/// Compiles the leader's code before the node first leads. Otherwise its first writers wait while hundreds of methods are compiled one by
+/// one. A program that was compiled ahead of time has little left to do.
 /// </summary>
 public static class FirstLeadership
 {
-    private const BindingFlags Declared = BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.Static | BindingFlags.Instance | BindingFlags.DeclaredOnly;
+    private const BindingFlags Declared =
+        BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.Static | BindingFlags.Instance | BindingFlags.DeclaredOnly;
 
-    /// <summary>Whole namespaces, each named by one of its types: a list of methods would be wrong with the next change, and nobody would notice.</summary>
-    private static readonly Type[] Places = [typeof(ReplicaCore), typeof(ShardReplica), typeof(ShardStore), typeof(ShardLog), typeof(ShardSessions), typeof(NodeStateFile)];
+    /// <summary>Whole namespaces, each named by one of its types. A list of methods would go out of date unnoticed.</summary>
+    private static readonly Type[] Places =
+        [typeof(ReplicaCore), typeof(ShardReplica), typeof(ShardStore), typeof(ShardLog), typeof(ShardSessions), typeof(NodeStateFile)];
 
-    /// <summary>Takes most of a core for up to a second: not on a dispatcher.</summary>
+    /// <summary>Uses most of a core for up to a second. Do not call it on a dispatcher.</summary>
     public static void Prepare()
     {
         foreach (var place in Places) Prepare(place.Assembly.GetTypes().Where(type => type.Namespace == place.Namespace));
     }
 
-    /// <summary>Generic types and methods are left out: what they are used with is not to be seen from here.</summary>
+    /// <summary>Skips generics, whose type arguments are unknown here, and delegates, which the runtime implements.</summary>
     public static void Prepare(IEnumerable<Type> types)
     {
         foreach (var type in types)

@@ -5,9 +5,10 @@ namespace Cluster.Actors.Shards;
 
 /// <summary>Why a replica is closed and reopened while its node runs, and what happens to its folder in between.</summary>
 /// <remarks>
-/// (O1) Between closing and opening, no host is attached and no save, truncation or transfer is in progress.
-/// (O2) A replica that discards its data durably saves its incarnation k as -k first. It never counts as k again (R9).
-/// (O3) Term and vote are stored outside the folder and are kept.
+/// Invariants:
+/// O1 Between closing and opening, no host is attached and no save, truncation or transfer is in progress.
+/// O2 A replica that discards its data durably saves its incarnation k as -k first. It never counts as k again (R9).
+/// O3 Term and vote are stored outside the folder and are kept.
 /// A crash before a rename leaves the old folder. A crash after it leaves the new folder or none.
 /// </remarks>
 internal abstract record Reopening

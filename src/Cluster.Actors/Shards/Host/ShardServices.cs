@@ -8,7 +8,7 @@ namespace Cluster.Actors.Shards;
 
 internal delegate void EffectObserver(in Effect effect);
 
-/// <summary>What all shards of a node share. Owned by the host; an ActorSystem that is rebuilt gets the same again, with its own peers.</summary>
+/// <summary>What all shards of a node share. A rebuilt ActorSystem gets the same services with new peers.</summary>
 public sealed record ShardServices
 {
     public required Guid NodeId { get; init; }
@@ -32,19 +32,19 @@ public sealed record ShardServices
 
     public required HybridClock Hybrid { get; init; }
 
-    /// <summary>In which region each node is when the shards are opened; later news comes with each topology.</summary>
+    /// <summary>The region of each node at the start. Each topology updates it.</summary>
     public IReadOnlyDictionary<Guid, int> Regions { get; init; } = new Dictionary<Guid, int>();
 
-    /// <summary>Of everything that the core measures; with lease reads one that runs through suspend.</summary>
+    /// <summary>The core's clock. With lease reads it must keep running during suspend.</summary>
     public required TimeProvider Time { get; init; }
 
-    /// <summary>How long the log is kept for whom.</summary>
+    /// <summary>How much log each kind of replication slot may hold.</summary>
     public SlotPolicies SlotPolicies { get; init; } = new();
 
-    /// <summary>What the peers' clocks say of the own one; null: there are no peers to ask.</summary>
+    /// <summary>Compares this node's clock with those of its peers. Null if there are no peers.</summary>
     public NodeClocks? Clocks { get; init; }
 
-    /// <summary>Seeds of election time-outs. Any thread.</summary>
+    /// <summary>Seeds of election timeouts. Thread-safe.</summary>
     public Func<ulong> NextSeed { get; init; } = static () => unchecked((ulong)Random.Shared.NextInt64(long.MinValue, long.MaxValue));
 
     /// <summary>Lets the simulator change what a core starts with.</summary>
@@ -55,9 +55,9 @@ public sealed record ShardServices
 
     internal ReplyMemory ReplyMemory => Router.ReplyMemory;
 
-    /// <summary>The queue of a data shard; the meta shard has none, for clients have no business there.</summary>
+    /// <summary>The meta shard has no queue, because it serves no clients.</summary>
     internal ShardQueue? QueueOf(int shard) => shard == ShardId.Meta ? null : Router.QueueOf(shard);
 
-    /// <summary>Cluster time, µs: larger at every start, unless the clock goes back (which the streams survive).</summary>
+    /// <summary>Cluster time in µs. It is larger at every start unless the clock goes back, which the streams tolerate.</summary>
     internal long FirstForwardStream() => Hybrid.Now;
 }

@@ -3,8 +3,8 @@ using Cluster.Storage.Log;
 namespace Cluster.Actors.Shards;
 
 /// <summary>
-/// The one timer of all shards of a node. A shard says when it wants its next tick; at every interval those that are due are told,
-/// and only if their last tick has been taken. While no shard is due, the timer skips intervals.
+/// One timer for all shards of a node. At each interval it ticks the shards that are due and have handled their last tick. While no shard
+/// is due, it skips intervals.
 /// </summary>
 public sealed class ShardTicker : IDisposable
 {
@@ -76,7 +76,7 @@ public sealed class ShardTicker : IDisposable
             long until = Math.Min(EarliestDue(), now + SleepMicrosMax);
             if (until <= now + 2 * _interval.TotalMicroseconds) until = 0;
 
-            // Either this second look sees an earlier time, or whoever sets it sees the sleep.
+            // Either this second check sees an earlier due time, or the thread that sets it sees the sleep.
             Interlocked.Exchange(ref _sleepsUntil, until);
             if (until > 0 && EarliestDue() >= until) _timer.Change(TimeSpan.FromMicroseconds(until - now) + _interval / 4, _interval);
         }
@@ -100,13 +100,13 @@ public sealed class ShardTicker : IDisposable
     public sealed class Entry(ShardTicker ticker, Action tick)
     {
         private long _dueAt;
-        private int _told;
-        private long _toldAt;
+        private int _posted;
+        private long _postedAt;
 
-        /// <summary>The shard was told long ago: it has been busy, or nobody ran it.</summary>
+        /// <summary>The tick has waited long in the mailbox: the shard was busy or was not scheduled.</summary>
         public bool IsLate(long now) => LatenessAt(now) > LateMicros;
 
-        public long LatenessAt(long now) => now - Volatile.Read(ref _toldAt);
+        public long LatenessAt(long now) => now - Volatile.Read(ref _postedAt);
 
         /// <summary>Monotonic µs; 0 at first, so that the first tick comes at once.</summary>
         public long DueAt
@@ -120,7 +120,7 @@ public sealed class ShardTicker : IDisposable
         }
 
         /// <summary>The shard has taken its tick; the next may come.</summary>
-        public void Taken() => Volatile.Write(ref _told, 0);
+        public void Taken() => Volatile.Write(ref _posted, 0);
 
         internal void TickIfDue(long now)
         {
@@ -129,8 +129,8 @@ public sealed class ShardTicker : IDisposable
 
         internal void Tick(long now)
         {
-            if (Interlocked.Exchange(ref _told, 1) != 0) return;
-            Volatile.Write(ref _toldAt, now);
+            if (Interlocked.Exchange(ref _posted, 1) != 0) return;
+            Volatile.Write(ref _postedAt, now);
             tick();
         }
     }

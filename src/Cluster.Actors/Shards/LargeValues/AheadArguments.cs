@@ -4,26 +4,26 @@ using Cluster.Storage;
 namespace Cluster.Actors.Shards;
 
 /// <summary>
-/// Arguments of large writes that are here before the writes themselves. Nothing rests on them: one that is missing is sent again with the batch, or with the record.
-/// Owned by the shard's actor.
+/// Arguments of large writes that arrived before the writes. This is only a cache: missing arguments are sent again with the batch or the
+/// record.
 /// </summary>
 internal sealed class AheadArguments
 {
     private const long BytesMax = 160L << 20;
 
-    /// <summary>Longer than a write may take: what nobody has asked for by then is given up.</summary>
+    /// <summary>Longer than a write may take. Older entries are dropped.</summary>
     private const long KeepMicros = 30_000_000;
 
     private readonly Dictionary<SessionStamp, Entry> _entries = [];
     private long _bytes;
 
-    /// <summary>Some of its records have been put together.</summary>
+    /// <summary>The entry from which the last record was assembled.</summary>
     private SessionStamp _used;
 
-    /// <summary>Arguments that are here. Whoever takes them out ends their holding, or puts them back.</summary>
-    /// <param name="Bytes">In an array of their own, or that of the batch.</param>
-    /// <param name="Own">The batch, if this node is where the write comes from.</param>
-    /// <param name="At">Since when, µs.</param>
+    /// <summary>The caller that takes an entry must release it or put it back.</summary>
+    /// <param name="Bytes">In their own array, or in that of the batch.</param>
+    /// <param name="Own">The batch, if the write started on this node.</param>
+    /// <param name="At">The time of arrival in µs.</param>
     public readonly record struct Entry(ReadOnlyMemory<byte> Bytes, CommandBatch? Own, long At)
     {
         public void Release()
@@ -49,7 +49,7 @@ internal sealed class AheadArguments
         return false;
     }
 
-    /// <summary>This node is where the write comes from: its record will come back by reference as well.</summary>
+    /// <summary>For a write that started on this node.</summary>
     public void AddOwn(CommandBatch batch, long now)
     {
         Remove(batch.Stamp);
@@ -71,9 +71,7 @@ internal sealed class AheadArguments
         else Add(stamp, entry);
     }
 
-    /// <summary>
-    /// A record was put together from them, and others of the same batch may follow. They come before those of the next batch, so no more than one is kept in this way.
-    /// </summary>
+    /// <summary>More records of the same batch may follow. They precede those of the next batch, so only one used entry is kept.</summary>
     public void PutBackUsed(SessionStamp stamp, in Entry entry)
     {
         if (_used != stamp) Remove(_used);
@@ -88,7 +86,7 @@ internal sealed class AheadArguments
 
     public void Tick(long now) => GiveUp(now - KeepMicros);
 
-    /// <summary>Those that came before that time.</summary>
+    /// <summary>Drops the entries that arrived before that time.</summary>
     public void GiveUp(long before)
     {
         foreach (var (stamp, entry) in _entries)
@@ -100,7 +98,7 @@ internal sealed class AheadArguments
         foreach (var stamp in _entries.Keys) Remove(stamp);
     }
 
-    /// <summary>The oldest leave: most likely no record refers to them, as to those of APPEND, of EXEC, or of many small values.</summary>
+    /// <summary>Evicts the oldest entries. Most likely no record refers to them, as with APPEND, EXEC or many small values.</summary>
     private bool TryMakeRoom(long bytes)
     {
         if (bytes > BytesMax) return false;

@@ -3,8 +3,8 @@ using Cluster.Storage;
 namespace Cluster.Actors.Shards;
 
 /// <summary>
-/// The arguments of a large batch on their way to a replica, before the batch takes its place among the shard's writes. From the node that its client is connected to;
-/// answered with <see cref="ArgumentsHeld"/>, or not at all.
+/// The arguments of a large batch, sent from the client's node to a voter before the batch is submitted. The reply, if any, is
+/// <see cref="ArgumentsHeld"/>.
 /// </summary>
 public sealed class ArgumentsAhead : ShardMessage
 {
@@ -31,7 +31,7 @@ public sealed class ArgumentsAhead : ShardMessage
     /// <summary>Receiving side.</summary>
     public ReadOnlyMemory<byte> Bytes { get; }
 
-    /// <summary>Bytes that the link has sent so far: whoever waits can see that it goes on. Any thread.</summary>
+    /// <summary>Bytes that the link has sent so far, as a sign of progress. Thread-safe.</summary>
     public int Sent => Volatile.Read(ref _sent);
 
     internal void NoteSent(int bytes) => Volatile.Write(ref _sent, bytes);

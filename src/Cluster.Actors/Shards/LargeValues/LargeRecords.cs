@@ -3,21 +3,21 @@ using Cluster.Storage;
 namespace Cluster.Actors.Shards;
 
 /// <summary>
-/// The newest records of a leader whose values went ahead, so that a replica need not be sent them again. One that does not have the value yet asks again after a while;
-/// if it does not get it in that way it is sent the record in parts. Owned by the shard's actor.
+/// A leader's newest records whose values were sent ahead. They go to replicas by reference. A replica that lacks the value pulls again,
+/// and after several attempts gets the record in parts.
 /// </summary>
 internal sealed class LargeRecords(int largeBytes)
 {
     private const int CountMax = 32;
 
-    /// <summary>How often a replica is told of the same record. It asks at intervals of a twelfth of the election time-out.</summary>
-    private const int TellingsMax = 8;
+    /// <summary>How often a replica gets the same reference. It pulls twelve times per election timeout.</summary>
+    private const int ReferencesMax = 8;
 
     private readonly Queue<Entry> _entries = new();
 
     private sealed record Entry(Lsn Lsn, SessionStamp Stamp, int Offset, int Length)
     {
-        public List<Guid> Told { get; } = [];
+        public List<Guid> SentTo { get; } = [];
     }
 
     /// <summary>The batch was evaluated from <paramref name="from"/> up to <paramref name="to"/>.</summary>
@@ -38,8 +38,8 @@ internal sealed class LargeRecords(int largeBytes)
     {
         foreach (var entry in _entries)
         {
-            if (entry.Lsn != lsn || entry.Told.Count(told => told == replica) >= TellingsMax) continue;
-            entry.Told.Add(replica);
+            if (entry.Lsn != lsn || entry.SentTo.Count(node => node == replica) >= ReferencesMax) continue;
+            entry.SentTo.Add(replica);
             return new RecordByReference(record[..^entry.Length].ToArray(), entry.Stamp, entry.Offset, entry.Length);
         }
 

@@ -3,21 +3,19 @@ using Cluster.Storage;
 namespace Cluster.Actors.Shards;
 
 /// <summary>
-/// Large writes of this node's clients. A record stands in the way of all that follow it until a majority has it whole; so the bytes go to the replicas first, and the
-/// write takes its place among the others once a majority, the leader among them, has them. Until then it has not taken effect, and nothing behind it in its lane does;
-/// other lanes go on.
-///
+/// Large writes of this node's clients. A record blocks all later ones until a majority has it. So the arguments go to the voters first,
+/// and the write is submitted once the leader and a majority have them. Only its own lane waits meanwhile.
 /// Invariants:
-///   W1  a lane's batches leave in the order in which they came;
-///   W2  a batch waits for as long as its bytes get on, and not for longer than <see cref="PatienceMicros"/> without that: then it goes on with them, as any other.
-/// One is on its way at a time. Nothing here is durable: what a crash of this node leaves was never submitted. Owned by the shard's actor.
+/// W1 A lane's batches leave in the order of arrival.
+/// W2 After <see cref="StallMicros"/> without progress, a batch is submitted with its arguments like any other.
+/// One batch is sent at a time. A crash loses only writes that were never submitted.
 /// </summary>
 internal sealed class LargeWrites(int shard, Guid self, IShardPeers peers, int largeBytes)
 {
-    /// <summary>More than this that waits here is refused.</summary>
+    /// <summary>While more than this is waiting, further batches are rejected.</summary>
     private const long BytesMax = 512L << 20;
 
-    private const long PatienceMicros = 1_000_000;
+    private const long StallMicros = 1_000_000;
 
     private readonly Dictionary<object, RingDeque<CommandBatch>> _lanes = [];
 
@@ -38,9 +36,7 @@ internal sealed class LargeWrites(int shard, Guid self, IShardPeers peers, int l
     /// <summary>Whether the batch has to be given to <see cref="Add"/>.</summary>
     public bool Takes(CommandBatch batch) => IsLarge(batch) || (_lanes.Count > 0 && _lanes.ContainsKey(batch.Owner!.Lane));
 
-    /// <summary>
-    /// One that a client has named itself may come again with other arguments under the same name, so it does not go ahead under that.
-    /// </summary>
+    /// <summary>A named write may be repeated with other arguments under the same stamp, so it is never sent ahead.</summary>
     private bool IsLarge(CommandBatch batch) => batch.ArgumentBytes >= largeBytes && batch.HasStamp && !batch.IsExplicit;
 
     public void Add(CommandBatch batch)
@@ -57,7 +53,7 @@ internal sealed class LargeWrites(int shard, Guid self, IShardPeers peers, int l
         Count++;
     }
 
-    /// <summary>Sends the next one's bytes if none are on their way.</summary>
+    /// <summary>Sends the arguments of the next batch unless some are in flight.</summary>
     public void Begin(ReadOnlySpan<Core.Member> voters, long now)
     {
         if (_sending.Count > 0 || _turns.Count == 0) return;
@@ -81,17 +77,14 @@ internal sealed class LargeWrites(int shard, Guid self, IShardPeers peers, int l
     }
 
     /// <summary>
-    /// The large batch whose bytes are where they are needed, or do not get there, and what may follow it, in order. The first has <see cref="CommandBatch.ArgumentsAt"/>.
+    /// Takes the large batch whose arguments have arrived or stalled, and the small batches after it in its lane. The first has
+    /// <see cref="CommandBatch.ArgumentsAt"/>. This node counts towards the majority.
     /// </summary>
-    /// <param name="leader">Null: nobody is known to lead.</param>
-    /// <param name="majority">Of the voters; this node counts as one.</param>
-    /// <param name="now">µs.</param>
-    /// <param name="into">Gets them.</param>
     public bool TryTake(Guid? leader, int majority, long now, List<CommandBatch> into)
     {
         if (_turns.Count == 0) return false;
         bool isThere = _held.Count + 1 >= majority && (leader is not { } node || node == self || _held.Contains(node));
-        if (!isThere && IsGettingOn(now)) return false;
+        if (!isThere && IsProgressing(now)) return false;
         object lane = _turns.Dequeue();
         var line = _lanes[lane];
         line[0].ArgumentsAt = [.. _held];
@@ -103,7 +96,7 @@ internal sealed class LargeWrites(int shard, Guid self, IShardPeers peers, int l
         return true;
     }
 
-    /// <summary>This replica ends: all of them, of each lane in order.</summary>
+    /// <summary>Takes all batches, each lane in order.</summary>
     public void TakeAll(List<CommandBatch> into)
     {
         foreach (var line in _lanes.Values)
@@ -113,12 +106,12 @@ internal sealed class LargeWrites(int shard, Guid self, IShardPeers peers, int l
         _sending.Clear();
     }
 
-    private bool IsGettingOn(long now)
+    private bool IsProgressing(long now)
     {
         long sent = 0;
         foreach (var (_, message) in _sending) sent += message.Sent;
         if (sent > _sent) (_sent, _progressAt) = (sent, now);
-        return now - _progressAt < PatienceMicros;
+        return now - _progressAt < StallMicros;
     }
 
     private void Take(RingDeque<CommandBatch> line, List<CommandBatch> into)

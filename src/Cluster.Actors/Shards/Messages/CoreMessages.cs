@@ -44,8 +44,8 @@ public sealed class TimeoutNowMessage(in TimeoutNow order) : ShardMessage
 }
 
 /// <summary>
-/// To a node that speaks as a replica: a committed configuration of the shard, at <see cref="ConfigurationLsn"/>, does not list it. That stays true for every
-/// incarnation up to <see cref="LastIncarnation"/>, whoever leads, so the node may delete what it has.
+/// The committed configuration at <see cref="ConfigurationLsn"/> does not list the receiver. That holds for every incarnation up to
+/// <see cref="LastIncarnation"/> under any leader, so the receiver may delete its data.
 /// </summary>
 public sealed class NotAMemberMessage(long configurationLsn, long lastIncarnation) : ShardMessage
 {
@@ -54,15 +54,15 @@ public sealed class NotAMemberMessage(long configurationLsn, long lastIncarnatio
     public long LastIncarnation { get; } = lastIncarnation;
 }
 
-/// <summary>A replica tells the others of its shard how it is, for the topology that operators see. No quorum rests on it; one that is <see cref="ShardState.Stopping"/> is not made leader for the sake of balance.</summary>
+/// <summary>A replica's state, for operators and for the choice of a transfer's target. No quorum depends on it.</summary>
 public sealed class ReplicaStatusMessage(ShardState state, long applied, long durable, long applyErrors, long divergences) : ShardMessage
 {
     public ShardState State { get; } = state;
 
-    /// <summary>As a leader it would refuse writes.</summary>
+    /// <summary>As a leader it would reject writes.</summary>
     public bool IsDiskFull { get; init; }
 
-    /// <summary>It would ignore a hand-over.</summary>
+    /// <summary>It would ignore a leadership transfer.</summary>
     public bool IsClockWrong { get; init; }
 
     public long Applied { get; } = applied;

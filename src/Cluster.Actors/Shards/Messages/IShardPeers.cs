@@ -4,10 +4,9 @@ namespace Cluster.Actors.Shards;
 public interface IShardPeers
 {
     /// <summary>
-    /// Any thread; never blocks. Takes the message over and releases it when it is encoded or dropped: to a node that cannot be
-    /// reached it is dropped in silence, for everything here survives loss and duplication. What carries records or
-    /// commands of one shard to one node arrives in the order of the calls, with gaps at worst, and so does the small rest, which may overtake it; chunks of snapshots
-    /// come last. On the other side the message is told to the actor of that shard as a
+    /// Thread-safe and never blocks. Takes over the message and releases it once it is encoded or dropped. Messages to an unreachable node
+    /// are dropped, because the protocols tolerate loss and duplication. Records and commands of one shard arrive in order, possibly with
+    /// gaps. So do the small control messages, which may overtake them. Snapshot chunks have the lowest priority. The receiver gets a
     /// <see cref="ShardInbound"/>.
     /// </summary>
     void Send(Guid to, int shard, ShardMessage message);

@@ -1,8 +1,8 @@
 namespace Cluster.Actors.Shards;
 
 /// <summary>
-/// What travels between the actors of one shard on two nodes, inside a peer frame. Not immutable: it may hold pooled
-/// or reference-counted bytes, so it has one holder at a time, who calls <see cref="Release"/> when done.
+/// A message between two replicas of a shard. It may hold pooled or reference-counted bytes, so it has one owner at a time. The last owner
+/// calls <see cref="Release"/>.
 /// </summary>
 public abstract class ShardMessage
 {

@@ -7,7 +7,8 @@ namespace Cluster.Actors.Shards;
 /// Reads the values and scans of a batch that memory cannot answer, and comes back to the shard as a message. The worker never touches
 /// the batch itself. The shard calls either <see cref="Finish"/> or <see cref="Abandon"/>.
 /// </summary>
-internal sealed class BatchRead(ShardStore store, CommandBatch batch, ColdValue[] values, ReplyDependency dependency, Term term, IShardMailbox mailbox) : IBlockingWork, IShardEvent
+internal sealed class BatchRead(ShardStore store, CommandBatch batch, ColdValue[] values, ReplyDependency dependency, Term term,
+    IShardMailbox mailbox) : IBlockingWork, IShardEvent
 {
     private readonly CommandBatch _standIn = batch.LendReplies();
     private Func<bool>? _scansMustEnd;
@@ -24,7 +25,7 @@ internal sealed class BatchRead(ShardStore store, CommandBatch batch, ColdValue[
 
     private bool IsAbandoned => Volatile.Read(ref _settled) != 0;
 
-    /// <summary>False if too much waits already. The commands that need the disk are refused then, and the read is over.</summary>
+    /// <summary>False if too much waits already. The commands that need the disk are rejected then, and the read is over.</summary>
     /// <param name="scansEndAt">Scans end then with the keys that they have, in monotonic µs.</param>
     public bool TryStart(IBlockingWorkers workers, MonotonicClock clock, long scansEndAt)
     {
@@ -49,13 +50,14 @@ internal sealed class BatchRead(ShardStore store, CommandBatch batch, ColdValue[
                 else if (!CommittedReader.CopyFromDisk(store, _standIn, value)) throw new ValueGoneException();
             }
         }
-        catch (Exception e) when (e is StorageException or IOException or ObjectDisposedException or InvalidOperationException or OutOfMemoryException)
+        catch (Exception e)
+            when (e is StorageException or IOException or ObjectDisposedException or InvalidOperationException or OutOfMemoryException)
         {
             Failure = e;
         }
 
         ColdValue.Release(values);
-        // Of the worker and a shard that gives up, the second releases the stand-in.
+        // The worker and an abandoning shard race here. The later one releases the stand-in.
         if (Interlocked.Exchange(ref _settled, 1) == 0) mailbox.Post(this);
         else _standIn.Release();
     }

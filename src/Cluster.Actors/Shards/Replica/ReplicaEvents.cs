@@ -1,6 +1,6 @@
 namespace Cluster.Actors.Shards;
 
-// Messages of a shard's actor to itself. Never leave the process. One that comes too late for a stopped actor is no news.
+// Messages from a shard to itself. They never leave the process.
 
 /// <summary>Batches wait in the queue.</summary>
 internal sealed class Wake : IShardEvent
@@ -14,31 +14,31 @@ internal sealed class ShardTick : IShardEvent
     public static readonly ShardTick Instance = new();
 }
 
-/// <summary>A tick that came late, once more behind all that has gathered meanwhile.</summary>
+/// <summary>A late tick, queued again after the messages that arrived meanwhile.</summary>
 internal sealed class LateTick : IShardEvent
 {
     public static readonly LateTick Instance = new();
 }
 
-/// <summary>The log is durable further on.</summary>
+/// <summary>More of the log is durable.</summary>
 internal sealed class FlushMoved : IShardEvent
 {
     public static readonly FlushMoved Instance = new();
 }
 
-/// <summary>A merge has places of values for the directory, which only the shard's actor changes.</summary>
+/// <summary>A merge has new value locations for the key directory, which only the shard may change.</summary>
 internal sealed class StoreWork : IShardEvent
 {
     public static readonly StoreWork Instance = new();
 }
 
-/// <summary>Forwarded batches were appended: tell the core and wake the writer, once for all that were in the mailbox.</summary>
+/// <summary>Ends the turn of the forwarded batches that were in the mailbox.</summary>
 internal sealed class EndBurst : IShardEvent
 {
     public static readonly EndBurst Instance = new();
 }
 
-/// <summary>More of a large record is to be put together.</summary>
+/// <summary>Continues to assemble a large record.</summary>
 internal sealed class JoinOn : IShardEvent
 {
     public static readonly JoinOn Instance = new();
@@ -52,7 +52,7 @@ internal sealed record Resign;
 
 internal sealed record FlushFailed(Exception Cause) : IShardEvent;
 
-/// <summary>The disk is full, or (null) no longer.</summary>
+/// <summary>The disk is full. A null cause means that it has room again.</summary>
 internal sealed record FlushStalled(Exception? Cause) : IShardEvent;
 
 internal sealed record StateSaved(Core.ReplicaState State, Exception? Error) : IShardEvent;

@@ -5,7 +5,8 @@ using Cluster.Storage.Log;
 namespace Cluster.Actors.Shards;
 
 /// <summary>Reads records for a pull whose position is older than the log's buffer. Comes back to the shard as a message.</summary>
-internal sealed class LogRead(ShardStore store, Guid to, PullAnswer answer, int maxBytes, IShardMailbox mailbox) : IBlockingWork, IShardEvent
+internal sealed class LogRead(ShardStore store, Guid to, PullAnswer answer, int maxBytes, IShardMailbox mailbox)
+    : IBlockingWork, IShardEvent
 {
     public Guid To => to;
 

@@ -5,17 +5,17 @@ using Cluster.Storage.Log;
 namespace Cluster.Actors.Shards;
 
 /// <summary>
-/// The replica's side of a pull: appends what an answer brought, and puts large records together from their parts. These are copied and hashed as they come: a record
-/// of 64 MiB takes no longer turn of the actor than any other answer.
+/// Appends pulled records, and assembles large ones from their parts. Parts are copied and hashed on arrival, so a record of 64 MiB causes
+/// no long turn.
 /// </summary>
 internal sealed class RecordReceiver(ShardStore store)
 {
     private readonly PooledBytes _scratch = new();
 
-    /// <summary>The record behind the log's end, as far as it has come; null if none comes in parts.</summary>
+    /// <summary>The next record, while it arrives in parts.</summary>
     private PreparedRecord? _parts;
 
-    /// <summary>Whether the parts that were stored are still here, after an append that was refused.</summary>
+    /// <summary>Whether the parts that were stored are still here, after an append that was rejected.</summary>
     public bool KeepsParts => _parts is not null;
 
     /// <summary>Forgets a half-assembled record.</summary>
@@ -25,12 +25,12 @@ internal sealed class RecordReceiver(ShardStore store)
         _parts = null;
     }
 
-    /// <summary>Keeps a part. The core asks for parts in order, beginning anew at 0.</summary>
+    /// <summary>The core pulls parts in order. Offset 0 starts over.</summary>
     public void StorePart(in PullAnswer answer, RecordBytes? bytes) => TryStore(answer, bytes);
 
     /// <summary>
-    /// Appends the records of an answer, all or none, and reports configuration records among them to the core. False if they
-    /// cannot be taken now, or are not what was announced. Throws <see cref="DigestMismatchException"/> if the logs have parted.
+    /// Appends all records of a reply or none, and reports configuration records to the core. Returns false if they do not fit now or are
+    /// damaged. Throws <see cref="DigestMismatchException"/> if the logs have diverged.
     /// </summary>
     public bool TryAppend(in PullAnswer answer, RecordBytes? bytes, ReplicaCore core, out string? damage)
     {
@@ -49,7 +49,7 @@ internal sealed class RecordReceiver(ShardStore store)
         }
         catch (DigestMismatchException e) when (bytes is PreparedBytes)
         {
-            // Whether the logs have parted, or only the value is not the one that went ahead, shows when the record comes whole.
+            // The value that was sent ahead may be wrong. Only the whole record can prove a divergence.
             damage = e.Message;
             return false;
         }
@@ -68,7 +68,8 @@ internal sealed class RecordReceiver(ShardStore store)
     private bool TryAppendParts(in PullAnswer answer, RecordBytes bytes, ulong? digest, ReplicaCore core)
     {
         if (!TryStore(answer, bytes) || _parts!.Filled != _parts.Length)
-            throw new InvalidRecordException(answer.Last, $"the part at {answer.PartOffset} of a record of {answer.PartTotal} bytes does not fit to the {_parts?.Filled ?? 0} bytes before it");
+            throw new InvalidRecordException(answer.Last, $"the part at {answer.PartOffset} of a record of {answer.PartTotal} bytes "
+                + $"does not follow the {_parts?.Filled ?? 0} bytes before it");
         if (!TryAppendPrepared(_parts, answer, digest, core)) return false;
         _parts = null;
         return true;
@@ -88,7 +89,8 @@ internal sealed class RecordReceiver(ShardStore store)
         if (answer.PartOffset == 0)
         {
             Clear();
-            if (answer.PartTotal is >= RecordFormat.HeaderBytes and <= RecordFormat.RecordBytesMax) _parts = store.Log.Prepare(answer.PartTotal);
+            if (answer.PartTotal is >= RecordFormat.HeaderBytes and <= RecordFormat.RecordBytesMax)
+                _parts = store.Log.Prepare(answer.PartTotal);
         }
 
         if (_parts is not { } parts || bytes is null || parts.Length != answer.PartTotal || bytes.Length != answer.PartLength) return false;

@@ -4,8 +4,8 @@ using Cluster.Storage.Log;
 namespace Cluster.Actors.Shards;
 
 /// <summary>
-/// Records that go to replicas part by part, each held from its first part to its last. The log's buffer lets go of a large record as soon as it is flushed, and every
-/// part would have to be found by reading, and checking, the whole record from the disk again. Owned by the shard's actor.
+/// Keeps a record in memory while it is sent in parts. The log's buffer drops a large record once it is flushed, so each part would
+/// otherwise read and check the whole record again.
 /// </summary>
 internal sealed class SentParts
 {
@@ -16,7 +16,7 @@ internal sealed class SentParts
 
     public int Count => _held.Count;
 
-    /// <summary>The record behind <paramref name="after"/>, if it is on its way to any replica; with a reference for the caller.</summary>
+    /// <summary>The next record, if it is being sent to any replica. The caller gets a reference to it.</summary>
     public SharedSlice? Find(Lsn after)
     {
         foreach (var (slice, _) in _held.Values)
@@ -37,7 +37,6 @@ internal sealed class SentParts
         _held[replica] = (slice, now);
     }
 
-    /// <summary>The replica needs its record no more.</summary>
     public void Drop(Guid replica)
     {
         if (_held.Remove(replica, out var held)) held.Slice.Release();
@@ -56,7 +55,7 @@ internal sealed class SentParts
     }
 }
 
-/// <summary>A slice of the log that several parts of its first record are copied from. Any thread.</summary>
+/// <summary>A slice of the log that several parts of its first record are copied from. Thread-safe.</summary>
 internal sealed class SharedSlice(LogSlice slice)
 {
     private int _references = 1;

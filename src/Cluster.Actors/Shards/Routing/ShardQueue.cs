@@ -16,15 +16,15 @@ public sealed class ShardQueue(int shard, int batchesMax, long bytesMax)
 
     public int Shard { get; } = shard;
 
-    /// <summary>An actor serves the queue; without one puts are refused.</summary>
+    /// <summary>An actor serves the queue; without one puts are rejected.</summary>
     public bool IsServed => Volatile.Read(ref _wake) is not null;
 
     public int Count => Volatile.Read(ref _count);
 
-    /// <summary>True if the batch is now the shard's; false if the queue is full or nobody serves it, and the caller keeps the batch.</summary>
+    /// <summary>Returns false if the queue is full or has no consumer. The caller then keeps the batch.</summary>
     public bool TryPut(CommandBatch batch)
     {
-        // Also of one that is refused: an unknown outcome names its shard.
+        // A rejected batch needs it too: an unknown outcome names its shard.
         batch.Shard = Shard;
         if (!IsServed) return false;
         long bytes = batch.ArgumentBytes;
@@ -64,15 +64,14 @@ public sealed class ShardQueue(int shard, int batchesMax, long bytesMax)
         wake();
     }
 
-    /// <summary>The consumer is gone; puts are refused until the next one attaches. What is queued stays for it.</summary>
+    /// <summary>The consumer is gone; puts are rejected until the next one attaches. What is queued stays for it.</summary>
     public void Detach(Action wake) => Interlocked.CompareExchange(ref _wake, null, wake);
 
     private void RefuseIfAbandoned()
     {
         while (!IsServed && TryTake(out var batch))
         {
-            batch.RefuseUnanswered(ShardErrors.Stopping);
-            batch.Complete();
+            batch.Reject(ShardErrors.Stopping);
         }
     }
 }

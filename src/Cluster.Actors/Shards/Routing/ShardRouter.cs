@@ -1,8 +1,8 @@
 namespace Cluster.Actors.Shards;
 
 /// <summary>
-/// The only way for commands into shards. Lives as long as the process: an ActorSystem that is rebuilt attaches its actors anew.
-/// Whether this node leads the shard, follows it or has no replica of it is the business of the shard's actor on this node.
+/// The only way for commands into shards. It lives as long as the process, and a rebuilt ActorSystem attaches new actors to it. The shard
+/// decides whether a batch is served here or forwarded.
 /// </summary>
 public sealed class ShardRouter
 {
@@ -28,7 +28,7 @@ public sealed class ShardRouter
     public ShardQueue QueueOf(int shard) => shard == ShardId.Meta ? _orders : _queues[shard];
 
     /// <summary>
-    /// Any thread. On true the batch belongs to the shard until <see cref="IBatchOwner.Completed"/>. On false (queue full, or the
+    /// Thread-safe. On true the batch belongs to the shard until <see cref="IBatchOwner.Completed"/>. On false (queue full, or the
     /// shard's actor is not running) nothing was appended and the caller answers `-TRYAGAIN`.
     /// </summary>
     public bool Submit(int shard, CommandBatch batch)

@@ -4,17 +4,17 @@ using Cluster.Storage.Time;
 
 namespace Cluster.Actors.Shards;
 
-/// <summary>A write to which a client gave its session and sequence itself.</summary>
+/// <summary>A write whose session and sequence number the client chose.</summary>
 public readonly record struct NamedWrite(Guid Session, long Sequence)
 {
     private const int IdDigits = 32;
 
-    /// <summary>An id from later than this, µs, would make others look old: it is not one of ours.</summary>
+    /// <summary>An id from further in the future, in µs, is rejected. It would make other sessions look old.</summary>
     private const long AheadMax = 1_000_000;
 
     public bool IsPresent => Session != Guid.Empty;
 
-    /// <summary>A new session, as clients write it: 32 hexadecimal digits, which tell when it was born.</summary>
+    /// <summary>A new session id: 32 hexadecimal digits that include its creation time.</summary>
     public static string NewId(HybridClock clock) =>
         SessionId.Create(clock.NextBirth(), unchecked((ulong)Random.Shared.NextInt64(long.MinValue, long.MaxValue))).ToString("N");
 
@@ -25,6 +25,7 @@ public readonly record struct NamedWrite(Guid Session, long Sequence)
         Span<char> digits = stackalloc char[IdDigits];
         if (text.Length != IdDigits || !Ascii.IsValid(text)) return false;
         Encoding.ASCII.GetChars(text, digits);
-        return Guid.TryParseExact(digits, "N", out session) && SessionId.BirthOf(session) is var birth && birth > 0 && birth <= clock.NextBirth() + Math.Max(AheadMax, 2 * clock.SkewMax);
+        return Guid.TryParseExact(digits, "N", out session) && SessionId.BirthOf(session) is var birth && birth > 0
+            && birth <= clock.NextBirth() + Math.Max(AheadMax, 2 * clock.SkewMax);
     }
 }

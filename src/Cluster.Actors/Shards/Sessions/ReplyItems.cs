@@ -3,8 +3,8 @@ using Cluster.Storage.Sessions;
 namespace Cluster.Actors.Shards;
 
 /// <summary>
-/// What the writes of a batch were answered, as its records carry it (docs/formats/record.md): a list of items, which may be cut behind any of them and go on in the
-/// next record. An `ok` for the next command is one byte.
+/// The replies to a batch's writes, as stored in its records (docs/formats/record.md). The list may continue in the next record after any
+/// item. An OK for the next command takes one byte.
 /// </summary>
 internal static class ReplyItems
 {
@@ -20,14 +20,17 @@ internal static class ReplyItems
         Bulk = 3,
         Error = 4,
 
-        /// <summary>Of a transaction: the replies of its commands, as a batch has them between two nodes.</summary>
+        /// <summary>The replies of a transaction's commands, in the wire format of a batch.</summary>
         Array = 5,
 
         /// <summary>No reply: the named write has no more commands. Readers that do not know it skip it.</summary>
         End = 6,
     }
 
-    /// <summary>Appends the reply of a command; one too long to be kept only so far that it shows. <paramref name="skipped"/>: commands between the item before it and this one.</summary>
+    /// <summary>
+    /// Appends a reply. One that is too long to keep is shortened, but still exceeds the limit. <paramref name="skipped"/> counts the
+    /// commands since the previous item.
+    /// </summary>
     public static void Write(PooledBytes to, int skipped, in Reply reply, ReadOnlySpan<byte> bytes)
     {
         var kind = reply.Kind switch
@@ -68,8 +71,8 @@ internal static class ReplyItems
     }
 
     /// <summary>
-    /// Takes the item at the front and makes it the reply of its command. False at the end, or if it does not belong to a batch like this one.
-    /// <paramref name="index"/>: of the command before; becomes that of the item's.
+    /// Makes the first item the reply of its command, and advances <paramref name="index"/> to that command. Returns false at the end or if
+    /// the item does not fit this batch.
     /// </summary>
     public static bool TryTake(ref ReadOnlySpan<byte> items, CommandBatch batch, ref int index)
     {
@@ -81,7 +84,7 @@ internal static class ReplyItems
         long at = index + 1L + (long)Math.Min(skipped, int.MaxValue);
         if (at >= batch.Count) return false;
         index = (int)at;
-        // Another command may have come under the name of the first one: its owner could not read this reply.
+        // A different command may reuse the stamp. Its owner could not read this reply.
         bool isTransaction = batch[index].Kind == CommandKind.Transaction;
         if (isTransaction ? kind is not (ItemKind.Array or ItemKind.Nil or ItemKind.Error) : kind == ItemKind.Array) return false;
         switch (kind)
@@ -95,7 +98,8 @@ internal static class ReplyItems
             case ItemKind.Integer when TryReadVarint(ref items, out ulong zigzag):
                 batch.SetInteger(index, (long)(zigzag >> 1) ^ -(long)(zigzag & 1));
                 return true;
-            case ItemKind.Bulk or ItemKind.Error or ItemKind.Array when TryReadVarint(ref items, out ulong length) && length <= (ulong)items.Length:
+            case ItemKind.Bulk or ItemKind.Error or ItemKind.Array
+                when TryReadVarint(ref items, out ulong length) && length <= (ulong)items.Length:
                 var bytes = items[..(int)length];
                 if (kind == ItemKind.Bulk) batch.SetBulk(index, bytes);
                 else if (kind == ItemKind.Error) batch.SetDataError(index, bytes);

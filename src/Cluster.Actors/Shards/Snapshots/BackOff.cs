@@ -1,8 +1,8 @@
 namespace Cluster.Actors.Shards;
 
 /// <summary>
-/// Waits between repetitions, doubling from 50 ms: to 1 s where only time can help, to 30 s where somebody has to change something (a refusal). Another cause begins
-/// anew; <see cref="Cancel"/> on any sign that things have changed.
+/// Waits that double from 50 ms: up to 1 s for transient causes, and up to 30 s for rejections that need an operator. A new cause or
+/// <see cref="Cancel"/> resets the wait.
 /// </summary>
 public sealed class BackOff
 {
@@ -15,7 +15,7 @@ public sealed class BackOff
     private TimeSpan _next = First;
     private string _cause = "";
 
-    /// <summary>Of the newest wait; empty after <see cref="Cancel"/>.</summary>
+    /// <summary>The cause of the last wait; empty after <see cref="Cancel"/>.</summary>
     public string Cause => _cause;
 
     /// <summary>How long to wait now.</summary>

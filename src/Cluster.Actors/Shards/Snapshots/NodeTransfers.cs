@@ -3,17 +3,15 @@ using Cluster.Storage;
 namespace Cluster.Actors.Shards;
 
 /// <summary>
-/// What the snapshots of all shards of a node share: threads for their disk work, apart from those that read for clients, and the throttle.
-/// Owned by the host. Any thread.
+/// The workers and throttles that the transfers of all shards of a node share. The workers serve no client reads. Thread-safe.
 /// </summary>
-/// <param name="bytesPerSecond">The most that all of them take together; 0: what <see cref="CopyThrottle"/> finds.</param>
+/// <param name="bytesPerSecond">The limit for all copies together. With 0, <see cref="CopyThrottle"/> chooses the rate.</param>
 public sealed class NodeTransfers(TimeProvider time, IBlockingWorkers? workers = null, long bytesPerSecond = 0) : IDisposable
 {
     public IBlockingWorkers Workers { get; } = workers ?? new BlockingWorkers(threads: 2);
 
     public CopyThrottle Throttle { get; } = new(time, bytesPerSecond);
 
-    /// <summary>Leaderships that the placement takes from this node at the same time.</summary>
     internal LeadershipThrottle LeadershipThrottle { get; } = new(atOnceMax: 8);
 
     public void Dispose() => Workers.Dispose();

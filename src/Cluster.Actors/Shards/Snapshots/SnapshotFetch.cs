@@ -4,35 +4,38 @@ using Cluster.Storage.Snapshots;
 
 namespace Cluster.Actors.Shards;
 
-/// <summary>What is known of a copy that a replica needs; for operators. Replaced as a whole.</summary>
-/// <param name="Source">The node that it is asked of.</param>
-/// <param name="Cause">With the numbers that led to it.</param>
-/// <param name="BytesReceived">Of <paramref name="BytesTotal"/>, 0 until the manifest has come.</param>
-/// <param name="SinceMicros">Monotonic µs.</param>
+/// <summary>The progress of a resync, for operators.</summary>
+/// <param name="Source">The node that sends the snapshot.</param>
+/// <param name="Cause">Why the log was not enough.</param>
+/// <param name="BytesTotal">0 until the manifest has arrived.</param>
+/// <param name="SinceMicros">The start, in monotonic µs.</param>
 public sealed record BootstrapReport(Guid Source, string Cause, long BytesReceived, long BytesTotal, long SinceMicros);
 
 /// <summary>
-/// Fetches a snapshot beside the old replica, receiver's side. The shard's actor says from whom and passes chunks on; a worker, one at a time, writes, syncs, asks for
-/// more, and verifies the whole. What has come survives a break of the link and a restart of this process.
+/// Receives a snapshot next to the old replica. The shard chooses the source and passes chunks on. A worker writes and syncs them, asks for
+/// more, and verifies the result. Received data survives a broken link and a restart.
 /// </summary>
 /// <remarks>
-/// Invariants: (F1) the receiver of the storage engine is touched by the one worker that runs. (F2) chunks of another stream than the newest are passed over: a
-/// new stream begins where the receiver is. (F3) nothing of the shard's folder is touched here: only <see cref="Reopening"/> swaps, and only
-/// what this has verified.
-/// What a crash leaves: the incoming folder, which the next fetch of the shard goes on with, or drops if its source has another snapshot.
+/// Invariants:
+/// F1 Only the one running worker uses the storage engine's receiver.
+/// F2 Chunks of an older stream are ignored. A new stream starts at the receiver's position.
+/// F3 The shard's folder is not touched here. Only <see cref="Reopening"/> replaces it, and only with a verified snapshot.
+/// A crash leaves the incoming folder. The next fetch resumes it, or drops it if the source has another snapshot.
 /// </remarks>
 internal sealed class SnapshotFetch(LocalShard local, ShardServices services, IShardMailbox mailbox, IShardJournal journal) : IBlockingWork
 {
-    /// <summary>A source that says nothing for so long is asked again, from where the receiver is.</summary>
+    /// <summary>A source that sends nothing for this long is asked again, from the receiver's position.</summary>
     private const long SilenceMicros = 2_000_000;
 
-    /// <summary>Chunk bytes after which the source is told of them, at the latest.</summary>
-    private const long TellBytes = 512 << 10;
+    /// <summary>Chunks are acknowledged after this many bytes at the latest.</summary>
+    private const long AcknowledgeBytes = 512 << 10;
 
-    /// <summary>Synced after so many bytes: no more than a source keeps ahead, so that the next ones come meanwhile; no fewer, because every sync holds up the syncs of others.</summary>
+    /// <summary>
+    /// The sync interval. It fits the source's window, so that chunks keep arriving. Smaller syncs would delay other shards.
+    /// </summary>
     private const long SyncBytes = SnapshotSession.AheadBytesMax;
 
-    /// <summary>What may wait for the worker; a source keeps fewer ahead, so more is of another stream.</summary>
+    /// <summary>The limit of the worker's queue. A source's window is smaller, so any excess is from another stream.</summary>
     private const long WaitingBytesMax = 2 * SnapshotSession.AheadBytesMax;
 
     private readonly Lock _gate = new();
@@ -40,7 +43,7 @@ internal sealed class SnapshotFetch(LocalShard local, ShardServices services, IS
     private readonly IBlockingWorkers _workers = services.Transfers.Workers;
     private readonly MonotonicClock _clock = new(services.Time);
 
-    // Of the shard's actor.
+    // Used only by the shard.
     private string _cause = "";
     private long _heardAt;
     private long _askAt = long.MaxValue;
@@ -52,21 +55,21 @@ internal sealed class SnapshotFetch(LocalShard local, ShardServices services, IS
     private long _stream;
     private long _commit;
     private bool _ask;
-    private bool _anew;
+    private bool _restart;
     private bool _drop;
     private bool _discard;
     private bool _running;
     private long _waitingBytes;
 
-    // Of the worker that runs.
+    // Used only by the running worker.
     private SnapshotReceiver? _receiver;
     private long _streamServed;
     private long _received;
-    private long _told;
+    private long _acknowledged;
     private bool _complete;
     private long _bytesReceived;
     private long _bytesTotal;
-    private long _cameSince;
+    private long _uncounted;
 
     /// <summary>A snapshot is wanted.</summary>
     public bool IsActive => _active;
@@ -75,34 +78,36 @@ internal sealed class SnapshotFetch(LocalShard local, ShardServices services, IS
 
     public long DueAt => !_active ? long.MaxValue : Math.Min(_askAt, _heardAt + SilenceMicros);
 
-    public BootstrapReport? Report => _active ? new BootstrapReport(_source, _cause, Interlocked.Read(ref _bytesReceived), Interlocked.Read(ref _bytesTotal), _since) : null;
+    public BootstrapReport? Report => _active
+        ? new BootstrapReport(_source, _cause, Interlocked.Read(ref _bytesReceived), Interlocked.Read(ref _bytesTotal), _since)
+        : null;
 
-    /// <summary>Bytes that came since the last call. Of the shard's actor.</summary>
+    /// <summary>Bytes received since the last call.</summary>
     public long TakeReceived()
     {
-        long came = _cameSince;
-        _cameSince = 0;
-        return came;
+        long bytes = _uncounted;
+        _uncounted = 0;
+        return bytes;
     }
 
-    /// <summary>A snapshot of that node is wanted, because of that. Again with a source that answers: nothing changes.</summary>
+    /// <summary>Does nothing while the current source is responding.</summary>
     public void Begin(Guid source, string cause, Lsn commit, long now)
     {
         if (_active && (source == _source || now - _heardAt < SilenceMicros)) return;
         if (!_active) (_since, _complete) = (now, false);
         _active = true;
         _cause = cause;
-        Ask(source, commit, anew: false, now);
+        Ask(source, commit, restart: false, now);
     }
 
-    /// <summary>It is not wanted any more, or of no use: what has come of it is deleted.</summary>
+    /// <summary>Stops and deletes the received data.</summary>
     public void Abandon()
     {
         if (!_active) return;
         Stop(discard: true);
     }
 
-    /// <summary>The replica stops or is closed for the swap: what has come stays, and no worker touches it once <see cref="LocalShard.IsQuiet"/>.</summary>
+    /// <summary>Stops and keeps the received data. No worker touches it once <see cref="LocalShard.IsQuiet"/>.</summary>
     public void Leave()
     {
         if (_active) Stop(discard: false);
@@ -124,16 +129,16 @@ internal sealed class SnapshotFetch(LocalShard local, ShardServices services, IS
         {
             case SnapshotOutcome.Chunk:
                 local.ResyncBackOff.Cancel();
-                _cameSince += answer.Chunk!.Length;
+                _uncounted += answer.Chunk!.Length;
                 Interlocked.Add(ref _waitingBytes, answer.Chunk!.Length);
                 _chunks.Enqueue(answer);
                 Schedule();
                 break;
             case SnapshotOutcome.Gone:
-                Ask(_source, commit, anew: true, now);
+                Ask(_source, commit, restart: true, now);
                 break;
             case SnapshotOutcome.NotLeader when leader is { } other && other != _source:
-                Ask(other, commit, anew: true, now);
+                Ask(other, commit, restart: true, now);
                 break;
             default:
                 AskLater($"{answer.Outcome} at {from}", refused: false, now);
@@ -141,12 +146,13 @@ internal sealed class SnapshotFetch(LocalShard local, ShardServices services, IS
         }
     }
 
-    /// <summary>The worker could not go on: see <see cref="SnapshotProblem"/>. Begun anew after a while.</summary>
+    /// <summary>The worker has failed: see <see cref="SnapshotProblem"/>. The fetch restarts after a back-off.</summary>
     public void Broken(SnapshotBroken broken, long now)
     {
         if (!_active) return;
-        bool refused = broken.Cause is SnapshotException { Problem: not (SnapshotProblem.Damaged or SnapshotProblem.Incomplete or SnapshotProblem.NotNewer) };
-        if (local.ResyncBackOff.Cause != broken.Cause.Message) journal.Error(broken.Cause, "the snapshot cannot be received; it is tried again");
+        bool refused =
+            broken.Cause is SnapshotException { Problem: not (SnapshotProblem.Damaged or SnapshotProblem.Incomplete or SnapshotProblem.NotNewer) };
+        if (local.ResyncBackOff.Cause != broken.Cause.Message) journal.Error(broken.Cause, "the snapshot cannot be received; retrying");
         AskLater(broken.Cause.Message, refused, now);
     }
 
@@ -155,19 +161,19 @@ internal sealed class SnapshotFetch(LocalShard local, ShardServices services, IS
         if (!_active || _complete) return;
         if (now >= _askAt || (now - _heardAt >= SilenceMicros && _askAt == long.MaxValue))
         {
-            // A source that was lost with its process leaves the leader to be asked; if that has another snapshot the receiver is told so.
-            bool silent = now - _heardAt >= SilenceMicros;
-            Ask(silent && leader is { } other && other != services.NodeId ? other : _source, commit, anew: false, now);
+            // The leader replaces an unreachable source. It replies with Gone if it lacks this snapshot.
+            bool timedOut = now - _heardAt >= SilenceMicros;
+            Ask(timedOut && leader is { } other && other != services.NodeId ? other : _source, commit, restart: false, now);
         }
     }
 
-    /// <summary>What waited because of a refusal is tried at once: things have changed.</summary>
+    /// <summary>Ends a back-off, because the situation has changed.</summary>
     public void Hurry(long now)
     {
         if (_active && _askAt != long.MaxValue) _askAt = now;
     }
 
-    private void Ask(Guid source, Lsn commit, bool anew, long now)
+    private void Ask(Guid source, Lsn commit, bool restart, long now)
     {
         lock (_gate)
         {
@@ -175,7 +181,7 @@ internal sealed class SnapshotFetch(LocalShard local, ShardServices services, IS
             _commit = commit.Value;
             _stream = Math.Max(_stream + 1, services.FirstForwardStream());
             _ask = true;
-            _anew |= anew;
+            _restart |= restart;
             _drop = _discard = false;
         }
 
@@ -184,7 +190,8 @@ internal sealed class SnapshotFetch(LocalShard local, ShardServices services, IS
         Schedule();
     }
 
-    private void AskLater(string cause, bool refused, long now) => _askAt = now + (long)local.ResyncBackOff.Next(cause, refused).TotalMicroseconds;
+    private void AskLater(string cause, bool refused, long now) =>
+        _askAt = now + (long)local.ResyncBackOff.Next(cause, refused).TotalMicroseconds;
 
     private void Stop(bool discard)
     {
@@ -209,7 +216,7 @@ internal sealed class SnapshotFetch(LocalShard local, ShardServices services, IS
             local.BeginOperation();
         }
 
-        // All workers are busy and so is their queue: what waits is asked for again after the silence.
+        // The workers' queue is full. The request is repeated after the timeout.
         if (!_workers.TryRun(this)) EndRun();
     }
 
@@ -231,7 +238,8 @@ internal sealed class SnapshotFetch(LocalShard local, ShardServices services, IS
         catch (Exception e) when (e is StorageException or IOException or UnauthorizedAccessException)
         {
             Drop();
-            if (e is SnapshotException { Problem: SnapshotProblem.Damaged or SnapshotProblem.NotNewer or SnapshotProblem.Foreign }) TryDiscard();
+            if (e is SnapshotException { Problem: SnapshotProblem.Damaged or SnapshotProblem.NotNewer or SnapshotProblem.Foreign })
+                TryDiscard();
             EndRun();
             mailbox.Post(new SnapshotBroken(this, e));
             return;
@@ -250,12 +258,12 @@ internal sealed class SnapshotFetch(LocalShard local, ShardServices services, IS
     {
         while (true)
         {
-            bool ask, anew, drop, discard;
+            bool ask, restart, drop, discard;
             lock (_gate)
             {
-                (ask, anew, drop, discard) = (_ask, _anew, _drop, _discard);
+                (ask, restart, drop, discard) = (_ask, _restart, _drop, _discard);
                 _ask = _drop = _discard = false;
-                if (ask) _anew = false;
+                if (ask) _restart = false;
             }
 
             if (drop)
@@ -265,7 +273,7 @@ internal sealed class SnapshotFetch(LocalShard local, ShardServices services, IS
                 if (!ask) return;
             }
 
-            if (ask && !_complete) AskNow(anew);
+            if (ask && !_complete) AskNow(restart);
             if (!_chunks.TryDequeue(out var answer)) break;
             Interlocked.Add(ref _waitingBytes, -answer.Chunk!.Length);
             try
@@ -278,13 +286,13 @@ internal sealed class SnapshotFetch(LocalShard local, ShardServices services, IS
             }
         }
 
-        if (_receiver is not null && !_complete && _received > _told) Tell();
+        if (_receiver is not null && !_complete && _received > _acknowledged) SendRequest();
     }
 
-    private void AskNow(bool anew)
+    private void AskNow(bool restart)
     {
         var receiver = _receiver ??= SnapshotReceiver.OpenOrBegin(Options());
-        if (anew && receiver.Snapshot is not null)
+        if (restart && receiver.Snapshot is not null)
         {
             receiver.Cancel();
             receiver.Dispose();
@@ -298,8 +306,8 @@ internal sealed class SnapshotFetch(LocalShard local, ShardServices services, IS
             return;
         }
 
-        (_received, _told) = (0, 0);
-        Tell(newStream: true);
+        (_received, _acknowledged) = (0, 0);
+        SendRequest(newStream: true);
     }
 
     private void Take(SnapshotAnswer answer)
@@ -311,26 +319,26 @@ internal sealed class SnapshotFetch(LocalShard local, ShardServices services, IS
         switch (acceptance)
         {
             case SnapshotAcceptance.Taken or SnapshotAcceptance.Duplicate:
-                if (_received - _told >= TellBytes) Tell();
+                if (_received - _acknowledged >= AcknowledgeBytes) SendRequest();
                 break;
             case SnapshotAcceptance.Complete:
-                Tell(); // nothing is missing: while it is verified no writer need be slow for it
+                SendRequest(); // Lets the source stop throttling writes during the verification.
                 Verify();
                 break;
             default:
-                // Something before it is missing (F2): another stream from where this is. Another snapshot begins with its own beginning.
+                // F2: a chunk is missing, so a new stream starts here. A different snapshot starts from its beginning.
                 lock (_gate)
                 {
                     _stream++;
                     _ask = true;
-                    _anew |= acceptance == SnapshotAcceptance.Other;
+                    _restart |= acceptance == SnapshotAcceptance.Other;
                 }
 
                 break;
         }
     }
 
-    /// <summary>To the last byte, while the old replica serves (N6).</summary>
+    /// <summary>Checks every byte while the old replica still serves (N6).</summary>
     private void Verify()
     {
         var options = Options();
@@ -342,7 +350,7 @@ internal sealed class SnapshotFetch(LocalShard local, ShardServices services, IS
         mailbox.Post(new SnapshotFetched(this, manifest, options, received));
     }
 
-    private void Tell(bool newStream = false)
+    private void SendRequest(bool newStream = false)
     {
         Guid to;
         long commit;
@@ -353,8 +361,9 @@ internal sealed class SnapshotFetch(LocalShard local, ShardServices services, IS
             (to, commit) = (_source, _commit);
         }
 
-        _told = _received;
-        services.Peers.Send(to, local.Shard, new SnapshotRequest(_streamServed, _receiver!.Snapshot ?? Guid.Empty, _receiver.Position, _received, commit));
+        _acknowledged = _received;
+        services.Peers.Send(
+            to, local.Shard, new SnapshotRequest(_streamServed, _receiver!.Snapshot ?? Guid.Empty, _receiver.Position, _received, commit));
     }
 
     private SnapshotReceiveOptions Options() => new()
@@ -379,12 +388,12 @@ internal sealed class SnapshotFetch(LocalShard local, ShardServices services, IS
     {
         try
         {
-            // What has come need not come again.
+            // Lets the next attempt resume from here.
             _receiver?.Sync();
         }
         catch (Exception e) when (e is StorageException or IOException)
         {
-            journal.Warning($"what has come of a snapshot is resumed from its last sync on: {e.Message}");
+            journal.Warning($"a partial snapshot will resume from its last sync: {e.Message}");
         }
 
         _receiver?.Dispose();
@@ -396,7 +405,7 @@ internal sealed class SnapshotFetch(LocalShard local, ShardServices services, IS
         }
     }
 
-    /// <summary>Deletes what has come; left over it would be but space.</summary>
+    /// <summary>Deletes the received data. A failure only wastes space.</summary>
     private void TryDiscard()
     {
         try
@@ -406,7 +415,7 @@ internal sealed class SnapshotFetch(LocalShard local, ShardServices services, IS
         }
         catch (Exception e) when (e is StorageException or IOException)
         {
-            journal.Warning($"what has come of a snapshot could not be deleted: {e.Message}");
+            journal.Warning($"a partial snapshot could not be deleted: {e.Message}");
         }
     }
 
@@ -420,7 +429,8 @@ internal sealed class SnapshotFetch(LocalShard local, ShardServices services, IS
 
 /// <summary>A snapshot is here, complete, durable and verified. To the shard, from the fetch's worker.</summary>
 /// <param name="ReceivedAt">When its last byte was durable and it began to be verified, monotonic µs.</param>
-internal sealed record SnapshotFetched(SnapshotFetch Fetch, SnapshotManifest Manifest, SnapshotReceiveOptions Options, long ReceivedAt) : IShardEvent;
+internal sealed record SnapshotFetched(SnapshotFetch Fetch, SnapshotManifest Manifest, SnapshotReceiveOptions Options, long ReceivedAt)
+    : IShardEvent;
 
-/// <summary>The fetch's worker could not go on.</summary>
+/// <summary>The fetch's worker has failed.</summary>
 internal sealed record SnapshotBroken(SnapshotFetch Fetch, Exception Cause) : IShardEvent;

@@ -4,14 +4,14 @@ using Cluster.Storage.Snapshots;
 namespace Cluster.Actors.Shards;
 
 /// <summary>
-/// A replica that the log cannot serve any more asks for (the rest of) a snapshot; also its acknowledgement of what has come. Lost or repeated it does no harm:
-/// a source goes on from <see cref="Position"/> when <see cref="Stream"/> is newer than the one it serves, and counts <see cref="ReceivedBytes"/> otherwise.
+/// Asks for a snapshot or its rest, and acknowledges received chunks. It may be lost or repeated. For a new stream the source seeks to
+/// <see cref="Position"/>. For the current one it only notes <see cref="ReceivedBytes"/>.
 /// </summary>
-/// <param name="stream">Of the receiver's attempts; a later one is larger, also after a restart of its process.</param>
-/// <param name="snapshot">The one that it has a part of; empty: it has none, any will do.</param>
-/// <param name="position">The first byte that it does not have.</param>
-/// <param name="receivedBytes">Of the chunks of this stream that it has taken: the source keeps a bounded number of bytes ahead of that.</param>
-/// <param name="commit">The receiver's commit LSN: only a snapshot beyond it is of use.</param>
+/// <param name="stream">Increases with each attempt of the receiver, even across restarts.</param>
+/// <param name="snapshot">The partly received snapshot; empty if any will do.</param>
+/// <param name="position">The first missing byte.</param>
+/// <param name="receivedBytes">Bytes received in this stream. The source stays within a window of them.</param>
+/// <param name="commit">The receiver's commit LSN. Only a later snapshot is useful.</param>
 public sealed class SnapshotRequest(long stream, Guid snapshot, SnapshotPosition position, long receivedBytes, long commit) : ShardMessage
 {
     public long Stream { get; } = stream;
@@ -31,20 +31,20 @@ public enum SnapshotOutcome : byte
     /// <summary>The next chunk of the stream.</summary>
     Chunk = 0,
 
-    /// <summary>It does not lead, and holds no snapshot for the one who asks.</summary>
+    /// <summary>The source does not lead and holds no snapshot for this receiver.</summary>
     NotLeader = 1,
 
-    /// <summary>There is none yet that would help: ask again later.</summary>
+    /// <summary>No useful snapshot exists yet. Ask again later.</summary>
     NotYet = 2,
 
-    /// <summary>The snapshot that was begun is not here any more: begin anew.</summary>
+    /// <summary>The source no longer has that snapshot. Start over.</summary>
     Gone = 3,
 
     /// <summary>The source cannot read it: ask again later.</summary>
     Failed = 4,
 }
 
-/// <summary>A chunk of a snapshot (docs/formats/snapshot.md), or why there is none. Travels behind everything else that a link has to carry.</summary>
+/// <summary>A snapshot chunk (docs/formats/snapshot.md), or the reason for none. It has the lowest priority on a link.</summary>
 public sealed class SnapshotAnswer(long stream, SnapshotOutcome outcome, RecordBytes? chunk = null) : ShardMessage
 {
     public long Stream { get; } = stream;

@@ -5,16 +5,16 @@ using Cluster.Storage.Snapshots;
 namespace Cluster.Actors.Shards;
 
 /// <summary>
-/// One snapshot on its way to one replica, source's side. Reads and sends on a worker, at most <see cref="AheadBytesMax"/> bytes ahead of what the receiver has
-/// acknowledged; a lost message is found by the receiver, which then asks for a new stream from where it is.
-/// Invariants: one worker at a time runs a session; the lease is disposed once, by whoever sees the end last (the worker, or <see cref="End"/>).
+/// Sends one snapshot to one replica, on a worker and at most <see cref="AheadBytesMax"/> ahead of the acknowledgements. The receiver
+/// detects lost chunks and asks for a new stream.
+/// One worker at a time runs a session. The lease is disposed once, by the worker or by <see cref="End"/>, whichever is last.
 /// </summary>
 internal sealed class SnapshotSession(int shard, Guid to, ShardServices services, IShardMailbox mailbox) : IBlockingWork
 {
     /// <summary>Bytes of content in a chunk: small enough that a heartbeat behind one is not late on a slow line.</summary>
     public const int ChunkContentBytes = 256 << 10;
 
-    /// <summary>As much as a receiver syncs at once (<see cref="SnapshotFetch"/>): its disk and the line are busy at the same time.</summary>
+    /// <summary>Equals the receiver's sync interval, so that its disk and the link work in parallel.</summary>
     public const long AheadBytesMax = 32L << 20;
 
     /// <summary>Chunks of one turn on a worker; then other transfers get theirs.</summary>
@@ -35,21 +35,21 @@ internal sealed class SnapshotSession(int shard, Guid to, ShardServices services
 
     public Guid To => to;
 
-    /// <summary>The commit LSN of the receiver as of its last request. Of the shard's actor.</summary>
+    /// <summary>The commit LSN of the receiver as of its last request. Used only by the shard.</summary>
     public long ReceiverCommit { get; set; }
 
-    /// <summary>Monotonic µs of the receiver's last request. Of the shard's actor.</summary>
+    /// <summary>Monotonic µs of the receiver's last request. Used only by the shard.</summary>
     public long HeardAt { get; set; }
 
     public long BeganAt { get; init; }
 
-    /// <summary>Bytes that went out, all streams together. Any thread.</summary>
+    /// <summary>Bytes that went out, all streams together. Thread-safe.</summary>
     public long BytesSent => Interlocked.Read(ref _bytesSent);
 
-    /// <summary>What its receiver has not acknowledged of the snapshot, bytes; 0 before it is ready. Of the shard's actor.</summary>
+    /// <summary>Unacknowledged bytes of the snapshot; 0 before it is ready. Used only by the shard.</summary>
     public long BytesLeft { get; private set; }
 
-    /// <summary>Null until the snapshot is ready. Of the shard's actor.</summary>
+    /// <summary>Null until the snapshot is ready. Used only by the shard.</summary>
     public SnapshotLease? Lease => _lease;
 
     /// <summary>When <see cref="Schedule"/> wants to be called again, monotonic µs.</summary>
@@ -68,7 +68,7 @@ internal sealed class SnapshotSession(int shard, Guid to, ShardServices services
         Schedule();
     }
 
-    /// <summary>False: the snapshot has no such place, so the receiver has another one.</summary>
+    /// <summary>Returns false if the request is for another snapshot.</summary>
     public bool Request(SnapshotRequest request)
     {
         lock (_gate)
@@ -105,7 +105,7 @@ internal sealed class SnapshotSession(int shard, Guid to, ShardServices services
         lock (_gate)
         {
             _running = false;
-            // All workers are busy and so is their queue: at the next tick.
+            // The workers' queue is full. The next tick tries again.
             Volatile.Write(ref _dueAt, 0);
             if (_ended) _lease!.Dispose();
         }
@@ -134,7 +134,7 @@ internal sealed class SnapshotSession(int shard, Guid to, ShardServices services
         else Schedule();
     }
 
-    /// <summary>False: the turn is over, and so said.</summary>
+    /// <summary>Returns false after it has ended the turn.</summary>
     private bool TrySendNext()
     {
         long stream;
@@ -164,7 +164,7 @@ internal sealed class SnapshotSession(int shard, Guid to, ShardServices services
             lock (_gate) return EndTurn();
         }
 
-        // A request of a newer stream may have come meanwhile: then this chunk is of the old one, and the receiver passes it over.
+        // If a newer stream has started meanwhile, the receiver ignores this chunk.
         lock (_gate)
         {
             if (_stream == stream) _sent += length;
@@ -175,7 +175,7 @@ internal sealed class SnapshotSession(int shard, Guid to, ShardServices services
         return true;
     }
 
-    /// <summary>Under the lock. False: the receiver has asked for a place that there is not; it is told to begin anew.</summary>
+    /// <summary>Call it under the lock. If the requested position does not exist, it sends Gone and returns false.</summary>
     private bool TryPlace()
     {
         if (_seek is not { } position) return true;

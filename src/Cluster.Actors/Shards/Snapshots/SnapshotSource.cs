@@ -5,20 +5,22 @@ using Cluster.Storage.Snapshots;
 namespace Cluster.Actors.Shards;
 
 /// <summary>
-/// The snapshots that a replica sends to others of its shard, one per receiver; of the shard's actor. The leader begins them; one that has begun goes on after the
-/// leadership, for what is in it is committed.
+/// The snapshots that this replica sends, one per receiver. Only a leader starts one. It continues after the leadership ends, because its
+/// content is committed.
 /// </summary>
 /// <remarks>
-/// Invariants: (Q1) the log is pinned before the snapshot's files are held (N3 of the storage engine), until the receiver has acknowledged its end, was
-/// silent for <see cref="SilenceMicros"/>, or the pin holds more than `cluster.wal-keep-bytes`. (Q2) a crash of the source leaves nothing behind: pins and open
-/// files are the process's, the receiver is told that its snapshot is gone and begins anew.
+/// Invariants:
+/// Q1 The log is pinned before the snapshot's files are held (N3 of the storage engine). The pin ends when the receiver acknowledges the
+/// snapshot's end, after <see cref="SilenceMicros"/> without a request, or when it holds more than `cluster.wal-keep-bytes`.
+/// Q2 A crash of the source leaves nothing behind. The receiver gets Gone and starts over.
 /// </remarks>
-internal sealed class SnapshotSource(int shard, ShardServices services, ShardStore store, long keepBytes, long recoveryGeneration, IShardMailbox mailbox, IShardJournal journal) : IDisposable
+internal sealed class SnapshotSource(int shard, ShardServices services, ShardStore store, long keepBytes, long recoveryGeneration,
+    IShardMailbox mailbox, IShardJournal journal) : IDisposable
 {
-    /// <summary>A receiver that was silent for so long will begin anew.</summary>
+    /// <summary>A receiver that sends nothing for this long must start over.</summary>
     private const long SilenceMicros = 600_000_000;
 
-    /// <summary>One that was silent for so long slows no writers: it is away, or busy with the copy that it has.</summary>
+    /// <summary>A receiver that sends nothing for this long throttles no writes. It is unreachable or is verifying its copy.</summary>
     private const long PaceSilenceMicros = 5_000_000;
 
     private readonly List<SnapshotSession> _sessions = [];
@@ -63,9 +65,10 @@ internal sealed class SnapshotSource(int shard, ShardServices services, ShardSto
 
         session.HeardAt = now;
         session.ReceiverCommit = request.Commit;
-        if (session.Lease is { } lease && request.Snapshot == Guid.Empty && (lease.Pin.IsRevoked || lease.Manifest.Last.Value <= request.Commit))
+        if (session.Lease is { } lease && request.Snapshot == Guid.Empty
+            && (lease.Pin.IsRevoked || lease.Manifest.Last.Value <= request.Commit))
         {
-            // What follows this one is released, or the receiver has got beyond it: it needs a newer one.
+            // The log after this snapshot is released, or the receiver is already past it.
             End(session, core);
             Receive(from, request, core, now);
         }
@@ -87,7 +90,7 @@ internal sealed class SnapshotSource(int shard, ShardServices services, ShardSto
 
         if (ready.Failure is { } failure)
         {
-            journal.Error(failure, $"a snapshot for {session.To} could not be begun");
+            journal.Error(failure, $"a snapshot for {session.To} could not be started");
             services.Peers.Send(session.To, shard, new SnapshotAnswer(ready.Stream, SnapshotOutcome.Failed));
             End(session, core);
         }
@@ -99,7 +102,8 @@ internal sealed class SnapshotSource(int shard, ShardServices services, ShardSto
         }
         else
         {
-            journal.Info($"sends {session.To} a snapshot that ends with LSN {lease.Manifest.Last.Value}: {lease.Manifest.Files.Count} files, {lease.Bytes} bytes; the log is kept from there on, up to {keepBytes} bytes");
+            journal.Info($"sends {session.To} a snapshot that ends with LSN {lease.Manifest.Last.Value}: "
+                + $"{lease.Manifest.Files.Count} files, {lease.Bytes} bytes; the log is kept from there on, up to {keepBytes} bytes");
             core.SnapshotBegan(session.To, lease.Manifest.Last);
             session.HeardAt = now;
             session.Open(lease);
@@ -113,11 +117,12 @@ internal sealed class SnapshotSource(int shard, ShardServices services, ShardSto
         End(failed.Session, core);
     }
 
-    /// <summary>A member has this durable: once it is the snapshot's end, its log goes on from there by itself.</summary>
+    /// <summary>The session ends when its receiver has made the snapshot's last record durable.</summary>
     public void Acknowledged(Guid from, Lsn durable, ReplicaCore core, long now)
     {
         if (_sessions.Count == 0 || Find(from) is not { Lease: { } lease } session || durable < lease.Manifest.Last) return;
-        journal.Info($"{from} has installed the snapshot that ends with LSN {lease.Manifest.Last.Value} and goes on from there: {session.BytesSent} bytes sent, {(now - session.BeganAt) / 1000} ms");
+        journal.Info($"{from} has installed the snapshot that ends with LSN {lease.Manifest.Last.Value}: "
+            + $"{session.BytesSent} bytes sent, {(now - session.BeganAt) / 1000} ms");
         Served++;
         End(session, core);
     }
@@ -129,7 +134,7 @@ internal sealed class SnapshotSource(int shard, ShardServices services, ShardSto
             var session = _sessions[i];
             if (now - session.HeardAt > SilenceMicros)
             {
-                journal.Warning($"{session.To} has asked for nothing of its snapshot for {SilenceMicros / 1_000_000} s: it is given up");
+                journal.Warning($"{session.To} has not asked for its snapshot for {SilenceMicros / 1_000_000} s; abandoning it");
                 End(session, core);
             }
             else if (now >= session.DueAt)
@@ -139,13 +144,14 @@ internal sealed class SnapshotSource(int shard, ShardServices services, ShardSto
         }
     }
 
-    /// <summary>Of the transfer that has most before it; null: none is under way (B1 of <see cref="ResyncThrottle"/>).</summary>
+    /// <summary>The transfer with the most bytes left; null if none is active (B1 of <see cref="ResyncThrottle"/>).</summary>
     public TransferPace? PaceAt(long now)
     {
         TransferPace? slowest = null;
         foreach (var session in _sessions)
         {
-            if (session.Lease is not { Pin.IsRevoked: false } lease || session.BytesLeft == 0 || now - session.HeardAt > PaceSilenceMicros) continue;
+            if (session.Lease is not { Pin.IsRevoked: false } lease || session.BytesLeft == 0 || now - session.HeardAt > PaceSilenceMicros)
+                continue;
             if (slowest?.BytesLeft >= session.BytesLeft) continue;
             long held = lease.Pin.BytesHeld;
             slowest = new TransferPace(session.BytesLeft, held < keepBytes / 2 ? long.MaxValue : keepBytes - held);
@@ -174,7 +180,7 @@ internal sealed class SnapshotSource(int shard, ShardServices services, ShardSto
     {
         var session = new SnapshotSession(shard, to, services, mailbox) { HeardAt = now, BeganAt = now, ReceiverCommit = request.Commit };
         session.Request(request);
-        var start = store.BeginSnapshot(new SnapshotOptions { PinBytesMax = keepBytes, RecoveryGeneration = recoveryGeneration }); // Q1: pins first
+        var start = store.BeginSnapshot(new SnapshotOptions { PinBytesMax = keepBytes, RecoveryGeneration = recoveryGeneration }); // Q1
         if (services.Transfers.Workers.TryRun(new SnapshotCompletion(start, session, request.Stream, mailbox)))
         {
             _sessions.Add(session);

@@ -3,7 +3,7 @@ using Cluster.Storage.Snapshots;
 namespace Cluster.Actors.Shards;
 
 /// <summary>
-/// To a shard's actor, from the node's archiver: begin a snapshot. Local. A snapshot holds files, so it has one owner at any time: it is his who waits, or disposed if nobody does any more.
+/// From the node's archiver: start a snapshot. A snapshot holds files, so it is disposed if the archiver has stopped waiting.
 /// </summary>
 public sealed class SnapshotWanted
 {
@@ -11,7 +11,7 @@ public sealed class SnapshotWanted
 
     private readonly TaskCompletionSource<SnapshotStart?> _answer = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    /// <summary>Null: the shard has no replica here that runs.</summary>
+    /// <summary>Returns null if no leader on this node replied in time.</summary>
     public async Task<SnapshotStart?> AnswerAsync(CancellationToken cancellation)
     {
         await Task.WhenAny(_answer.Task, Task.Delay(Patience, cancellation)).ConfigureAwait(false);

@@ -1,9 +1,8 @@
 namespace Cluster.Actors.Shards;
 
 /// <summary>
-/// When this replica's log ended where: tells a leader how old the oldest record is that another lacks. Followers note it too, so that a lag
-/// goes on through a change of leader. Bounded: the older half is thinned out when it is full, so that a long lag is known coarsely and a short one finely.
-/// No clock inside.
+/// Samples where this replica's log ended over time, to give the age of the oldest record that another replica lacks. Followers sample too,
+/// so a lag survives a leader change. When it is full, the older half is thinned out.
 /// </summary>
 internal sealed class HeadHistory
 {
@@ -13,15 +12,15 @@ internal sealed class HeadHistory
     private readonly (long Lsn, long At)[] _heads = new (long, long)[Entries];
     private int _count;
 
-    // When the oldest entry was first seen: from then on at least a replica lacked something that lacks even that one.
+    // When the oldest entry was first seen. A replica that lacks it has lagged at least since then.
     private long _since;
 
     public void Note(long head, long now)
     {
-        // What was cut is nobody's lack any more.
+        // Truncated records do not count as lag.
         while (_count > 0 && _heads[_count - 1].Lsn > head) _count--;
         if (_count == 0) _since = now;
-        // Only where the log begins to be longer than before is of interest; of an unchanged head the newest time.
+        // An unchanged head keeps only its newest time.
         if (_count > 0 && _heads[_count - 1].Lsn == head)
         {
             _heads[_count - 1].At = now;
@@ -32,13 +31,13 @@ internal sealed class HeadHistory
         _heads[_count++] = (head, now);
     }
 
-    /// <summary>Nothing was appended while nobody noted it: the newest head was one until now.</summary>
+    /// <summary>After parking: the newest head was current until now.</summary>
     public void Resume(long now)
     {
         if (_count > 0) _heads[_count - 1].At = now;
     }
 
-    /// <summary>For how long there has been a record behind <paramref name="applied"/>, µs, as far back as notes go; 0: there is none. Never less than that by more than the interval of notes.</summary>
+    /// <summary>The age in µs of the first record after <paramref name="applied"/>, to the sampling interval; 0 if there is none.</summary>
     public long LagMicros(long applied, long now)
     {
         if (_count == 0 || applied >= _heads[_count - 1].Lsn) return 0;

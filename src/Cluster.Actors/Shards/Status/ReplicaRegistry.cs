@@ -4,15 +4,15 @@ using Cluster.Storage;
 namespace Cluster.Actors.Shards;
 
 /// <summary>
-/// How the replicas of a shard are, as far as this one has heard: each tells the others its own state when it changes and once per second,
-/// and a leader hears of progress with every pull and ack. Beside what operators see, it decides how long the log is kept for them, and whom no leader hands over to.
+/// The last known state of the shard's replicas. Each sends its status on a change and once per second. A leader also learns progress from
+/// pulls and acks. It serves operators, log retention and the choice of a transfer's target.
 /// </summary>
 internal sealed class ReplicaRegistry(int shard, Guid self, IShardPeers peers)
 {
     /// <summary>Interval of <see cref="Publish"/>.</summary>
     public const long PublishMicros = 250_000;
 
-    /// <summary>A replica whose state has not changed says so nevertheless, so that its silence means something.</summary>
+    /// <summary>An unchanged status is repeated, so that a missing one means an unreachable replica.</summary>
     private const long RepeatMicros = 1_000_000;
 
     private const long SilenceMicros = 3_500_000;
@@ -31,18 +31,18 @@ internal sealed class ReplicaRegistry(int shard, Guid self, IShardPeers peers)
     /// <summary>Monotonic µs of the last <see cref="Publish"/>.</summary>
     public long PublishedAt { get; private set; }
 
-    /// <summary>Part of the status that this replica tells.</summary>
+    /// <summary>Part of this replica's status.</summary>
     public bool IsOwnClockWrong { get; set; }
 
-    /// <summary>Somebody may not have heard how this replica is: it is told with the next <see cref="Publish"/>.</summary>
+    /// <summary>A peer may have missed the status. The next <see cref="Publish"/> sends it again.</summary>
     public void ResendStatus() => _lastSent = default;
 
-    /// <summary>From the replica itself.</summary>
     public void Receive(Guid node, ReplicaStatusMessage status, long now) =>
         _heard[node] = new Heard(
-            status.State, status.Applied, status.Durable, status.ApplyErrors, status.Divergences, now, status.IsDiskFull, status.IsClockWrong);
+            status.State, status.Applied, status.Durable, status.ApplyErrors, status.Divergences, now, status.IsDiskFull,
+                status.IsClockWrong);
 
-    /// <summary>From its pulls and acks; also of one that is gone before it has said more of itself.</summary>
+    /// <summary>From pulls and acks, which may arrive before any status.</summary>
     public void Progress(Guid node, long applied, long durable, long now) =>
         _heard[node] = _heard.GetValueOrDefault(node, Unheard) with { Applied = applied, Durable = durable, At = now };
 
@@ -52,15 +52,15 @@ internal sealed class ReplicaRegistry(int shard, Guid self, IShardPeers peers)
     /// <summary>By its last status.</summary>
     public bool IsDiskFull(Guid node) => _heard.TryGetValue(node, out var heard) && heard.IsDiskFull;
 
-    /// <summary>What an earlier leadership has sent is of the past. Since when the log is as long as it is stays true.</summary>
+    /// <summary>Forgets what an earlier leadership has sent. The history of the log's head stays valid.</summary>
     public void BeginLeading() => _sent.Clear();
 
     /// <summary>Records up to here are on their way to it.</summary>
     public void Sent(Guid node, Lsn through) => _sent[node] = through.Value;
 
     /// <summary>
-    /// The oldest record that another member may still pull: the one behind what it has applied, which is never cut. The first of all while nothing
-    /// was heard of one of them, so that a new leader forgets nobody. Learners count.
+    /// The oldest record that another voter or learner may still pull. Applied records are never truncated. While a member is unknown, the
+    /// whole log is needed.
     /// </summary>
     public Lsn NeededFrom(Configuration configuration)
     {
@@ -72,14 +72,14 @@ internal sealed class ReplicaRegistry(int shard, Guid self, IShardPeers peers)
 
     private long AppliedOf(Guid node) => node == self ? long.MaxValue - 1 : _heard.TryGetValue(node, out var heard) ? heard.Applied : 0;
 
-    /// <summary>It was silent by agreement, and so were the others: their silence counts from now.</summary>
+    /// <summary>No status is sent while the shard is parked, so the timeouts restart now.</summary>
     public void Resume(long now)
     {
         _heads.Resume(now);
         foreach (var node in (Guid[])[.. _heard.Keys]) _heard[node] = _heard[node] with { At = now };
     }
 
-    /// <param name="final">It says so once more: it is going to be silent.</param>
+    /// <param name="final">Sends the status even if it is unchanged, because the replica is about to park.</param>
     public void Publish(ShardCell cell, ReplicaCore core, ShardState ownState, long now, bool final = false)
     {
         PublishedAt = now;
@@ -90,7 +90,7 @@ internal sealed class ReplicaRegistry(int shard, Guid self, IShardPeers peers)
         bool send = final || now - _lastSent.At >= RepeatMicros || own with { At = _lastSent.At } != _lastSent;
         if (send) _lastSent = own;
 
-        // Another replica's newest record is the head, as far as one that does not lead can know.
+        // A follower estimates the head from the other replicas.
         long head = cell.AppendedLsn;
         _heads.Note(head, now);
         if (!leads) foreach (var heard in _heard.Values) head = Math.Max(head, heard.Durable);
@@ -108,17 +108,20 @@ internal sealed class ReplicaRegistry(int shard, Guid self, IShardPeers peers)
             if (send && node != self) peers.Send(node, shard, StatusOf(own));
             var role = node == core.Leader ? ShardRole.Leader : voter ? ShardRole.Follower : ShardRole.Learner;
             var heard = node == self ? own : _heard.GetValueOrDefault(node, Unheard);
-            // What a silent replica said last is no news of how it is now.
-            bool silent = now - heard.At > SilenceMicros;
-            replicas[i] = new ReplicaStatus(node, role, silent ? ShardState.CatchingUp : heard.State, heard.Applied, heard.Durable);
+            // The last status of an unreachable replica is outdated.
+            bool isUnreachable = now - heard.At > SilenceMicros;
+            replicas[i] = new ReplicaStatus(node, role, isUnreachable ? ShardState.CatchingUp : heard.State, heard.Applied, heard.Durable);
             reports[i] = new ReplicaReport(
                 node, role, replicas[i].State, member.Incarnation, heard.Applied, heard.Durable, leads ? _sent.GetValueOrDefault(node) : 0,
-                Math.Max(0, head - heard.Applied), leads ? _heads.LagMicros(heard.Applied, now) : -1, heard.At == 0 ? -1 : now - heard.At, heard.ApplyErrors, heard.Divergences);
+                Math.Max(0, head - heard.Applied), leads ? _heads.LagMicros(heard.Applied, now) : -1, heard.At == 0
+                    ? -1
+                    : now - heard.At, heard.ApplyErrors, heard.Divergences);
             safe = Math.Min(safe, heard.Applied);
         }
 
         cell.SetReplicas(replicas);
-        cell.Report = new ShardReport(leads, cell.AppendedLsn, cell.CommitLsn, safe == long.MaxValue ? 0 : safe, leads ? CommitHolder(core) : null, now, reports)
+        cell.Report = new ShardReport(
+            leads, cell.AppendedLsn, cell.CommitLsn, safe == long.MaxValue ? 0 : safe, leads ? CommitHolder(core) : null, now, reports)
         {
             Leaving = configuration.Lsn > core.Commit ? LeavingVoters(core) : [],
         };
@@ -134,10 +137,7 @@ internal sealed class ReplicaRegistry(int shard, Guid self, IShardPeers peers)
     private static Guid[] LeavingVoters(ReplicaCore core) =>
         [.. core.CommittedConfiguration.Voters.Select(voter => voter.Node).Where(node => !core.Configuration.TryFind(node, out _))];
 
-    /// <summary>
-    /// Ordered by what they have durable, the voter at the majority's place decides how far the commit LSN is: the others before it have more, and
-    /// those behind it are not needed.
-    /// </summary>
+    /// <summary>The voter that the commit waits for: the last of the majority, in descending order of durable LSN.</summary>
     public static Guid? CommitHolder(ReplicaCore core)
     {
         if (core.Commit >= core.Last) return null;

@@ -1,7 +1,7 @@
 namespace Cluster.Actors.Shards;
 
 /// <summary>
-/// How replicas of a shard have come back, and what that has cost, since the node started. One writer (the shard's actor), any reader; refreshed a few times per second.
+/// A shard's resyncs and their cost since the node started. The shard updates them a few times per second. Any thread may read.
 /// </summary>
 public sealed class ResyncCounters
 {
@@ -24,16 +24,16 @@ public sealed class ResyncCounters
     /// <summary>How often a snapshot took the place of this replica's data.</summary>
     public long Full => Volatile.Read(ref _full);
 
-    /// <summary>How often it was found that the leader's log does not reach back to this replica, because it was away for too long.</summary>
+    /// <summary>How often this replica needed a snapshot because it was behind the leader's retained log.</summary>
     public long NeededBehind => Volatile.Read(ref _needed);
 
-    /// <summary>The same, because it was empty: new, or its data was lost.</summary>
+    /// <summary>How often it needed one because it was new or had lost its data.</summary>
     public long NeededEmpty => Volatile.Read(ref _neededEmpty);
 
-    /// <summary>With the numbers that led to the newest of these; empty: there was none.</summary>
+    /// <summary>The LSNs that led to the last snapshot; empty if there was none.</summary>
     public string LastCause => _lastCause;
 
-    /// <summary>Bytes of snapshots that came, repetitions included.</summary>
+    /// <summary>Snapshot bytes received, repetitions included.</summary>
     public long BytesReceived => Volatile.Read(ref _received);
 
     /// <summary>Bytes of snapshots that this replica has sent to others, repetitions included.</summary>
@@ -42,10 +42,10 @@ public sealed class ResyncCounters
     /// <summary>Snapshots of this replica that others have installed.</summary>
     public long Served => Volatile.Read(ref _served);
 
-    /// <summary>For how long writers were slowed for the sake of a copy, µs.</summary>
+    /// <summary>How long writes were throttled, in µs.</summary>
     public long WritersSlowedMicros => Volatile.Read(ref _slowedMicros);
 
-    /// <summary>Bytes of log per second that writers may append now; infinite: they are free.</summary>
+    /// <summary>The allowed write rate in bytes of log per second; infinite if writes are not throttled.</summary>
     public double WritersLimit => Volatile.Read(ref _writersLimit);
 
     internal void CaughtUpFromLog() => Volatile.Write(ref _partial, _partial + 1);
@@ -67,7 +67,7 @@ public sealed class ResyncCounters
 
     internal void Received(long bytes) => Volatile.Write(ref _received, _received + bytes);
 
-    /// <param name="slowedMicros">Of the replica that runs: the one that follows it after a reopening begins at 0.</param>
+    /// <param name="slowedMicros">Restarts at 0 when the replica is reopened.</param>
     internal void Slowed(double limit, long slowedMicros)
     {
         Volatile.Write(ref _writersLimit, limit);

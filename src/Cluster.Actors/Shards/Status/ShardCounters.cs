@@ -17,26 +17,26 @@ public sealed class ShardCounters
     /// <summary>Elections that this replica has won.</summary>
     public long Elections => Volatile.Read(ref _elections);
 
-    /// <summary>How often it heard of another leader than before.</summary>
+    /// <summary>How often it saw the leader change.</summary>
     public long LeaderChanges => Volatile.Read(ref _leaderChanges);
 
-    /// <summary>Leaderships that it handed over, and that it could not.</summary>
+    /// <summary>Leadership transfers that succeeded.</summary>
     public long Transfers => Volatile.Read(ref _transfers);
 
     public long TransfersFailed => Volatile.Read(ref _transfersFailed);
 
-    /// <summary>Answers with records that had to be refused: damaged on the way, or not what they should be.</summary>
+    /// <summary>Replies to pulls that were rejected because their records were damaged or unexpected.</summary>
     public long ApplyErrors => Volatile.Read(ref _applyErrors);
 
-    /// <summary>Its history was found to have parted from the leader's: it stops.</summary>
+    /// <summary>How often its log was found to have diverged from the leader's.</summary>
     public long Divergences => Volatile.Read(ref _divergences);
 
-    /// <summary>Records at the end of its log that were never committed and were cut.</summary>
+    /// <summary>Uncommitted records that were truncated.</summary>
     public long RecordsCut => Volatile.Read(ref _recordsCut);
 
     public long Parkings => Volatile.Read(ref _parkings);
 
-    /// <summary>Batches of clients that wait for their commit policy or for a proof of leadership, as of the last report.</summary>
+    /// <summary>Batches that wait for their commit policy or a leadership round, as of the last report.</summary>
     public int Waiting { get => Volatile.Read(ref _waiting); internal set => Volatile.Write(ref _waiting, value); }
 
     /// <summary>Client sessions whose writes are remembered, as of the last report.</summary>

@@ -21,10 +21,10 @@ public enum ShardState
     Stopping,
 }
 
-/// <summary>What this node knows about one replica of a shard; of others as they said last.</summary>
+/// <summary>The last known status of one replica.</summary>
 public sealed record ReplicaStatus(Guid Node, ShardRole Role, ShardState State, long AppliedLsn, long DurableLsn);
 
-/// <summary>Who leads a shard, as far as this node knows. Replaced as a whole.</summary>
+/// <summary>A shard's leader, as far as this node knows.</summary>
 public sealed record ShardLeadership(long Term, Guid? Leader)
 {
     public static readonly ShardLeadership Unknown = new(0, null);
@@ -59,7 +59,7 @@ public sealed class ShardCell(int shard)
     private long _expiringKeys;
     private volatile bool _diskFull;
 
-    /// <summary>So that it is replaced in one piece.</summary>
+    /// <summary>Boxes the value, so that it is replaced atomically.</summary>
     private sealed record StorageReport(MergeStatus Value);
 
     public int Shard { get; } = shard;
@@ -80,7 +80,7 @@ public sealed class ShardCell(int shard)
     /// <summary>True if this node has a replica of the shard.</summary>
     public bool HasLocalReplica { get => _local; internal set => _local = value; }
 
-    /// <summary>The local replica rests: the heartbeats between the nodes speak for it.</summary>
+    /// <summary>The local replica is idle, and the heartbeats between the nodes vouch for it.</summary>
     public bool Parked { get => _parked; internal set => _parked = value; }
 
     /// <summary>State of the local replica.</summary>
@@ -106,7 +106,7 @@ public sealed class ShardCell(int shard)
     /// <summary>The local replica is open and takes part in its shard.</summary>
     public bool IsRunning => HasLocalReplica && State is ShardState.CatchingUp or ShardState.Replicating or ShardState.Leading;
 
-    /// <summary>The local replica's disk is nearly full or cannot be written: as a leader it would refuse writes.</summary>
+    /// <summary>The local replica's disk is nearly full or cannot be written: as a leader it would reject writes.</summary>
     public bool IsDiskFull { get => _diskFull; internal set => _diskFull = value; }
 
     /// <summary>Committed keys of the local replica.</summary>
@@ -126,30 +126,33 @@ public sealed class ShardCell(int shard)
     public bool IsDiverged { get => _diverged; internal set => _diverged = value; }
 
     /// <summary>What the local replica's files hold; null until it was looked at. Refreshed once per second.</summary>
-    public MergeStatus? Storage { get => _storage?.Value; internal set => _storage = value is { } status ? new StorageReport(status) : null; }
+    public MergeStatus? Storage
+    {
+        get => _storage?.Value;
+        internal set => _storage = value is { } status ? new StorageReport(status) : null;
+    }
 
     /// <summary>
-    /// The log of the leader does not reach back to this replica: what it serves is whole but old, and does not move until a snapshot has come. Bookmarks are
-    /// refused meanwhile. Or it was made anew, and has not caught up yet.
+    /// The local replica is new and has not caught up, or it waits for a snapshot. In the second case it serves a consistent but old state
+    /// and rejects bookmarks.
     /// </summary>
     public bool IsStale { get => _stale; internal set => _stale = value; }
 
-    /// <summary>The archiver of this node holds up the shard's writes: too much of its log waits for the archive. Written by the archiver alone.</summary>
+    /// <summary>Writes are rejected because too much log waits for the archive. Only this node's archiver sets it.</summary>
     public bool WritesStopped { get => _writesStopped; internal set => _writesStopped = value; }
 
-    /// <summary>The snapshot that is on its way to this replica, or null. Refreshed once per second.</summary>
+    /// <summary>The snapshot that this replica is receiving, or null.</summary>
     public BootstrapReport? Bootstrap { get => _bootstrap; internal set => _bootstrap = value; }
 
     /// <summary>
-    /// Everything that its leader had committed then is shown by the local replica, monotonic µs; 0: not known. While it leads or is parked this stands still, and it is as
-    /// fresh as can be.
+    /// The local replica shows everything that its leader had committed at this time, in monotonic µs; 0 if unknown. It is not updated
+    /// while the replica leads or is parked.
     /// </summary>
     public long FreshAt { get => Volatile.Read(ref _freshAt); internal set => Volatile.Write(ref _freshAt, value); }
 
-    /// <summary>How the local replica has come back, and what it has sent to others for that.</summary>
     public ResyncCounters Resyncs { get; } = new();
 
-    /// <summary>How often this replica has caught up from a leader's log after a start or a break of the link, since the process began.</summary>
+    /// <summary>How often this replica has caught up from a leader's log after a start or a broken link.</summary>
     public long PartialResyncs => Resyncs.Partial;
 
     /// <summary>How often a snapshot took the place of this replica's data.</summary>
@@ -172,7 +175,7 @@ public sealed class ShardDirectory
         for (int i = 0; i < _cells.Length; i++) _cells[i] = new ShardCell(i - 1);
     }
 
-    /// <summary>Data shards; the meta shard comes on top.</summary>
+    /// <summary>The number of data shards, without the meta shard.</summary>
     public int Shards => _cells.Length - 1;
 
     public ShardCell this[int shard] => _cells[shard + 1];

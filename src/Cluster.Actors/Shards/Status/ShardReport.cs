@@ -1,31 +1,28 @@
 namespace Cluster.Actors.Shards;
 
-/// <summary>
-/// The registry of a shard's replicas as one of them sees it, a few times per second. Only the leader knows all of it (<see cref="Leads"/>); the others
-/// know what each replica says of itself once per second. While the shard is parked it stands still, for nothing changes.
-/// </summary>
-/// <param name="Leads">Of the leader: complete. False: hearsay.</param>
-/// <param name="HeadLsn">Newest record of this replica's log.</param>
-/// <param name="CommitLsn">Newest committed record that is visible here.</param>
-/// <param name="SafeReplayLsn">Lowest applied LSN over all replicas: every one of them shows what lies up to here. 0 while one has never been heard.</param>
-/// <param name="CommitHolder">The voter whose sync the commit LSN waits for; null if nothing waits, or this replica does not lead.</param>
+/// <summary>A shard's replicas as one of them sees them. It is refreshed a few times per second unless the shard is parked.</summary>
+/// <param name="Leads">Only a leader's report is complete. Other replicas rely on status messages.</param>
+/// <param name="HeadLsn">The newest record of this replica's log.</param>
+/// <param name="CommitLsn">The newest committed record that is visible here.</param>
+/// <param name="SafeReplayLsn">The lowest applied LSN of all replicas; 0 while one of them is unknown.</param>
+/// <param name="CommitHolder">The voter that the commit waits for; null if nothing waits or this replica does not lead.</param>
 /// <param name="At">Monotonic µs.</param>
-public sealed record ShardReport(bool Leads, long HeadLsn, long CommitLsn, long SafeReplayLsn, Guid? CommitHolder, long At, ReplicaReport[] Replicas)
+public sealed record ShardReport(
+    bool Leads, long HeadLsn, long CommitLsn, long SafeReplayLsn, Guid? CommitHolder, long At, ReplicaReport[] Replicas)
 {
     public static readonly ShardReport None = new(Leads: false, 0, 0, 0, null, 0, []);
 
-    /// <summary>Voters whose removal is not committed yet: a cut would bring them back.</summary>
+    /// <summary>Voters whose removal is not committed yet. A truncation would bring them back.</summary>
     public Guid[] Leaving { get; init; } = [];
 }
 
 /// <summary>One replica in the registry.</summary>
-/// <param name="Incarnation">In the shard's configuration.</param>
-/// <param name="SentLsn">Newest record sent to it by this leader; 0 otherwise.</param>
-/// <param name="LagRecords">Records that the leader has and it has not applied.</param>
-/// <param name="LagMicros">For how long there has been such a record, as the leader has seen; -1: not known here.</param>
-/// <param name="HeardMicrosAgo">Since it last told anything; -1: never.</param>
-/// <param name="ApplyErrors">Answers with records that it had to refuse, since its start.</param>
-/// <param name="Divergences">How often its history was found to have parted from a leader's, since its start.</param>
+/// <param name="SentLsn">The newest record that this leader has sent to it, or 0.</param>
+/// <param name="LagRecords">Records of the leader that it has not applied.</param>
+/// <param name="LagMicros">The age of the oldest such record; -1 if unknown here.</param>
+/// <param name="HeardMicrosAgo">The time since its last message; -1 if there was none.</param>
+/// <param name="ApplyErrors">Replies to pulls that it has rejected since its start.</param>
+/// <param name="Divergences">How often its log has diverged since its start.</param>
 public sealed record ReplicaReport(
     Guid Node,
     ShardRole Role,

@@ -1,25 +1,24 @@
 namespace Cluster.Actors.Shards;
 
 /// <summary>
-/// How fast all snapshots that leave a node may go together. Without clients as fast as the disk and the link allow; beside clients at a rate that leaves them
-/// most of the machine, but never slower than <see cref="FloorBytesPerSecond"/>, and always faster than the logs grow: a transfer that does not gain
-/// on the log would never end. Any thread.
+/// Limits the total rate of the copies that a node sends. Without client load there is no limit. Under load the rate is at least
+/// <see cref="FloorBytesPerSecond"/> and exceeds the growth of the logs, or a resync would never end. Thread-safe.
 /// </summary>
-/// <param name="limit">An operator's own, bytes per second; 0: none. It holds whatever the logs grow by.</param>
+/// <param name="limit">The operator's limit in bytes per second, or 0. It applies however fast the logs grow.</param>
 public sealed class CopyThrottle(TimeProvider time, long limit = 0)
 {
-    /// <summary>Beside clients a transfer has at least this: 1 GB in half a minute.</summary>
+    /// <summary>The minimum rate under client load: 1 GB in half a minute.</summary>
     public const long FloorBytesPerSecond = 40L << 20;
 
-    /// <summary>By how much a transfer is to gain on the log.</summary>
+    /// <summary>How much faster a copy runs than the logs grow.</summary>
     private const double GrowthFactor = 1.5;
 
-    /// <summary>More commands per second than this are clients; fewer are a sign of life.</summary>
+    /// <summary>A lower rate counts as health checks, not as client load.</summary>
     private const double QuietCommandsPerSecond = 200;
 
     private const long WindowMicros = 250_000;
 
-    /// <summary>Bytes that may be caught up at once: what a tick's delay has cost.</summary>
+    /// <summary>The burst that makes up for a late tick.</summary>
     private const long BurstBytes = 2L << 20;
 
     private readonly Lock _gate = new();
@@ -32,7 +31,7 @@ public sealed class CopyThrottle(TimeProvider time, long limit = 0)
     private long _filledAt;
     private double _growth;
 
-    /// <summary>An operator's limit holds, which is one for every copy.</summary>
+    /// <summary>The operator has set a limit. It also applies to copies from the log.</summary>
     public bool IsLimited => limit > 0;
 
     /// <summary>Bytes per second that snapshots may take now; infinite without clients.</summary>
@@ -64,7 +63,7 @@ public sealed class CopyThrottle(TimeProvider time, long limit = 0)
         }
     }
 
-    /// <summary>Takes that many bytes, or says in how many µs they can be had.</summary>
+    /// <summary>Takes that many bytes, or returns the time until they are available.</summary>
     public bool TryTake(int bytes, out long waitMicros)
     {
         waitMicros = 0;
@@ -81,13 +80,13 @@ public sealed class CopyThrottle(TimeProvider time, long limit = 0)
                 return false;
             }
 
-            // Below zero for once, so that a chunk larger than what is left is not kept waiting for ever.
+            // The balance may go negative, so that a large chunk does not wait forever.
             _tokens -= bytes;
             return true;
         }
     }
 
-    /// <summary>Whether a copy may go on, for one that learns what it takes only when it has it: <see cref="Spend"/>.</summary>
+    /// <summary>For a sender that learns its size later and then calls <see cref="Spend"/>.</summary>
     public bool HasRoom(out long waitMicros) => TryTake(0, out waitMicros);
 
     public void Spend(int bytes)
@@ -102,7 +101,9 @@ public sealed class CopyThrottle(TimeProvider time, long limit = 0)
         double commands = _windowCommands * 1e6 / elapsed;
         _growth = _windowBytes * 1e6 / elapsed;
         bool wasFree = double.IsPositiveInfinity(_rate);
-        _rate = commands < QuietCommandsPerSecond && _growth < FloorBytesPerSecond / 8.0 ? double.PositiveInfinity : Math.Max(FloorBytesPerSecond, _growth * GrowthFactor);
+        _rate = commands < QuietCommandsPerSecond && _growth < FloorBytesPerSecond / 8.0
+            ? double.PositiveInfinity
+            : Math.Max(FloorBytesPerSecond, _growth * GrowthFactor);
         if (limit > 0) _rate = Math.Min(_rate, limit);
         if (wasFree) (_tokens, _filledAt) = (0, now);
         _windowSince = now;

@@ -1,6 +1,8 @@
 namespace Cluster.Actors.Shards;
 
-/// <summary>How many shards of a node may change their leader at once for the sake of balance: each is without one for some milliseconds. Any thread.</summary>
+/// <summary>
+/// Limits the concurrent automatic leadership transfers of a node. Each pauses a shard for some milliseconds. Thread-safe.
+/// </summary>
 internal sealed class LeadershipThrottle(int atOnceMax)
 {
     private int _count;

@@ -2,17 +2,14 @@ using Cluster.Actors.Shards.Core;
 
 namespace Cluster.Actors.Shards;
 
-/// <summary>
-/// A new replica that begins with the leader's log, because that still reaches back, is sent a copy of the shard as much as one that begins with a snapshot: an operator's limit
-/// for copies holds for both together. Here are the answers to learners that wait for their share of it. Of the shard's actor, while it leads.
-/// </summary>
+/// <summary>Applies the operator's copy limit to learners that catch up from the log, by delaying the replies to their pulls.</summary>
 /// <remarks>
-/// Invariant: a learner pays only for what it gains on the log; what clients write meanwhile it gets as every replica does. So it comes closer however small the limit is, and once it
-/// follows nothing keeps it waiting, or it would never become a voter. That there is a leader it hears in the heartbeats.
+/// Invariant: a learner is charged only for what it gains on the log. New writes are free. So it catches up under any limit and can become
+/// a voter. The leader's heartbeats continue while it waits.
 /// </remarks>
 internal sealed class LearnerThrottle(CopyThrottle throttle)
 {
-    /// <summary>An answer by which a learner gains less is none of a copy.</summary>
+    /// <summary>A smaller gain counts as ordinary replication.</summary>
     private const int GainMin = 64 << 10;
 
     private readonly List<Copy> _copies = [];
@@ -24,7 +21,7 @@ internal sealed class LearnerThrottle(CopyThrottle throttle)
         /// <summary>How much the log had grown at the last answer.</summary>
         public long Appended { get; set; } = appended;
 
-        /// <summary>Bytes that clients have written since it began, and that it was not sent yet.</summary>
+        /// <summary>Bytes that clients have written since the copy began and that the learner has not received yet.</summary>
         public long Free { get; set; }
 
         public bool Gains { get; set; }
@@ -45,7 +42,7 @@ internal sealed class LearnerThrottle(CopyThrottle throttle)
         }
     }
 
-    /// <summary>True: it is to be answered later. An earlier answer to the same learner is forgotten: it has asked again.</summary>
+    /// <summary>Returns true if the reply is delayed. It replaces an earlier delayed reply to the same learner.</summary>
     public bool TryHold(in Effect answer, long now)
     {
         if (Find(answer.To) is not { } copy) return false;

@@ -1,27 +1,29 @@
 namespace Cluster.Actors.Shards;
 
 /// <summary>
-/// Slows the writers of a shard while its quorum cannot follow: what is appended waits for its commit for longer and longer, until clients get no answer in time and do not know what
-/// became of their writes. Held back before they are evaluated they are late, or refused for certain. Of the shard's actor; no clock inside.
+/// Throttles writes while the quorum cannot keep up. Otherwise commits lag until writes time out with an unknown outcome. A throttled write
+/// is only late, or is rejected definitely.
 /// </summary>
 /// <remarks>
-/// Invariants: (Q1) only the commit LSN counts, which the fastest majority moves: a replica beyond it may be as slow as it likes and slows nobody. (Q2) writers keep at least the floor.
-/// (Q3) what is held has not been evaluated. A crash leaves nothing.
+/// Invariants:
+/// Q1 Only the commit LSN counts. A replica outside the fastest majority never throttles writes.
+/// Q2 Writers keep at least the minimum rate.
+/// Q3 A held write has not been evaluated.
 /// </remarks>
-/// <param name="targetMicros">The oldest record that waits for its commit may be this old; 0: it slows nobody.</param>
+/// <param name="targetMicros">The allowed age of the oldest uncommitted record. 0 disables the throttle.</param>
 internal sealed class QuorumThrottle(long targetMicros, long floorBytesPerSecond)
 {
     internal const long WindowMicros = 250_000;
 
-    /// <summary>Of what was committed in a window, writers may append so much in the next while the lag is too long.</summary>
+    /// <summary>While the lag is too long, the write rate is this share of the last window's commit rate.</summary>
     private const double Relief = 0.8;
 
     private const double Growth = 1.25;
 
-    /// <summary>Windows in a row with too long a lag before anybody is held: a pause of a disk is no trend.</summary>
+    /// <summary>Consecutive late windows before throttling starts. One disk pause is not a trend.</summary>
     private const int LateWindows = 2;
 
-    /// <summary>Windows in a row in which writers ask for much less than they may and the lag is short, before they are free.</summary>
+    /// <summary>Consecutive windows with low demand and a short lag before throttling ends.</summary>
     private const int ModestWindows = 4;
 
     private readonly WriteAllowance _allowance = new();
@@ -38,7 +40,7 @@ internal sealed class QuorumThrottle(long targetMicros, long floorBytesPerSecond
 
     public bool IsOn => BytesPerSecond < double.PositiveInfinity;
 
-    /// <summary>What writers may append, bytes per second; infinite while they are free.</summary>
+    /// <summary>The allowed write rate; infinite while the throttle is off.</summary>
     public double BytesPerSecond { get; private set; } = double.PositiveInfinity;
 
     /// <summary>For how long the oldest uncommitted record has waited, µs, up to the interval of ticks.</summary>
@@ -48,9 +50,8 @@ internal sealed class QuorumThrottle(long targetMicros, long floorBytesPerSecond
 
     public long SlowedNow(long now) => IsOn ? now - _since : 0;
 
-    /// <summary>With every tick of a leader.</summary>
+    /// <summary>Call it with every tick of a leader. Returns true if the throttle was switched on or off.</summary>
     /// <param name="appended">Bytes appended to the log since it was opened.</param>
-    /// <returns>True if writers are held from now on, or free from now on.</returns>
     public bool Update(long last, long commit, long appended, long now)
     {
         if (targetMicros == 0) return false;
@@ -65,9 +66,9 @@ internal sealed class QuorumThrottle(long targetMicros, long floorBytesPerSecond
         _follows = Math.Max(follows, (_follows + follows) / 2);
         double grows = (appended - _windowAppended) * 1e6 / elapsed;
         (_windowAt, _windowCommitted, _windowAppended) = (now, committed.Bytes, appended);
-        // What waits already will take so long at the quorum's speed: known before the lag itself shows it.
+        // The backlog and the commit rate predict the lag before it shows.
         long waiting = appended - committed.Bytes;
-        // Less than writers may always append is no flood: a few records that wait, as after an election, are not made faster by holding others.
+        // Throttling does not help with a small backlog, such as the one after an election.
         bool isFlood = waiting > floorBytesPerSecond * (targetMicros / 1e6);
         bool isLate = isFlood && (LagMicros > targetMicros || (_follows > 0 && waiting * 1e6 / _follows > targetMicros));
         if (!IsOn)
@@ -88,7 +89,7 @@ internal sealed class QuorumThrottle(long targetMicros, long floorBytesPerSecond
 
     public bool MayWrite(long appended, long now) => !IsOn || _allowance.Allows(BytesPerSecond, appended, now);
 
-    /// <summary>This replica leads no longer.</summary>
+    /// <summary>Call it when the leadership ends.</summary>
     public void Forget(long now)
     {
         Release(now);

@@ -1,34 +1,39 @@
 namespace Cluster.Actors.Shards;
 
-/// <summary>How the slowest transfer of a shard is, as of now.</summary>
-/// <param name="BytesLeft">Of the snapshot, not acknowledged by its receiver; above 0.</param>
-/// <param name="LogBytesLeft">By which the log may grow before what follows the snapshot can no longer be kept; <see cref="long.MaxValue"/> while that is far.</param>
+/// <summary>The progress of a shard's slowest resync.</summary>
+/// <param name="BytesLeft">Unacknowledged bytes of the snapshot; above 0.</param>
+/// <param name="LogBytesLeft">
+/// How much the log may grow before the snapshot's pin is revoked; <see cref="long.MaxValue"/> while that is far off.
+/// </param>
 internal readonly record struct TransferPace(long BytesLeft, long LogBytesLeft);
 
 /// <summary>
-/// Slows the writers of a shard while one of its replicas gets a new copy more slowly than the log grows: such a transfer would end behind a log that is released
-/// already, and begin anew for ever. Most transfers never meet it, since <see cref="CopyThrottle"/> lets them go faster than the log grows; it is for a link
-/// or a disk that cannot. Of the shard's actor; no clock inside.
+/// Throttles writes while a resync is slower than the log grows. The log after the snapshot would otherwise be released, and the resync
+/// would restart forever. <see cref="CopyThrottle"/> lets copies outrun the log, so this matters only on a slow link or disk.
 /// </summary>
 /// <remarks>
-/// Invariants: (B1) it holds nobody unless a receiver that was heard lately still misses bytes: a replica that is away or dead slows nobody. (B2) writers keep at least
-/// the floor. (B3) what is held has not been evaluated, and is refused definitely after the write time-out. A crash leaves nothing.
+/// Invariants:
+/// B1 Writes are throttled only while a reachable receiver still lacks bytes.
+/// B2 Writers keep at least the minimum rate.
+/// B3 A held write has not been evaluated. It is rejected definitely after the write timeout.
 /// </remarks>
 internal sealed class ResyncThrottle(long floorBytesPerSecond)
 {
-    /// <summary>Over which speeds are measured.</summary>
+    /// <summary>Rates are measured over this time.</summary>
     internal const long WindowMicros = 500_000;
 
     /// <summary>The copy has to be faster than the log by so much.</summary>
     private const double Gain = 1.25;
 
-    /// <summary>Part of the log's remaining room that writers may fill while the rest of the copy comes: verifying and opening it take their time as well.</summary>
+    /// <summary>
+    /// The share of the log's remaining room that writers may fill during the copy. The rest covers verifying and opening it.
+    /// </summary>
     private const double RoomShare = 0.7;
 
-    /// <summary>Windows in a row that are too slow before anybody is held: a burst is no trend.</summary>
+    /// <summary>Consecutive slow windows before throttling starts. One burst is not a trend.</summary>
     private const int SlowWindows = 2;
 
-    /// <summary>Windows in a row in which writers ask for much less than they may, before they are free.</summary>
+    /// <summary>Consecutive windows with low demand before throttling ends.</summary>
     private const int ModestWindows = 4;
 
     private readonly WriteAllowance _allowance = new();
@@ -42,24 +47,23 @@ internal sealed class ResyncThrottle(long floorBytesPerSecond)
 
     public bool IsOn => _limit < double.PositiveInfinity;
 
-    /// <summary>What writers may append, bytes per second; infinite while they are free.</summary>
+    /// <summary>The allowed write rate; infinite while the throttle is off.</summary>
     public double BytesPerSecond => _limit;
 
-    /// <summary>Of the last window, bytes per second.</summary>
+    /// <summary>Measured over the last window.</summary>
     public double TransferBytesPerSecond { get; private set; }
 
     public double GrowthBytesPerSecond { get; private set; }
 
-    /// <summary>For how long writers have been slowed since the beginning, µs, without the time that runs.</summary>
+    /// <summary>The total length of all finished throttling periods.</summary>
     public long SlowedMicros { get; private set; }
 
-    /// <summary>For how long they have been now, µs.</summary>
+    /// <summary>The length of the current throttling period, in µs.</summary>
     public long SlowedNow(long now) => IsOn ? now - _since : 0;
 
-    /// <summary>With every tick.</summary>
-    /// <param name="pace">Of the slowest transfer that is under way (B1); null: there is none.</param>
+    /// <summary>Call it with every tick. Returns true if the throttle was switched on or off.</summary>
+    /// <param name="pace">The slowest active resync (B1), or null.</param>
     /// <param name="appended">Bytes appended to the log since it was opened.</param>
-    /// <returns>True if writers are held from now on, or free from now on: something to tell.</returns>
     public bool Update(TransferPace? pace, long appended, long now)
     {
         if (pace is not { } transfer)
@@ -69,7 +73,7 @@ internal sealed class ResyncThrottle(long floorBytesPerSecond)
             return Release(now);
         }
 
-        // Another transfer, or one that began anew: its speed shows at the end of a window of its own.
+        // A new or restarted resync gets its own window.
         if (transfer.BytesLeft > _windowLeft || _windowLeft == long.MaxValue)
         {
             (_windowAt, _windowAppended, _windowLeft) = (now, appended, transfer.BytesLeft);
@@ -93,7 +97,7 @@ internal sealed class ResyncThrottle(long floorBytesPerSecond)
             return true;
         }
 
-        // Who asks for much less than he may is not held any more; a pause is no sign of that.
+        // Low demand must last for several windows. A single pause does not end throttling.
         _modest = GrowthBytesPerSecond < _limit / 2 ? _modest + 1 : 0;
         if (_modest >= ModestWindows) return Release(now);
         _limit = bearable;
@@ -105,7 +109,9 @@ internal sealed class ResyncThrottle(long floorBytesPerSecond)
 
     private double Bearable(in TransferPace transfer)
     {
-        double byRoom = transfer.LogBytesLeft == long.MaxValue ? double.PositiveInfinity : TransferBytesPerSecond * RoomShare * Math.Max(0, transfer.LogBytesLeft) / transfer.BytesLeft;
+        double byRoom = transfer.LogBytesLeft == long.MaxValue
+            ? double.PositiveInfinity
+            : TransferBytesPerSecond * RoomShare * Math.Max(0, transfer.LogBytesLeft) / transfer.BytesLeft;
         return Math.Max(floorBytesPerSecond, Math.Min(TransferBytesPerSecond / Gain, byRoom));
     }
 

@@ -1,12 +1,12 @@
 namespace Cluster.Actors.Shards;
 
-/// <summary>How much of the log writers may still append at a given speed. What one large write has taken too much is paid back by those behind it. No clock inside.</summary>
+/// <summary>A token bucket for bytes of log. Later writes pay back the excess of a large one.</summary>
 internal sealed class WriteAllowance
 {
-    /// <summary>What writers may catch up at once, as time at their speed.</summary>
+    /// <summary>The largest burst, as time at the allowed rate.</summary>
     private const double BurstSeconds = 0.1;
 
-    /// <summary>What one large write may cost those behind it, as time at their speed: well below any write time-out.</summary>
+    /// <summary>The longest that one large write can delay later ones. It is well below the write timeout.</summary>
     private const double DebtSeconds = 2;
 
     private double _tokens;
@@ -18,7 +18,8 @@ internal sealed class WriteAllowance
     /// <summary>Whether a write may be evaluated now.</summary>
     public bool Allows(double bytesPerSecond, long appended, long now)
     {
-        _tokens = Math.Clamp(_tokens + (now - _filledAt) * bytesPerSecond / 1e6 - (appended - _taken), -bytesPerSecond * DebtSeconds, bytesPerSecond * BurstSeconds);
+        _tokens = Math.Clamp(_tokens + (now - _filledAt) * bytesPerSecond / 1e6 - (appended - _taken), -bytesPerSecond * DebtSeconds,
+            bytesPerSecond * BurstSeconds);
         (_filledAt, _taken) = (now, appended);
         return _tokens > 0;
     }

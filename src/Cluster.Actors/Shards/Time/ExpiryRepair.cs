@@ -47,7 +47,7 @@ internal sealed class ExpiryRepair(
 
         if (!mayAppend || term != _term) return;
         scan.Found.RemoveAll(TryRepair);
-        // What is left was changed meanwhile, or was refused. It waits for the next tick.
+        // What is left was changed meanwhile, or was rejected. It waits for the next tick.
         if (scan.Found.Count == 0 && !scan.IsAtEnd) Continue(term, now);
         else if (scan.Found.Count == 0 && store.Log.HasRoom) Finish();
     }

@@ -5,8 +5,8 @@ using Cluster.Storage.Time;
 namespace Cluster.Actors.Shards;
 
 /// <summary>
-/// The leader's active expiry (S11): appends deletes of keys past their time that nobody asks for, a bounded number per round. A key whose name has left
-/// memory is read on a thread that may block, one such read at a time. Owned by the shard's actor; what a round appends nobody waits for.
+/// Active expiry on the leader (S11): appends deletes for expired keys, a bounded number per round. Key names that are not in memory are
+/// read by a worker, one read at a time.
 /// </summary>
 internal sealed class ExpirySweep(ShardStore store, HybridClock clock, WatchedKeys watched, IBlockingWorkers workers, IShardMailbox mailbox)
 {
@@ -27,7 +27,7 @@ internal sealed class ExpirySweep(ShardStore store, HybridClock clock, WatchedKe
     /// <summary>When a round is due, in monotonic µs.</summary>
     public long DueAt => store.ExpiringCount > 0 && _reading is null ? _nextAt : long.MaxValue;
 
-    /// <summary>A new term begins: what was found before is of no interest.</summary>
+    /// <summary>Starts over for a new term.</summary>
     public void Begin()
     {
         _cursor = default;
@@ -72,7 +72,7 @@ internal sealed class ExpirySweep(ShardStore store, HybridClock clock, WatchedKe
         foreach (byte[] key in read.Keys) Delete(key, term, time);
     }
 
-    /// <summary>The newest version of the key decides, a pending one too: it may have got another time, or be deleted, since it was found.</summary>
+    /// <summary>Checks the newest version, even a pending one. The key may have changed since it was found.</summary>
     private void Delete(ReadOnlySpan<byte> key, Term term, long time)
     {
         if (!store.Find(key).IsExpired(time)) return;
@@ -81,8 +81,9 @@ internal sealed class ExpirySweep(ShardStore store, HybridClock clock, WatchedKe
     }
 }
 
-/// <summary>Reads the names of keys past their time. Comes back to the shard as a message.</summary>
-internal sealed class ExpiryRead(ShardStore store, List<ValueLocation> places, Term term, IShardMailbox mailbox) : IBlockingWork, IShardEvent
+/// <summary>Reads the names of expired keys. Comes back to the shard as a message.</summary>
+internal sealed class ExpiryRead(ShardStore store, List<ValueLocation> places, Term term, IShardMailbox mailbox)
+    : IBlockingWork, IShardEvent
 {
     public Term Term => term;
 
@@ -102,7 +103,7 @@ internal sealed class ExpiryRead(ShardStore store, List<ValueLocation> places, T
         }
         catch (Exception e) when (e is StorageException or IOException or InvalidOperationException or OutOfMemoryException)
         {
-            // A key that cannot be read stays; whoever asks for it is told why.
+            // An unreadable key stays. A client that reads it gets the error.
         }
 
         mailbox.Post(this);

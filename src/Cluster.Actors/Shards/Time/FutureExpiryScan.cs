@@ -16,7 +16,7 @@ internal sealed class FutureExpiryScan(ShardStore store, ClockRecord clock, ISha
     private const int BytesPerRun = 4 << 20;
     private const int KeysPerRun = 512;
 
-    /// <summary>Expiry times of live keys that were judged at their first record. INCR, APPEND and KEEPTTL copy them to later ones.</summary>
+    /// <summary>Expiry times already judged at their first record. INCR, APPEND and KEEPTTL copy them to later records.</summary>
     private readonly HashSet<(KeyHash Key, long ExpiresAt)> _judged = [];
 
     private Lsn _position;

@@ -62,7 +62,7 @@ internal sealed partial class Rows(BenchCluster cluster, int megabytes)
         clients.CheckTheyWrite();
         cluster.Network.SpeedUp(place);
         var after = await Figures.OfAsync(leader);
-        foreach (string line in Lines(leader).Where(line => line.Contains("writers are", StringComparison.Ordinal))) Console.Error.WriteLine(line);
+        foreach (string line in Lines(leader).Where(line => line.Contains("throttled", StringComparison.Ordinal))) Console.Error.WriteLine(line);
         return Row("a whole copy over 100 Mbit/s beside 50 clients, pipeline 16", copy, string.Create(
             CultureInfo.InvariantCulture,
             $"{copy.Rate:F0} SETs/s, {100 * copy.Rate / before:F0} % of the {before:F0} before; slowed for {after["cluster_shard_writers_slowed_seconds_total"]:F0} s"));

@@ -28,7 +28,7 @@ public sealed class StalenessTests : ShardTestKit
                 string refused = await reader.Get(0, "key");
                 Assert.StartsWith("TRYAGAIN shard 0 on this node is up to ", refused, StringComparison.Ordinal);
                 Assert.Contains(
-                    $"its leader {shards.Nodes.First(node => node != follower && refused.Contains(node.Id.ToString("N"), StringComparison.Ordinal)).Id:N}", refused, StringComparison.Ordinal);
+                    shards.Nodes, node => node != follower && refused.Contains($"its leader {node.Id:N}", StringComparison.Ordinal));
                 Assert.Contains("300 ms are allowed", refused, StringComparison.Ordinal);
             });
         reader.MaxStaleness = TimeSpan.Zero;

@@ -123,9 +123,9 @@ internal sealed class MetaRequests(HybridClock hybrid, ShardSettings settings)
         {
             // It has timed out already.
             if (!_waiting.Remove(waiter)) continue;
-            waiter.ReplyTo.Post(
-                waiter.Lsn.IsNone ? new MetaLeadership(Confirmed: true, waiter.Tag) : new TopologyProposed(
-                    TopologyProposal.Committed, waiter.Lsn, waiter.Tag));
+            waiter.ReplyTo.Post(waiter.Lsn.IsNone
+                ? new MetaLeadership(Confirmed: true, waiter.Tag)
+                : new TopologyProposed(TopologyProposal.Committed, waiter.Lsn, waiter.Tag));
         }
     }
 

@@ -99,10 +99,10 @@ internal sealed class EffectExecutor(
                 parts.Sender.Answer(in effect, now);
                 break;
             case EffectKind.AppendRecords:
-                parts.Follower.Append(effect.PullAnswer, now);
+                parts.Receiver.Append(effect.PullAnswer, now);
                 break;
             case EffectKind.StorePart:
-                parts.Follower.StorePart(effect.PullAnswer);
+                parts.Receiver.StorePart(effect.PullAnswer);
                 break;
             case EffectKind.CommitAdvanced:
                 CommitAdvanced(effect.Lsn, now);
@@ -128,7 +128,7 @@ internal sealed class EffectExecutor(
                 long records = _store.LastLsn - effect.Lsn;
                 context.Cell.Counters.Cut(records);
                 context.Journal.Warning($"truncating the log after LSN {effect.Lsn.Value}: {records} records were never committed");
-                parts.Follower.DropParts();
+                parts.Receiver.DropParts();
                 local.Cut(effect.Lsn);
                 break;
             case EffectKind.AppendNoOp:

@@ -26,7 +26,7 @@ internal sealed class ReplicaParts
 
         Log = new LeaderLog(context, Parking);
         Sender = new RecordSender(context, Registry, largeRecords, new LearnerThrottle(services.Transfers.Throttle));
-        Follower = new Follower(context, Freshness, Resync);
+        Receiver = new RecordReceiver(context, Freshness, Resync);
         Divergence = new Divergence(context, local);
         LargeValues = new LargeValueReceiver(context);
         Slots = new ReplicaSlots(context, services.SlotPolicies, options.WalKeepBytes, Waiting, Parking);
@@ -72,7 +72,7 @@ internal sealed class ReplicaParts
 
     public RecordSender Sender { get; }
 
-    public Follower Follower { get; }
+    public RecordReceiver Receiver { get; }
 
     public Divergence Divergence { get; }
 

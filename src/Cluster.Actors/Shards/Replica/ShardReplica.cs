@@ -97,7 +97,7 @@ internal sealed class ShardReplica
         bool handled = Route(message, now);
         _parts.Log.Announce(now);
         _effects.Settle(now);
-        if (message is ShardInbound) _parts.Follower.EndAnswer(now);
+        if (message is ShardInbound) _parts.Receiver.EndAnswer(now);
         else if (message is ShardTick && _parts.Parking.LeaderMayPark(now) && IsIdle) Park(now);
         return handled;
     }
@@ -109,7 +109,7 @@ internal sealed class ShardReplica
         _parts.Meter.Publish(now);
         _parts.Source.Dispose();
         _parts.Resync.Close();
-        _parts.Follower.DropParts();
+        _parts.Receiver.DropParts();
         _parts.Parking.Close(now);
         var interrupted = _parts.Executor.TakeInterrupted() ?? _parts.Reads.Interrupted;
         _effects.EndLeadership(LeadershipLoss.None, now);
@@ -185,10 +185,10 @@ internal sealed class ShardReplica
                 break;
             case PullAnswerMessage { Bytes: RecordByReference reference } answer:
                 if (!_parts.LargeValues.TryBeginJoin(from, answer.Answer, reference))
-                    _parts.Follower.Receive(from, new PullAnswerMessage(answer.Answer, bytes: null), now);
+                    _parts.Receiver.Receive(from, new PullAnswerMessage(answer.Answer, bytes: null), now);
                 break;
             case PullAnswerMessage answer:
-                _parts.Follower.Receive(from, answer, now);
+                _parts.Receiver.Receive(from, answer, now);
                 return; // It owns the message now.
             case AckMessage ack:
                 Core.Receive(from, ack.Ack, now);

@@ -5,46 +5,90 @@ using Cluster.Storage.Log;
 namespace Cluster.Actors.Shards;
 
 /// <summary>
-/// Appends pulled records, and assembles large ones from their parts. Parts are copied and hashed on arrival, so a record of 64 MiB causes
-/// no long turn.
+/// The follower's side of a pull. It holds the leader's reply for one turn, while the core decides what to do with it.
+/// The parts of a large record are copied and hashed on arrival, so a record of 64 MiB causes no long turn.
 /// </summary>
-internal sealed class RecordReceiver(ShardStore store)
+internal sealed class RecordReceiver(ReplicaContext context, Freshness freshness, Resync resync)
 {
+    private readonly ReplicaCore _core = context.Core;
+    private readonly ShardStore _store = context.Store;
     private readonly PooledBytes _scratch = new();
+    private PullAnswerMessage? _answer;
+    private long _askedAt;
 
     /// <summary>The next record, while it arrives in parts.</summary>
     private PreparedRecord? _parts;
 
-    /// <summary>Whether the parts that were stored are still here, after an append that was rejected.</summary>
-    public bool KeepsParts => _parts is not null;
+    public void Receive(Guid from, PullAnswerMessage answer, long now)
+    {
+        (_answer, _askedAt) = (answer, freshness.AskedAt(from, answer.Answer));
+        _core.Receive(from, answer.Answer, now);
+    }
 
-    /// <summary>Forgets a half-assembled record.</summary>
-    public void Clear()
+    /// <summary>Appends all records of the reply or none.</summary>
+    public void Append(in PullAnswer answer, long now)
+    {
+        string? damage;
+        try
+        {
+            if (TryAppend(answer, _answer?.Bytes, out damage))
+            {
+                _store.RequestFlush();
+                _core.RecordsAppended(_store.LastLsn, now);
+                return;
+            }
+        }
+        catch (DigestMismatchException differs)
+        {
+            _core.DigestDiffers(differs.Lsn, differs.Actual, differs.Expected);
+            return;
+        }
+
+        if (damage is not null)
+        {
+            context.Cell.Counters.ApplyError();
+            context.Journal.Error(null, $"records after LSN {answer.After.Value} were rejected: {damage}");
+        }
+
+        _core.RecordsRefused(now, _parts is not null);
+    }
+
+    /// <summary>The core pulls parts in order. Offset 0 starts over.</summary>
+    public void StorePart(in PullAnswer answer) => TryStore(answer, _answer?.Bytes);
+
+    public void DropParts()
     {
         _parts?.Dispose();
         _parts = null;
     }
 
-    /// <summary>The core pulls parts in order. Offset 0 starts over.</summary>
-    public void StorePart(in PullAnswer answer, RecordBytes? bytes) => TryStore(answer, bytes);
+    /// <summary>Called after the effects of the turn.</summary>
+    public void EndAnswer(long now)
+    {
+        if (_answer is not { } answer) return;
+        _answer = null;
+        freshness.Answered(answer.Answer.Commit, _askedAt);
+        resync.Answered(answer.Answer, now);
+        answer.Release();
+    }
 
     /// <summary>
     /// Appends all records of a reply or none, and reports configuration records to the core. Returns false if they do not fit now or are
     /// damaged. Throws <see cref="DigestMismatchException"/> if the logs have diverged.
     /// </summary>
-    public bool TryAppend(in PullAnswer answer, RecordBytes? bytes, ReplicaCore core, out string? damage)
+    private bool TryAppend(in PullAnswer answer, RecordBytes? bytes, out string? damage)
     {
         damage = null;
         if (bytes is null) return false;
         ulong? digest = !answer.DigestLsn.IsNone && answer.DigestLsn == answer.Last ? answer.Digest : null;
         try
         {
-            if (bytes is PreparedBytes prepared) return TryAppendPrepared(prepared.Record, answer, digest, core);
-            if (answer.PartTotal != 0) return TryAppendParts(answer, bytes, digest, core);
-            Clear();
+            if (bytes is PreparedBytes prepared) return TryAppendPrepared(prepared.Record, answer, digest);
+            if (answer.PartTotal != 0) return TryAppendParts(answer, bytes, digest);
+            DropParts();
             var records = Contiguous(bytes);
-            if (!store.AppendEncoded(records, digest).Appended) return false;
-            Report(records, core);
+            if (!_store.AppendEncoded(records, digest).Appended) return false;
+            Report(records);
             return true;
         }
         catch (DigestMismatchException e) when (bytes is PreparedBytes)
@@ -56,7 +100,7 @@ internal sealed class RecordReceiver(ShardStore store)
         catch (InvalidRecordException e)
         {
             damage = e.Message;
-            Clear();
+            DropParts();
             return false;
         }
         finally
@@ -65,22 +109,22 @@ internal sealed class RecordReceiver(ShardStore store)
         }
     }
 
-    private bool TryAppendParts(in PullAnswer answer, RecordBytes bytes, ulong? digest, ReplicaCore core)
+    private bool TryAppendParts(in PullAnswer answer, RecordBytes bytes, ulong? digest)
     {
         if (!TryStore(answer, bytes) || _parts!.Filled != _parts.Length)
             throw new InvalidRecordException(answer.Last, $"the part at {answer.PartOffset} of a record of {answer.PartTotal} bytes "
                 + $"does not follow the {_parts?.Filled ?? 0} bytes before it");
-        if (!TryAppendPrepared(_parts, answer, digest, core)) return false;
+        if (!TryAppendPrepared(_parts, answer, digest)) return false;
         _parts = null;
         return true;
     }
 
-    private bool TryAppendPrepared(PreparedRecord record, in PullAnswer answer, ulong? digest, ReplicaCore core)
+    private bool TryAppendPrepared(PreparedRecord record, in PullAnswer answer, ulong? digest)
     {
         var kind = RecordView.TryParse(record.Bytes, out var view) ? view.Kind : default;
         byte[]? configuration = kind == RecordKind.Configuration ? view.Payload.ToArray() : null;
-        if (!store.AppendPrepared(record, digest).Appended) return false;
-        if (configuration is not null) core.ConfigurationAppended(ConfigurationCodec.Read(answer.Last, configuration));
+        if (!_store.AppendPrepared(record, digest).Appended) return false;
+        if (configuration is not null) _core.ConfigurationAppended(ConfigurationCodec.Read(answer.Last, configuration));
         return true;
     }
 
@@ -88,9 +132,9 @@ internal sealed class RecordReceiver(ShardStore store)
     {
         if (answer.PartOffset == 0)
         {
-            Clear();
+            DropParts();
             if (answer.PartTotal is >= RecordFormat.HeaderBytes and <= RecordFormat.RecordBytesMax)
-                _parts = store.Log.Prepare(answer.PartTotal);
+                _parts = _store.Log.Prepare(answer.PartTotal);
         }
 
         if (_parts is not { } parts || bytes is null || parts.Length != answer.PartTotal || bytes.Length != answer.PartLength) return false;
@@ -102,11 +146,11 @@ internal sealed class RecordReceiver(ShardStore store)
         return true;
     }
 
-    private void Report(ReadOnlySpan<byte> records, ReplicaCore core)
+    private void Report(ReadOnlySpan<byte> records)
     {
         while (RecordView.TryParse(records, out var record))
         {
-            if (record.Kind == RecordKind.Configuration) core.ConfigurationAppended(ConfigurationCodec.Read(record.Lsn, record.Payload));
+            if (record.Kind == RecordKind.Configuration) _core.ConfigurationAppended(ConfigurationCodec.Read(record.Lsn, record.Payload));
             records = records[record.Length..];
         }
     }

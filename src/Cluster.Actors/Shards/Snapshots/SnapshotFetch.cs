@@ -150,8 +150,10 @@ internal sealed class SnapshotFetch(LocalShard local, ShardServices services, IS
     public void Broken(SnapshotBroken broken, long now)
     {
         if (!_active) return;
-        bool refused =
-            broken.Cause is SnapshotException { Problem: not (SnapshotProblem.Damaged or SnapshotProblem.Incomplete or SnapshotProblem.NotNewer) };
+        bool refused = broken.Cause is SnapshotException
+        {
+            Problem: not (SnapshotProblem.Damaged or SnapshotProblem.Incomplete or SnapshotProblem.NotNewer),
+        };
         if (local.ResyncBackOff.Cause != broken.Cause.Message) journal.Error(broken.Cause, "the snapshot cannot be received; retrying");
         AskLater(broken.Cause.Message, refused, now);
     }

@@ -40,7 +40,7 @@ internal sealed class ReplicaRegistry(int shard, Guid self, IShardPeers peers)
     public void Receive(Guid node, ReplicaStatusMessage status, long now) =>
         _heard[node] = new Heard(
             status.State, status.Applied, status.Durable, status.ApplyErrors, status.Divergences, now, status.IsDiskFull,
-                status.IsClockWrong);
+            status.IsClockWrong);
 
     /// <summary>From pulls and acks, which may arrive before any status.</summary>
     public void Progress(Guid node, long applied, long durable, long now) =>
@@ -113,9 +113,8 @@ internal sealed class ReplicaRegistry(int shard, Guid self, IShardPeers peers)
             replicas[i] = new ReplicaStatus(node, role, isUnreachable ? ShardState.CatchingUp : heard.State, heard.Applied, heard.Durable);
             reports[i] = new ReplicaReport(
                 node, role, replicas[i].State, member.Incarnation, heard.Applied, heard.Durable, leads ? _sent.GetValueOrDefault(node) : 0,
-                Math.Max(0, head - heard.Applied), leads ? _heads.LagMicros(heard.Applied, now) : -1, heard.At == 0
-                    ? -1
-                    : now - heard.At, heard.ApplyErrors, heard.Divergences);
+                Math.Max(0, head - heard.Applied), leads ? _heads.LagMicros(heard.Applied, now) : -1,
+                heard.At == 0 ? -1 : now - heard.At, heard.ApplyErrors, heard.Divergences);
             safe = Math.Min(safe, heard.Applied);
         }
 

@@ -38,14 +38,19 @@ public static class LogRepair
         var damage = before.Damage is { IsTornTail: false } found ? found : null;
         if (damage is not null
             && (before.Segments.Count == 0 || damage.Lsn <= before.Segments[0].First || damage.Lsn <= before.Manifest?.MergedThrough))
-            throw new LogRepairException($"{folder}: {damage.Path} is damaged at offset {damage.Offset}, LSN {damage.Lsn}, before the first record that could be kept. Move the folder away: the replica then starts empty under a new incarnation.");
+            throw new LogRepairException(
+                $"{folder}: {damage.Path} is damaged at offset {damage.Offset}, LSN {damage.Lsn}, "
+                + "before the first record that could be kept. Move the folder away: "
+                + "the replica then starts empty under a new incarnation.");
         if (before.ManifestDamage is { } manifest)
             throw new LogRepairException(
                 $"{manifest} Only the manifest lists the data files, so the shard cannot be repaired. Move the folder {folder} away: "
                 + "the replica then starts empty under a new incarnation.");
         var rebuild = before.StateDamage is not null;
         if (rebuild && before.ClusterId == Guid.Empty)
-            throw new LogRepairException($"{folder} has neither a state file nor a segment that can be read. Move the folder away: the replica then starts empty under a new incarnation.");
+            throw new LogRepairException(
+                $"{folder} has neither a state file nor a segment that can be read. Move the folder away: "
+                + "the replica then starts empty under a new incarnation.");
         if (damage is null && !rebuild && !(acceptLoss && before.IsDoubtful))
             return new LogRepairReport(before.Last, Lsn.None, Lsn.None, null, StateRebuilt: false, Counts: !before.IsDoubtful);
 

@@ -49,7 +49,9 @@ public static class SnapshotReview
             var bytes = position.Offset;
             for (var i = 0; i < position.File - 1; i++)
                 bytes += manifest.Files[i].Length;
-            var text = $"snapshot {manifest.Id} that ends with LSN {manifest.Last}, made {DateTimeOffset.UnixEpoch.AddTicks(manifest.CreatedAt * TimeSpan.TicksPerMicrosecond):u}";
+            var text =
+                $"snapshot {manifest.Id} that ends with LSN {manifest.Last}, "
+                + $"made {DateTimeOffset.UnixEpoch.AddTicks(manifest.CreatedAt * TimeSpan.TicksPerMicrosecond):u}";
             return bytes == manifest.FileBytes
                 ? $"{text}: received, not yet verified and installed"
                 : $"{text}: {bytes} of {manifest.FileBytes} bytes received; the transfer can resume";

@@ -21,7 +21,8 @@ internal sealed class StoreHarness : IDisposable, ILogListener
     private SimulatedFileLayer _files;
     private ManualScheduler _scheduler;
 
-    public StoreHarness(int seed, KeyHasher? hasher = null, int pendingOperationsMax = 1 << 20, long segmentBytes = 16 << 10, MergeOptions? merge = null)
+    public StoreHarness(
+        int seed, KeyHasher? hasher = null, int pendingOperationsMax = 1 << 20, long segmentBytes = 16 << 10, MergeOptions? merge = null)
     {
         _random = new Random(seed);
         _hasher = hasher ?? new SipKeyHasher(7, 8);
@@ -38,7 +39,7 @@ internal sealed class StoreHarness : IDisposable, ILogListener
 
     public ShardStore Store { get; private set; }
 
-    /// <summary>Of the disk as it is now: another one after a crash.</summary>
+    /// <summary>Replaced after each crash.</summary>
     public SimulatedCrashPoints CrashPoints { get; private set; }
 
     public LogBench.RecordingEvents Events { get; } = new();
@@ -101,7 +102,7 @@ internal sealed class StoreHarness : IDisposable, ILogListener
         Assert.Equal(Model.Last, Store.FlushedLsn);
     }
 
-    /// <summary>Time goes by: what works in the background gets its turns.</summary>
+    /// <summary>Advances time and runs background work.</summary>
     public void Idle(int milliseconds)
     {
         for (var i = 0; i < milliseconds; i += 2)
@@ -125,7 +126,7 @@ internal sealed class StoreHarness : IDisposable, ILogListener
         Model.CutAfter(keep);
     }
 
-    /// <summary>A cut for tests that appended past the model.</summary>
+    /// <summary>Truncates only the store, for tests that bypass the model.</summary>
     public void CutStore(Lsn keep)
     {
         var done = false;
@@ -138,7 +139,7 @@ internal sealed class StoreHarness : IDisposable, ILogListener
         Assert.True(done, "a cut ends");
     }
 
-    /// <summary>A clean end: everything is there again; what was committed is committed.</summary>
+    /// <summary>Closes cleanly and reopens. All records and the commit LSN must survive.</summary>
     public void CloseAndReopen()
     {
         var done = false;
@@ -155,7 +156,7 @@ internal sealed class StoreHarness : IDisposable, ILogListener
         Assert.Equal(Model.Commit, Store.CommitLsn);
     }
 
-    /// <summary>The machine stops. What was flushed is there again, of the rest some prefix.</summary>
+    /// <summary>Crashes and reopens. All flushed records and some prefix of the rest must survive.</summary>
     public void CrashAndReopen(bool powerLoss = true)
     {
         var flushed = Store.FlushedLsn;

@@ -2,7 +2,7 @@ using Cluster.Storage.Keys;
 
 namespace Cluster.Storage.Tests.Keys;
 
-/// <summary>What a shard's records say, kept in the plainest way: a list that every question searches from its end.</summary>
+/// <summary>The simplest model of a shard: a list of records that each lookup searches backwards.</summary>
 internal sealed class StoreModel
 {
     private readonly List<ModelRecord> _records = [];

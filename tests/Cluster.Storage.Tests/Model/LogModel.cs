@@ -15,9 +15,10 @@ internal readonly record struct ModelChange(int Key, byte[]? Value, long Expires
 }
 
 /// <summary>A record as docs/formats/record.md says that it is laid out, made without the product's code.</summary>
-internal sealed record ModelRecord(RecordKind Kind, Lsn Lsn, Term Term, long Timestamp, ModelChange[] Changes, byte[] Payload, byte[] Bytes, ulong Digest);
+internal sealed record ModelRecord(
+    RecordKind Kind, Lsn Lsn, Term Term, long Timestamp, ModelChange[] Changes, byte[] Payload, byte[] Bytes, ulong Digest);
 
-/// <summary>What a shard's log says, kept in the plainest way: a list of records that every question searches from its end.</summary>
+/// <summary>The simplest model of a log: a list of records that each lookup searches backwards.</summary>
 internal sealed class LogModel
 {
     private readonly List<ModelRecord> _records = [];
@@ -87,7 +88,7 @@ internal sealed class LogModel
         return null;
     }
 
-    /// <summary>The newest record behind the commit LSN that changes keys.</summary>
+    /// <summary>The newest uncommitted record that changes keys.</summary>
     public Lsn LastPending
     {
         get

@@ -5,7 +5,7 @@ using Xunit;
 
 namespace Cluster.Storage.Tests.Model;
 
-/// <summary>Everything that a store shows, compared with what the records of the model add up to.</summary>
+/// <summary>Compares all observable state of a store with the model.</summary>
 internal static class StoreComparison
 {
     public const int Keys = 10;
@@ -64,7 +64,7 @@ internal static class StoreComparison
         Value(store, store.FindCommitted(name), name, committed.Value, committed.ExpiresAt);
     }
 
-    /// <summary>Reads the log as a stream from behind an LSN on, from memory or from files; false at its end.</summary>
+    /// <summary>Streams the log after an LSN from memory or disk. Returns false at its end.</summary>
     public static bool Stream(ShardStore store, LogModel model, Lsn after, int budget, bool fromDisk)
     {
         LogSlice? slice;
@@ -82,7 +82,9 @@ internal static class StoreComparison
                 {
                     after = after.Next;
                     var expected = model[after].Bytes;
-                    Assert.True(range.Length >= expected.Length && range[..expected.Length].SequenceEqual(expected), $"LSN {after} has other bytes in the log");
+                    Assert.True(
+                        range.Length >= expected.Length && range[..expected.Length].SequenceEqual(expected),
+                        $"LSN {after} has other bytes in the log");
                     range = range[expected.Length..];
                 }
             }
@@ -105,7 +107,9 @@ internal static class StoreComparison
             var isStart = lsn.Value == 1 || model[lsn].Term != model[lsn - 1].Term;
             if (!isStart)
                 continue;
-            Assert.True(at >= 0 && entries[at] == new TermStart(model[lsn].Term, lsn), $"the timeline does not say that a term begins at LSN {lsn}");
+            Assert.True(
+                at >= 0 && entries[at] == new TermStart(model[lsn].Term, lsn),
+                $"the timeline does not say that a term begins at LSN {lsn}");
             at--;
         }
 

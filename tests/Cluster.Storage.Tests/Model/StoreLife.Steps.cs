@@ -93,7 +93,9 @@ internal sealed partial class StoreLife
         }
     }
 
-    /// <summary>The shard is poisoned: it takes nothing more, and the process or the machine ends, with or without a close.</summary>
+    /// <summary>
+    /// Handles a poisoned shard: checks that it rejects appends, then stops the process or machine, with or without a close.
+    /// </summary>
     private void MeetFailure(Random random)
     {
         _report.Count("poisoned");
@@ -309,7 +311,8 @@ internal sealed partial class StoreLife
         var fromDisk = random.Next(2) == 0;
         try
         {
-            _report.Count(StoreComparison.Stream(Store, _model, after, random.Next(1, 5000), fromDisk) ? "stream reads" : "stream reads of nothing");
+            _report.Count(
+                StoreComparison.Stream(Store, _model, after, random.Next(1, 5000), fromDisk) ? "stream reads" : "stream reads of nothing");
         }
         catch (StorageFailedException) when (_files.Fault is not null)
         {
@@ -317,7 +320,9 @@ internal sealed partial class StoreLife
         }
     }
 
-    /// <summary>Also while reads fail now and then: an error is told, and the next read is good.</summary>
+    /// <summary>
+    /// Compares with the model, sometimes with failing reads. The error must be reported, and the next read must succeed.
+    /// </summary>
     private void Examine()
     {
         try
@@ -343,7 +348,7 @@ internal sealed partial class StoreLife
             _mayBeDoubtful = false;
     }
 
-    /// <summary>A promise in the node's file: once it is reported or read it is never forgotten.</summary>
+    /// <summary>Saves a vote, which must never be lost once it has been reported or read.</summary>
     private void Vote(Random random)
     {
         var state = new ShardReplicaState(_promised.Term.Next, new Guid(random.Next(), 1, 1, new byte[8]), 1);
@@ -407,7 +412,8 @@ internal sealed partial class StoreLife
             var key = ModelChange.NameOf(changes[i].Key);
             var value = changes[i].Value ?? [];
             list[i] = new KeyOperation(
-                changes[i].Value is null ? KeyOperationKind.Delete : KeyOperationKind.Put, source.Count, key.Length, source.Count + key.Length, value.Length, changes[i].ExpiresAt);
+                changes[i].Value is null ? KeyOperationKind.Delete : KeyOperationKind.Put, source.Count, key.Length,
+                source.Count + key.Length, value.Length, changes[i].ExpiresAt);
             source.AddRange(key);
             source.AddRange(value);
         }

@@ -141,7 +141,9 @@ public static class RestorePlanner
         if (Last(shard, item => item.StartMark.Lsn <= first.After) is not { } before)
             return OutOfRange(RestoreObstacle.TooEarly, "before");
         var hole = HoleAt(shard, before.End.Next);
-        var text = $"{Moment(time)} is in or after {Named(hole)} of {name}: restore up to {Moment(times.CompleteThrough(before.End))}, or from the next snapshot on.";
+        var text =
+            $"{Moment(time)} is in or after {Named(hole)} of {name}: restore up to {Moment(times.CompleteThrough(before.End))}, "
+            + "or from the next snapshot on.";
         return (null, new(RestoreObstacle.InHole, shard.Shard, text, hole));
 
         (ShardRestorePlan?, RestoreProblem?) OutOfRange(RestoreObstacle obstacle, string side)

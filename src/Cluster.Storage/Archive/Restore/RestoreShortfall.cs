@@ -22,7 +22,9 @@ internal static class RestoreShortfall
         {
             if (shard.Through is { } last && ends.TryGetValue(shard.Shard, out var end) && end > last)
             {
-                var text = $"records {last.Next} to {end} were archived and cannot be restored; the newest restorable one is record {last} of {RestorePlanner.Moment(shard.Start.EndTime)}";
+                var text =
+                    $"records {last.Next} to {end} were archived and cannot be restored; "
+                    + $"the newest restorable one is record {last} of {RestorePlanner.Moment(shard.Start.EndTime)}";
                 lacking.Add(new(ArchiveFindingKind.Hole, ArchiveNames.Shard(shard.Shard), text));
             }
         }

@@ -51,7 +51,8 @@ public sealed class FolderObjectStore : IObjectStore
         return Guard("open", root, () =>
         {
             if (!files.FolderExists(Path.GetDirectoryName(root) ?? root))
-                throw new ObjectStoreException(ObjectStoreProblem.NotFound, "open", root, "the folder that it is to lie in is not there; is it mounted?");
+                throw new ObjectStoreException(ObjectStoreProblem.NotFound, "open", root,
+                    "the parent folder does not exist; is it mounted?");
             files.CreateFolder(root);
             var temporary = Path.Combine(root, TemporaryFolder);
             if (!files.FolderExists(temporary))
@@ -95,7 +96,8 @@ public sealed class FolderObjectStore : IObjectStore
     {
         CheckWritable("put", name);
         if (condition.IsCreate && !Protections.Creates)
-            throw new ObjectStoreException(ObjectStoreProblem.Unsupported, "put", name, "this file system has no hard links, so nothing keeps two writers from one name");
+            throw new ObjectStoreException(ObjectStoreProblem.Unsupported, "put", name,
+                "this file system has no hard links, so it cannot prevent two writers from creating the same object");
         return Task.Run(() => PutGuarded(name, content, condition, cancellation), cancellation);
     }
 
@@ -105,11 +107,13 @@ public sealed class FolderObjectStore : IObjectStore
         return Task.Run(
             () => Guard("open", name, () =>
             {
-                var stream = new FileStream(PathOf(name), FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete, CopyBytes);
+                var stream =
+                    new FileStream(PathOf(name), FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete, CopyBytes);
                 if (offset > stream.Length)
                 {
                     stream.Dispose();
-                    throw new ObjectStoreException(ObjectStoreProblem.Invalid, "open", name, $"offset {offset} is behind its end");
+                    throw new ObjectStoreException(ObjectStoreProblem.Invalid, "open", name,
+                        $"offset {offset} is beyond the end of the object");
                 }
 
                 var tag = stream.Length <= TaggedBytesMax ? TagOf(stream) : null;
@@ -161,7 +165,7 @@ public sealed class FolderObjectStore : IObjectStore
     {
         ObjectName.Check(operation, name);
         if (_onlyReads)
-            throw new ObjectStoreException(ObjectStoreProblem.Denied, operation, name, "the folder was opened for reading");
+            throw new ObjectStoreException(ObjectStoreProblem.Denied, operation, name, "the store was opened read-only");
     }
 
     private string PathOf(string name) => Path.Combine(_root, name);
@@ -184,14 +188,17 @@ public sealed class FolderObjectStore : IObjectStore
 
     private static string TagOf(FileStream stream) => Convert.ToHexStringLower(SHA256.HashData(stream));
 
-    private PutResult PutGuarded(string name, ObjectContent content, PutCondition condition, CancellationToken cancellation) => Guard("put", name, () =>
+    private PutResult PutGuarded(string name, ObjectContent content, PutCondition condition, CancellationToken cancellation) =>
+        Guard("put", name, () =>
     {
         var temporary = Path.Combine(_root, TemporaryFolder, Guid.NewGuid().ToString("N"));
         try
         {
             WriteTemporary(temporary, name, content, cancellation);
             CreateFolders(name);
-            return condition.Tag is null ? Publish(temporary, name, content, condition) : Replace(temporary, name, content, condition.Tag, cancellation);
+            return condition.Tag is null
+                ? Publish(temporary, name, content, condition)
+                : Replace(temporary, name, content, condition.Tag, cancellation);
         }
         finally
         {
@@ -219,7 +226,8 @@ public sealed class FolderObjectStore : IObjectStore
             }
 
             if (written != content.Length || !hash.GetHashAndReset().AsSpan().SequenceEqual(content.Sha256.Span))
-                throw new ObjectStoreException(ObjectStoreProblem.Mismatch, "put", name, "the content is not what it was announced as");
+                throw new ObjectStoreException(ObjectStoreProblem.Mismatch, "put", name,
+                    "the content does not match its declared length and SHA-256");
         }
         finally
         {
@@ -294,13 +302,15 @@ public sealed class FolderObjectStore : IObjectStore
 
                 return ArchiveFileModes.OpenPrivate(path, FileMode.OpenOrCreate);
             }
-            catch (IOException error) when (error is not (FileNotFoundException or DirectoryNotFoundException) && Libc.EAGAIN == PosixFileLayer.NumberOf(error) && clock.Elapsed < LockPatience)
+            catch (IOException error) when (error is not (FileNotFoundException or DirectoryNotFoundException)
+                && Libc.EAGAIN == PosixFileLayer.NumberOf(error) && clock.Elapsed < LockPatience)
             {
                 cancellation.WaitHandle.WaitOne(TimeSpan.FromMilliseconds(10));
             }
             catch (IOException error) when (Libc.EAGAIN == PosixFileLayer.NumberOf(error))
             {
-                throw new ObjectStoreException(ObjectStoreProblem.Unavailable, "put", name, "another process holds the store's lock", error);
+                throw new ObjectStoreException(
+                    ObjectStoreProblem.Unavailable, "put", name, "another process holds the store's lock", error);
             }
         }
     }

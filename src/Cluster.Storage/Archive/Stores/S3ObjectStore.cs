@@ -54,9 +54,11 @@ public sealed class S3ObjectStore : IObjectStore
     {
         CheckName("put", name);
         if (condition.IsCreate && !Protections.Creates)
-            throw new ObjectStoreException(ObjectStoreProblem.Unsupported, "put", name, "the server does not look at the condition that the name is free");
+            throw new ObjectStoreException(ObjectStoreProblem.Unsupported, "put", name,
+                "the server does not support conditional creation (If-None-Match)");
         if (condition.Tag is not null && !Protections.Replaces)
-            throw new ObjectStoreException(ObjectStoreProblem.Unsupported, "put", name, "the server does not look at the condition that the object is unchanged");
+            throw new ObjectStoreException(ObjectStoreProblem.Unsupported, "put", name,
+                "the server does not support conditional replacement (If-Match)");
         return S3Errors.GuardAsync(
             "put",
             name,
@@ -72,7 +74,8 @@ public sealed class S3ObjectStore : IObjectStore
                             .ConfigureAwait(false)
                         : await PutWholeAsync(name, content, CheckedMd5(name, content), condition, cancellation).ConfigureAwait(false);
                 }
-                catch (AmazonS3Exception error) when (condition != PutCondition.None && (S3Errors.IsRefusedCondition(error) || (condition.Tag is not null && S3Errors.IsNotFound(error))))
+                catch (AmazonS3Exception error) when (condition != PutCondition.None
+                    && (S3Errors.IsRefusedCondition(error) || (condition.Tag is not null && S3Errors.IsNotFound(error))))
                 {
                     return default;
                 }
@@ -109,7 +112,8 @@ public sealed class S3ObjectStore : IObjectStore
                     var found = await FindAsync(name, cancellation).ConfigureAwait(false);
                     return found?.Bytes == offset
                         ? new ObjectDownload(name, Stream.Null, 0, found.Tag)
-                        : throw new ObjectStoreException(ObjectStoreProblem.Invalid, "open", name, $"offset {offset} is behind its end");
+                        : throw new ObjectStoreException(ObjectStoreProblem.Invalid, "open", name,
+                            $"offset {offset} is beyond the end of the object");
                 }
             },
             cancellation);
@@ -127,7 +131,8 @@ public sealed class S3ObjectStore : IObjectStore
                 {
                     var found = await _connection.SendAsync(
                         client => client.GetObjectMetadataAsync(_options.Bucket, name, cancellation), cancellation).ConfigureAwait(false);
-                    var metadata = found.Metadata.Keys.ToDictionary(key => key, key => found.Metadata[key], StringComparer.OrdinalIgnoreCase);
+                    var metadata =
+                        found.Metadata.Keys.ToDictionary(key => key, key => found.Metadata[key], StringComparer.OrdinalIgnoreCase);
                     return new StoredObject(name, found.ContentLength, found.ETag) { Metadata = metadata.Count > 0 ? metadata : null };
                 }
                 catch (AmazonS3Exception error) when (S3Errors.IsNotFound(error))
@@ -153,7 +158,8 @@ public sealed class S3ObjectStore : IObjectStore
 
             // A repeated continuation token must not cause an endless loop.
             if (page.NextContinuationToken is null || page.NextContinuationToken == request.ContinuationToken)
-                throw new ObjectStoreException(ObjectStoreProblem.Unavailable, "list", prefix, "the server does not say where its listing goes on");
+                throw new ObjectStoreException(ObjectStoreProblem.Unavailable, "list", prefix,
+                    "the listing is incomplete, but the server sent no new continuation token");
             request.ContinuationToken = page.NextContinuationToken;
         }
 
@@ -223,7 +229,8 @@ public sealed class S3ObjectStore : IObjectStore
     {
         using var body = content.Open();
         if (body.Length != content.Length || !SHA256.HashData(body).AsSpan().SequenceEqual(content.Sha256.Span))
-            throw new ObjectStoreException(ObjectStoreProblem.Mismatch, "put", name, "the content is not what it was announced as");
+            throw new ObjectStoreException(ObjectStoreProblem.Mismatch, "put", name,
+                "the content does not match its declared length and SHA-256");
         body.Position = 0;
         return Md5(body);
     }

@@ -64,7 +64,7 @@ internal sealed class S3PartUpload(
         {
             var done = await SendAsync(client => client.CompleteMultipartUploadAsync(request, cancellation)).ConfigureAwait(false);
             return string.IsNullOrEmpty(done.ETag)
-                ? throw new ObjectStoreException(ObjectStoreProblem.Unavailable, "put", name, "the answer has no ETag")
+                ? throw new ObjectStoreException(ObjectStoreProblem.Unavailable, "put", name, "the response has no ETag")
                 : new PutResult(true, done.ETag);
         }
         catch (AmazonS3Exception error) when (error.ErrorCode == "NotImplemented" && condition != PutCondition.None)
@@ -74,7 +74,8 @@ internal sealed class S3PartUpload(
         catch (AmazonS3Exception error) when (S3Errors.IsRefusedCondition(error))
         {
             // The object may be ours, from a request whose response was lost. The next attempt compares the contents.
-            throw new ObjectStoreException(ObjectStoreProblem.Unavailable, "put", name, "the name was written during the upload", error);
+            throw new ObjectStoreException(ObjectStoreProblem.Unavailable, "put", name,
+                "the object was written by another request during the upload", error);
         }
     }
 
@@ -92,7 +93,8 @@ internal sealed class S3PartUpload(
                 long sent = 0;
                 while (true)
                 {
-                    var count = await body.ReadAtLeastAsync(buffer.AsMemory(0, partBytes), partBytes, throwOnEndOfStream: false, cancellation).ConfigureAwait(false);
+                    var count = await body.ReadAtLeastAsync(buffer.AsMemory(0, partBytes), partBytes, throwOnEndOfStream: false,
+                        cancellation).ConfigureAwait(false);
                     if (count == 0)
                         break;
                     whole.AppendData(buffer, 0, count);
@@ -101,7 +103,8 @@ internal sealed class S3PartUpload(
                 }
 
                 if (sent != content.Length || !whole.GetHashAndReset().AsSpan().SequenceEqual(content.Sha256.Span))
-                    throw new ObjectStoreException(ObjectStoreProblem.Mismatch, "put", name, "the content is not what it was announced as");
+                    throw new ObjectStoreException(ObjectStoreProblem.Mismatch, "put", name,
+                        "the content does not match its declared length and SHA-256");
             }
             finally
             {

@@ -87,7 +87,9 @@ public static class ArchiveVerifier
         {
             if (shard.Newest?.Objects.FirstOrDefault(value => value.Files.Any(file => locked.Contains(file.Name))) is not { } needed)
                 continue;
-            var text = $"its latest state needs {needed.Name}, which no identity can decrypt: add the earlier --identity, or run `cluster archive snapshot`";
+            var text =
+                $"its latest state needs {needed.Name}, which no identity can decrypt: add the earlier --identity, "
+                + "or run `cluster archive snapshot`";
             findings.Add(new(ArchiveFindingKind.NewestLocked, ArchiveNames.Shard(shard.Shard), text));
         }
 

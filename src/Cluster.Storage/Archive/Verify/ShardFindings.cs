@@ -22,7 +22,9 @@ internal static class ShardFindings
                 $"no restore uses it: it precedes a snapshot of {name} or follows a hole"));
         foreach (var span in chains.Times.Uncertain())
         {
-            var text = $"records {span.First} to {span.Last} may have timestamps from a wrong clock: a restore to a time in that range may need --if-uncertain";
+            var text =
+                $"records {span.First} to {span.Last} may have timestamps from a wrong clock: "
+                + "a restore to a time in that range may need --if-uncertain";
             findings.Add(new(ArchiveFindingKind.UncertainTime, name, text));
         }
 

@@ -4,12 +4,12 @@ namespace Cluster.Storage.Keys;
 
 public sealed unsafe partial class KeyDirectory
 {
-    /// <summary>What the files of the shard hold that is alive; null if nobody asks.</summary>
+    /// <summary>Live bytes per file; null if they are not tracked.</summary>
     internal FileUsage? Usage { get; init; }
 
     /// <summary>
-    /// Writer only. Points the key to where a merge has copied its value, if it still points into one of the merge's sources: a key that was
-    /// written or deleted since then does not. False: nothing was changed.
+    /// Points a key at the copy that a merge made of its value. Returns false, changing nothing, if the key no longer points into the
+    /// merge's sources because it was overwritten or deleted. Writer only.
     /// </summary>
     internal bool Move(in KeyHash hash, MergeSources sources, ValueLocation to)
     {

@@ -1,16 +1,17 @@
 namespace Cluster.Storage.Keys;
 
 /// <summary>
-/// The committed keys of a shard, where their values lie and when they expire. Unmanaged memory, about 33 bytes per key and 22 more for
-/// one that expires, no object per key. One writer; readers on any thread, without locks.
+/// Maps a shard's committed keys to their value locations and expiry times. Uses unmanaged memory and no object per key: about 33 bytes per
+/// key, plus 22 if it expires. One writer; lock-free readers on any thread.
 /// </summary>
 /// <remarks>
-/// A linear hash table of pages: an insert that makes the pages too full splits one page, so growth is spread over the inserts
-/// and nothing is ever rehashed as a whole. Invariants: (I1) a page that is replaced stays readable and unchanged until the
-/// last reader that may hold it has left its guard. (I2) a split publishes the new page, then the bucket count, then the
-/// reduced page; a reader that misses a key therefore looks at the count again and repeats if the key's bucket has moved.
-/// (I3) <see cref="Clear"/> publishes an empty table; the old one is never changed again. Nothing here survives a crash: the
-/// directory is rebuilt from the log.
+/// A linear hash table of pages. An insert that exceeds the load limit splits one page, so the table never rehashes as a whole. After a
+/// crash the directory is rebuilt from the log.
+/// Invariants:
+/// I1 A replaced page stays readable and unchanged until every reader that may hold it has left its guard.
+/// I2 A split publishes the new page, then the bucket count, then the reduced page. A reader that misses a key therefore rereads the count
+///   and retries if the key's bucket has changed.
+/// I3 <see cref="Clear"/> publishes an empty table. The old one never changes again.
 /// </remarks>
 public sealed unsafe partial class KeyDirectory : IDisposable
 {
@@ -38,7 +39,7 @@ public sealed unsafe partial class KeyDirectory : IDisposable
     /// <summary>Number of keys. Any thread.</summary>
     public long Count => Volatile.Read(ref _count);
 
-    /// <summary>Unmanaged bytes held, those that wait for readers included. Writer only.</summary>
+    /// <summary>Unmanaged bytes, including those awaiting reclamation. Writer only.</summary>
     public long AllocatedBytes =>
         KeyTable.Bytes(Table()) + _pageBytes + _reclaimer.PendingBytes + _expiries.AllocatedBytes + (_system?.AllocatedBytes ?? 0);
 
@@ -52,12 +53,12 @@ public sealed unsafe partial class KeyDirectory : IDisposable
         return Find(hash, out location, out expiresAt);
     }
 
-    /// <summary>As <see cref="TryFind(in KeyHash, out ValueLocation, out long)"/>, but only on the writer's thread, which needs no guard: nobody else frees pages.</summary>
+    /// <summary>A lookup without an epoch guard. Safe only on the writer's thread, because no other thread frees pages.</summary>
     public bool TryFindAsWriter(in KeyHash hash, out ValueLocation location, out long expiresAt) => Find(hash, out location, out expiresAt);
 
     /// <summary>
-    /// Writer only. True if the key is new. <paramref name="expiresAt"/> is in µs since 1970, 0 for never; what was said before about the key's
-    /// end is forgotten.
+    /// Returns true if the key is new. <paramref name="expiresAt"/> (µs since 1970, 0 for never) replaces any earlier expiry time. Writer
+    /// only.
     /// </summary>
     public bool Put(in KeyHash hash, ValueLocation location, long expiresAt = 0)
     {
@@ -80,7 +81,9 @@ public sealed unsafe partial class KeyDirectory : IDisposable
         }
 
         if (page == null || page->Count == page->Capacity || (expiresAt != 0 && HasNoRoomForTime(page)))
-            page = Replace(ref slot, page, page != null ? page->Count + 1 : _isExpecting ? FirstCapacityWhenExpected : 1, (page == null ? 0 : KeyPage.Expiring(page)) + (expiresAt != 0 ? 1 : 0));
+            page = Replace(
+                ref slot, page, page != null ? page->Count + 1 : _isExpecting ? FirstCapacityWhenExpected : 1,
+                (page == null ? 0 : KeyPage.Expiring(page)) + (expiresAt != 0 ? 1 : 0));
         KeyPage.Append(page, hash, location, expiresAt);
         if (expiresAt != 0)
             _expiries.Add(TimeOf(hash, expiresAt));
@@ -121,7 +124,7 @@ public sealed unsafe partial class KeyDirectory : IDisposable
         return true;
     }
 
-    /// <summary>Writer only. Forgets every key at once, whatever their number.</summary>
+    /// <summary>Removes all keys in constant time. Writer only.</summary>
     public void Clear()
     {
         if (_count == 0)
@@ -137,7 +140,7 @@ public sealed unsafe partial class KeyDirectory : IDisposable
         FreeSomeOfClearedTables();
     }
 
-    /// <summary>Writer only, when idle: frees pages that wait for readers, and up to this many pages of cleared tables.</summary>
+    /// <summary>Frees retired pages, and up to this many pages of cleared tables. The writer calls it when idle.</summary>
     public void Reclaim(int tableBuckets)
     {
         _reclaimer.Reclaim();
@@ -203,7 +206,9 @@ public sealed unsafe partial class KeyDirectory : IDisposable
 
     private static bool HasNoRoomForTime(KeyPage* page) => page->ExpiryCapacity == 0 || KeyPage.Expiring(page) == page->ExpiryCapacity;
 
-    /// <summary>Publishes a copy of the page with room for <paramref name="count"/> entries, <paramref name="expiring"/> of them with a time.</summary>
+    /// <summary>
+    /// Publishes a copy of the page with room for <paramref name="count"/> entries and <paramref name="expiring"/> expiry times.
+    /// </summary>
     private KeyPage* Replace(ref nint slot, KeyPage* page, int count, int expiring)
     {
         var copy = Allocate(count, expiring);

@@ -3,7 +3,7 @@ using System.Security.Cryptography;
 
 namespace Cluster.Storage.Keys;
 
-/// <summary>Turns a key's bytes into its identity. Thread-safe and free of allocation.</summary>
+/// <summary>Computes a <see cref="KeyHash"/>. Thread-safe and allocation-free.</summary>
 public abstract class KeyHasher
 {
     public KeyHash Hash(ReadOnlySpan<byte> key)

@@ -3,12 +3,12 @@ using Cluster.Storage.Keys.DataFiles;
 namespace Cluster.Storage.Keys.Merge;
 
 /// <summary>
-/// How many bytes of values were put into each file of the shard, and how many of them the directory still points to: what a merge would gain. Kept
-/// by the directory at every change, so an opening rebuilds it by the way. The directory's writer changes it; any thread reads it, a little late.
+/// Counts the total and live value bytes of each file, which shows what a merge would reclaim. The directory updates it on every change, so
+/// recovery rebuilds it as a side effect. Other threads may read slightly stale values.
 /// </summary>
 internal sealed class FileUsage
 {
-    // File numbers are never used twice: pages of counters, freed when the files of a whole page are gone.
+    // File numbers are never reused, so counters are kept in pages. A page is freed when all its files are gone.
     private const int PageBits = 10;
     private const int PageFiles = 1 << PageBits;
 
@@ -34,7 +34,6 @@ internal sealed class FileUsage
             counters.LiveSystem -= location.Length;
     }
 
-    /// <summary>The value has moved.</summary>
     public void Move(ValueLocation from, ValueLocation to, bool isSystem)
     {
         Drop(from, isSystem);
@@ -54,7 +53,7 @@ internal sealed class FileUsage
         }
     }
 
-    /// <summary>Share of the values in a file that the directory points to; 0 for a file without values. Any thread.</summary>
+    /// <summary>The fraction of a file's value bytes that is live; 0 for a file without values. Any thread.</summary>
     public double LiveShare(uint file)
     {
         var pages = Volatile.Read(ref IsData(file) ? ref _data : ref _log);

@@ -9,11 +9,10 @@ using Cluster.Storage.Time;
 namespace Cluster.Storage.Keys.Merge;
 
 /// <summary>
-/// Copies what is alive out of the files of one plan, piece by piece, and gathers what the manifest has to say about the segments among them.
-///
-/// A value is alive if the directory points to its very place. The directory holds committed records only, so one that is dead was superseded by a
-/// record at or below the commit LSN that is read after the last piece: the manifest must not be written before everything up to
-/// there is synced.
+/// Copies the live values of a merge plan in small steps, and collects the state of its segments for the manifest.
+/// A value is live if the directory points to its exact location. The directory holds only committed records, so a dead value was
+/// superseded at or below the commit LSN that is read after the last step. The log must be synced to that LSN before the manifest is
+/// written.
 /// </summary>
 internal sealed class MergeJob : IDisposable
 {
@@ -86,7 +85,10 @@ internal sealed class MergeJob : IDisposable
     /// </summary>
     public bool NeedsOlder { get; private set; }
 
-    /// <summary>Reads about that many bytes. False: nothing is left. Throws <see cref="WalCorruptException"/> or <see cref="StorageFailedException"/>.</summary>
+    /// <summary>
+    /// Reads about this many bytes. Returns false when done. Throws <see cref="WalCorruptException"/> or
+    /// <see cref="StorageFailedException"/>.
+    /// </summary>
     public bool Piece(long bytes)
     {
         var end = BytesDone + bytes;
@@ -103,7 +105,9 @@ internal sealed class MergeJob : IDisposable
         return true;
     }
 
-    /// <summary>What is true once the output is durable and everything up to <paramref name="regarded"/> is synced.</summary>
+    /// <summary>
+    /// Builds the manifest that becomes valid once the output is durable and the log is synced to <paramref name="regarded"/>.
+    /// </summary>
     public ShardManifest Manifest(IReadOnlyList<DataFileInfo> output, Lsn regarded)
     {
         var files = new List<DataFileInfo>();
@@ -170,7 +174,7 @@ internal sealed class MergeJob : IDisposable
     {
         if (_reader is null)
         {
-            // Nothing points into it, and it keeps nothing dead either: it need not be read.
+            // A file without live values or tombstones need not be read.
             if (file.Tombstones == 0 && _state.Directory.Usage!.LiveShare(file.Number) == 0)
             {
                 Done(file.Info.Bytes);
@@ -198,7 +202,8 @@ internal sealed class MergeJob : IDisposable
                 continue;
             }
 
-            var place = new ValueLocation(file.Number, checked((uint)(_reader.ValuesOffset + entry.Offset)), entry.OperationLength, entry.HasExpiry);
+            var place = new ValueLocation(
+                file.Number, checked((uint)(_reader.ValuesOffset + entry.Offset)), entry.OperationLength, entry.HasExpiry);
             if (_state.Directory.TryFind(_state.Hash(entry.Key), out var current) && current == place)
                 Output.AddPut(entry.Lsn, _reader.Operation(entry, out var bytes), bytes);
         }
@@ -238,7 +243,7 @@ internal sealed class MergeJob : IDisposable
     private void EndSegment(Segment segment, BatchScanner scanner)
     {
         if (scanner.Damage is { } damage || scanner.NextLsn != segment.Last.Next)
-            throw new WalCorruptException(segment.Path, scanner.Offset, scanner.NextLsn, scanner.Damage ?? "the segment ends too early");
+            throw new WalCorruptException(segment.Path, scanner.Offset, scanner.NextLsn, scanner.Damage ?? "the segment is truncated");
         _digest = scanner.Digest;
         _term = scanner.Term;
         _timestamp = scanner.Timestamp;
@@ -283,7 +288,8 @@ internal sealed class MergeJob : IDisposable
         }
     }
 
-    private static ControlRecord Copy(in RecordView record) => new(record.Kind, record.Lsn, record.Term, record.Timestamp, record.Payload.ToArray());
+    private static ControlRecord Copy(in RecordView record) =>
+        new(record.Kind, record.Lsn, record.Term, record.Timestamp, record.Payload.ToArray());
 
     private void AddOperations(in RecordView record, uint file, long offset)
     {
@@ -308,8 +314,8 @@ internal sealed class MergeJob : IDisposable
     }
 
     /// <summary>
-    /// Needed only while an older file outside the run may hold the key, and nothing newer has brought the key back: what has, is in this run's
-    /// output or in the log that the next opening reads.
+    /// Keeps a tombstone only if an older file outside the run may hold the key and the key has not been written again. A newer write is
+    /// either in this run's output or in the log that recovery replays.
     /// </summary>
     private void AddTombstone(Lsn lsn, ReadOnlySpan<byte> key)
     {

@@ -4,24 +4,24 @@ using Cluster.Storage.Log;
 namespace Cluster.Storage.Keys.Merge;
 
 /// <summary>
-/// Decides what is worth a merge. Looks at estimates alone. Every plan makes progress: it removes dead bytes, or makes files clean of what
-/// tombstones wait for (a file is clean once it was written after them), after which the tombstones go.
+/// Chooses what to merge, based on estimates. Every plan makes progress: it removes dead bytes, or it rewrites an old file so that
+/// tombstones can later be dropped. A file is clean of a tombstone's key once it has been written after that tombstone.
 /// </summary>
 internal sealed class MergePolicy(MergeOptions options, ShardLog log, KeyState state, TimeProvider time)
 {
-    /// <summary>A data file below this share of the usual size is taken along by its neighbours' merge.</summary>
+    /// <summary>A data file smaller than the target size divided by this is included in its neighbours' merge.</summary>
     private const int SmallShare = 4;
 
-    /// <summary>One merge takes at most this part of the log, and at least a segment.</summary>
+    /// <summary>One merge takes at most the log's size divided by this, but at least one segment.</summary>
     private const int LogShare = 4;
 
-    /// <summary>How long what is known of the pressure is good enough.</summary>
+    /// <summary>How long the computed pressure is cached.</summary>
     private static readonly TimeSpan Fresh = TimeSpan.FromMilliseconds(200);
 
     private long _measuredAt;
     private double _pressure;
 
-    /// <summary>The disk has no room for what a merge of the usual size writes: the smallest is planned, whose sources make room for the next.</summary>
+    /// <summary>A merge of normal size does not fit on the disk. The smallest one is planned, which frees space for the next.</summary>
     public bool IsShortOfSpace { get; set; }
 
     /// <summary>A merge of the log that begins at or below this LSN takes all data files (<see cref="MergeJob.NeedsOlder"/>).</summary>
@@ -29,7 +29,9 @@ internal sealed class MergePolicy(MergeOptions options, ShardLog log, KeyState s
 
     private FileUsage Usage => state.Directory.Usage!;
 
-    /// <summary>Share of dead bytes in what could be merged: how urgent it is. Looks again now and then, since writers go on while a merge runs.</summary>
+    /// <summary>
+    /// The dead fraction of the mergeable bytes, a measure of urgency. Refreshed periodically, because writes continue during a merge.
+    /// </summary>
     public double Pressure(Lsn limit)
     {
         if (time.GetElapsedTime(_measuredAt) > Fresh)
@@ -37,7 +39,10 @@ internal sealed class MergePolicy(MergeOptions options, ShardLog log, KeyState s
         return _pressure;
     }
 
-    /// <summary>The next merge, not held yet, or null if none is worth it. <paramref name="limit"/> is the last record that may be regarded and released.</summary>
+    /// <summary>
+    /// Plans the next merge without acquiring its files; null if none is worthwhile. <paramref name="limit"/> is the last record that may
+    /// be merged and released.
+    /// </summary>
     public MergePlan? Choose(Lsn limit)
     {
         var live = state.DataFiles.Current;
@@ -84,7 +89,7 @@ internal sealed class MergePolicy(MergeOptions options, ShardLog log, KeyState s
 
     private double DeadBytes(Segment segment) => segment.WrittenBytes * (1 - Usage.LiveShare((uint)segment.Number));
 
-    /// <summary>Of a file whose entries are nearly all tombstones nothing is dead by the directory's account: they count apart.</summary>
+    /// <summary>The directory does not count tombstones as dead bytes, so they are accounted for separately.</summary>
     private double Share(DataFile file)
     {
         if (file.Info.Entries == 0)
@@ -98,7 +103,7 @@ internal sealed class MergePolicy(MergeOptions options, ShardLog log, KeyState s
 
     private double Ratio(double dead, long bytes) => bytes < Math.Max(1, options.MinBytes) ? 0 : dead / bytes;
 
-    /// <summary>Of a small log only a part at a time: what a merge replaces is released when it ends, and until then garbage grows.</summary>
+    /// <summary>Merges even a small log in parts: space is freed only when a merge ends, and garbage grows until then.</summary>
     private MergePlan OfLog(DataFile[] live, ReadOnlySpan<Segment> candidates, long logBytes)
     {
         var count = 0;
@@ -112,9 +117,10 @@ internal sealed class MergePolicy(MergeOptions options, ShardLog log, KeyState s
             count++;
         }
 
-        // Small or mostly dead data files before them are taken along, lest there be ever more of them.
+        // Include preceding data files that are small or mostly dead, so that they do not accumulate.
         var start = live.Length;
-        while (start > 0 && !IsShortOfSpace && IsWorthTaking(live[start - 1]) && kept + live[start - 1].Info.Bytes - DeadBytes(live[start - 1]) <= options.FileBytes)
+        while (start > 0 && !IsShortOfSpace && IsWorthTaking(live[start - 1])
+            && kept + live[start - 1].Info.Bytes - DeadBytes(live[start - 1]) <= options.FileBytes)
         {
             start--;
             kept += live[start].Info.Bytes - DeadBytes(live[start]);
@@ -130,16 +136,18 @@ internal sealed class MergePolicy(MergeOptions options, ShardLog log, KeyState s
         var start = at;
         var end = at + 1;
         var kept = live[at].Info.Bytes - DeadBytes(live[at]);
-        while (end < live.Length && !IsShortOfSpace && IsWorthTaking(live[end]) && kept + live[end].Info.Bytes - DeadBytes(live[end]) <= options.FileBytes)
+        while (end < live.Length && !IsShortOfSpace && IsWorthTaking(live[end])
+            && kept + live[end].Info.Bytes - DeadBytes(live[end]) <= options.FileBytes)
             kept += live[end].Info.Bytes - DeadBytes(live[end++]);
-        while (start > 0 && !IsShortOfSpace && IsWorthTaking(live[start - 1]) && kept + live[start - 1].Info.Bytes - DeadBytes(live[start - 1]) <= options.FileBytes)
+        while (start > 0 && !IsShortOfSpace && IsWorthTaking(live[start - 1])
+            && kept + live[start - 1].Info.Bytes - DeadBytes(live[start - 1]) <= options.FileBytes)
             kept += live[--start].Info.Bytes - DeadBytes(live[start]);
         return new MergePlan { Live = live, Start = start, Count = end - start, Segments = [], LiveBytes = (long)kept };
     }
 
     /// <summary>
-    /// Tombstones have become the garbage. A file with tombstones whose elders are all clean of what they deleted loses them when it is written anew; if
-    /// there is none, the least clean elder is written anew.
+    /// Plans a merge that reclaims tombstones. Rewriting a file drops its tombstones if all older files are clean of their keys. If no file
+    /// qualifies, the least clean older file is rewritten first.
     /// </summary>
     private MergePlan? OfTombstones(DataFile[] live)
     {

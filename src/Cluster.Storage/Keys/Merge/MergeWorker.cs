@@ -5,15 +5,15 @@ using Cluster.Storage.State;
 namespace Cluster.Storage.Keys.Merge;
 
 /// <summary>
-/// Collects the garbage of one shard, a small piece per round of the background lane, so that no commit waits for it: copies live values, waits
-/// until what made the others dead is synced, replaces the manifest, hands the new places to the directory's writer, and only then gives up the
-/// sources. Steps and what a crash leaves of each: Keys/DESIGN.md.
-///
-/// The store closes its log once this has ended (<see cref="Stop"/>). The owner offers, applies and stops; <see cref="SetFloor"/> and <see cref="Status"/> are open to any thread; everything else runs on the lane.
+/// Collects a shard's garbage in small steps on the background lane, so that no commit waits for it. A merge copies the live values, waits
+/// until the records that superseded the others are synced, and replaces the manifest. It then passes the new locations to the directory's
+/// writer, and only then deletes the sources. For the crash behaviour of each step see Keys/DESIGN.md.
+/// The store closes its log after <see cref="Stop"/> completes. The owner calls Offer, Apply and Stop. Any thread may call
+/// <see cref="SetFloor"/> and <see cref="Status"/>. Everything else runs on the lane.
 /// </summary>
 internal sealed class MergeWorker : IStorageParticipant
 {
-    /// <summary>What the disk has no room for is tried again after this.</summary>
+    /// <summary>The retry delay after running out of space.</summary>
     private static readonly TimeSpan Retry = TimeSpan.FromSeconds(1);
 
     /// <summary>Output is synced in steps of this size, so that no sync holds up the lane for long.</summary>
@@ -39,14 +39,15 @@ internal sealed class MergeWorker : IStorageParticipant
     private int _forgotten;
 
     /// <summary>
-    /// Merged segments were to go and are still there: a pin held them, or the disk refused. Nobody tells when that is over, so whoever sets the floor next lets it be tried again.
+    /// A pin or a disk error prevented the release of merged segments. Nothing signals when that ends, so the next <see cref="SetFloor"/>
+    /// retries.
     /// </summary>
     private bool _retained;
 
     private int _idle = 1;
     private bool _stopped;
     private bool _ended;
-    private Phase _phase;
+    private MergePhase _phase;
     private MergeJob? _job;
     private IReadOnlyList<DataFileInfo> _output = [];
     private Relocator? _relocator;
@@ -66,11 +67,11 @@ internal sealed class MergeWorker : IStorageParticipant
         _lane = options.Log.Environment.Scheduler.AssignBackground();
         _policy = new MergePolicy(options.Merge, log, state, options.Log.Environment.Time);
         _throttle = new MergeThrottle(options.Log.Environment.Time, options.Merge);
-        // What the manifest names when the log opens, the directory points to already.
+        // After recovery the directory already points into the manifest's files.
         _mergedThrough = state.Manifest?.MergedThrough ?? Lsn.None;
     }
 
-    private enum Phase
+    private enum MergePhase
     {
         Idle,
         Copying,
@@ -83,7 +84,7 @@ internal sealed class MergeWorker : IStorageParticipant
 
     private ICrashPoints CrashPoints => _options.Log.Environment.CrashPoints;
 
-    /// <summary>Owner: everything up to there is committed. Costs two reads unless another segment has become a candidate.</summary>
+    /// <summary>Reports the commit LSN. Costs two memory reads unless another segment has become a candidate. Owner only.</summary>
     public void Offer(Lsn commit)
     {
         Volatile.Write(ref _commit, commit.Value);
@@ -91,7 +92,7 @@ internal sealed class MergeWorker : IStorageParticipant
             Wake();
     }
 
-    /// <summary>Records from there on must stay in the log, beside those that a replication slot holds. Any thread.</summary>
+    /// <summary>Retains the records from this LSN on, in addition to those that replication slots retain. Any thread.</summary>
     public void SetFloor(Lsn floor)
     {
         Volatile.Write(ref _floor, floor.Value);
@@ -99,7 +100,7 @@ internal sealed class MergeWorker : IStorageParticipant
             Wake();
     }
 
-    /// <summary>Owner: takes over places of merged values, at most that many. True: there are more.</summary>
+    /// <summary>Applies up to <paramref name="max"/> new value locations. Returns true if more remain. Owner only.</summary>
     public bool Apply(int max)
     {
         if (!_batch.IsFull)
@@ -111,7 +112,8 @@ internal sealed class MergeWorker : IStorageParticipant
     }
 
     /// <summary>
-    /// Owner, before the log closes: ends the work under way. <paramref name="ended"/> is called on the lane, once nothing of the shard is touched any more.
+    /// Cancels the work in progress. <paramref name="ended"/> runs on the lane once the merge no longer touches the shard. The owner calls
+    /// this before closing the log.
     /// </summary>
     public void Stop(Action? ended = null)
     {
@@ -178,7 +180,7 @@ internal sealed class MergeWorker : IStorageParticipant
         }
         catch (ObjectDisposedException) when (Volatile.Read(ref _stopped))
         {
-            // The store was disposed of without being closed, while this looked into its directory.
+            // The store was disposed without being closed while the merge was reading its directory.
             End(null);
         }
         catch (StorageFailedException error) when (error.MayPass)
@@ -193,7 +195,7 @@ internal sealed class MergeWorker : IStorageParticipant
 
     void IStorageParticipant.SyncStep()
     {
-        if (_ended || _phase != Phase.Copying || _job!.Output.Unsynced < SyncBytes)
+        if (_ended || _phase != MergePhase.Copying || _job!.Output.Unsynced < SyncBytes)
             return;
         try
         {
@@ -206,15 +208,15 @@ internal sealed class MergeWorker : IStorageParticipant
         }
         catch (StorageException error)
         {
-            // Never repeated: what was lost may not show. The sources are all there.
+            // Never retry: data loss may be undetectable. All sources are intact.
             End(error);
         }
     }
 
-    /// <summary>Before the manifest the run is given up, so that its output takes no space; from there on the step is repeated.</summary>
+    /// <summary>Before the manifest step, abandons the run to free the space of its output. From that step on, retries it.</summary>
     private void Wait()
     {
-        if (_phase is Phase.Copying or Phase.Ending)
+        if (_phase is MergePhase.Copying or MergePhase.Ending)
             Abandon();
         _lane.ScheduleAfter(this, Retry);
     }
@@ -234,35 +236,35 @@ internal sealed class MergeWorker : IStorageParticipant
         }
     }
 
-    /// <summary>S10: what the owner keeps and what a replication slot holds, whoever leads, stays.</summary>
+    /// <summary>S10: respects both the owner's floor and the replication slots, on leaders and followers alike.</summary>
     private Lsn Floor => Lsn.Min(new Lsn(Volatile.Read(ref _floor)), _state.Slots.Floor);
 
-    /// <summary>The last record that may be regarded, and released once it is merged.</summary>
+    /// <summary>The last record that may be merged and then released.</summary>
     private Lsn Limit => Lsn.Min(Lsn.Min(new Lsn(Volatile.Read(ref _commit)), _log.SyncedLsn), Floor - 1);
 
     private void Work()
     {
         switch (_phase)
         {
-            case Phase.Idle:
+            case MergePhase.Idle:
                 Begin();
                 break;
-            case Phase.Copying:
+            case MergePhase.Copying:
                 Copy();
                 break;
-            case Phase.Ending:
+            case MergePhase.Ending:
                 EndOutput();
                 break;
-            case Phase.Syncing:
+            case MergePhase.Syncing:
                 SyncLog();
                 break;
-            case Phase.Replacing:
+            case MergePhase.Replacing:
                 Replace();
                 break;
-            case Phase.Relocating:
+            case MergePhase.Relocating:
                 Relocate();
                 break;
-            case Phase.Unlinking:
+            case MergePhase.Unlinking:
                 Unlink();
                 break;
         }
@@ -285,7 +287,7 @@ internal sealed class MergeWorker : IStorageParticipant
         }
 
         Interlocked.Exchange(ref _idle, 1);
-        // What was offered while this looked must not wait for the next offer.
+        // An offer made during this round must not wait for the next offer.
         if (HasNewCandidates || Floor.Value != floor)
             Wake();
     }
@@ -301,7 +303,7 @@ internal sealed class MergeWorker : IStorageParticipant
         }
 
         Volatile.Write(ref _job, new MergeJob(_options, _state, plan, _state.CommitLsn));
-        _phase = Phase.Copying;
+        _phase = MergePhase.Copying;
         _lane.ScheduleAfter(this, MergeThrottle.Pause);
     }
 
@@ -312,7 +314,7 @@ internal sealed class MergeWorker : IStorageParticipant
         {
             var before = _job!.BytesDone;
             if (!_job.Piece(bytes))
-                _phase = Phase.Ending;
+                _phase = MergePhase.Ending;
             Volatile.Write(ref _bytesRead, _bytesRead + _job.BytesDone - before);
             if (_job.NeedsOlder)
             {
@@ -327,9 +329,9 @@ internal sealed class MergeWorker : IStorageParticipant
     private void EndOutput()
     {
         _output = _job!.Output.Finish(_job.Plan.Last);
-        // Every record that made a value dead in this run's eyes is at or below this.
+        // Every record that superseded a value dropped by this run is at or below this LSN.
         _regard = _state.Committing;
-        _phase = Phase.Syncing;
+        _phase = MergePhase.Syncing;
         SyncLog();
     }
 
@@ -341,15 +343,15 @@ internal sealed class MergeWorker : IStorageParticipant
                 return;
             case SyncDone:
                 Volatile.Write(ref _sync, 0);
-                // Whichever sync it was: what counts is how far the log is synced.
+                // Only the synced LSN matters, not which sync reached it.
                 if (_syncFailure is null && _log.SyncedLsn >= _regard)
-                    _phase = Phase.Replacing;
+                    _phase = MergePhase.Replacing;
                 _lane.ScheduleAfter(this, MergeThrottle.Pause);
                 return;
         }
 
         Volatile.Write(ref _sync, SyncUnderWay);
-        // Answered on the log's lane.
+        // The callback runs on the log's lane.
         _log.Sync(error =>
         {
             _syncFailure = error;
@@ -366,15 +368,16 @@ internal sealed class MergeWorker : IStorageParticipant
         var files = new DataFile[_output.Count];
         for (var i = 0; i < files.Length; i++)
         {
-            files[i] = DataFileRestore.Open(_state.DataFiles, _options.Log.Environment.Files, _options.Log.Folder, manifest, _output[i], out var reader);
+            files[i] = DataFileRestore.Open(
+                _state.DataFiles, _options.Log.Environment.Files, _options.Log.Folder, manifest, _output[i], out var reader);
             reader.Dispose();
             _state.DataFiles.Add(files[i]);
         }
 
-        // Now: whoever sees the manifest finds all its files in the table.
+        // Publish only now, so that a reader of the manifest finds all its files in the table.
         _state.Manifest = manifest;
         _relocator = new Relocator(files, manifest, _state, _batch, job.Plan.Sources);
-        _phase = Phase.Relocating;
+        _phase = MergePhase.Relocating;
         Relocate();
     }
 
@@ -382,7 +385,7 @@ internal sealed class MergeWorker : IStorageParticipant
     {
         if (!_batch.IsFull && !_relocator!.Fill())
         {
-            _phase = Phase.Unlinking;
+            _phase = MergePhase.Unlinking;
             Unlink();
             return;
         }
@@ -393,7 +396,7 @@ internal sealed class MergeWorker : IStorageParticipant
             Wake();
     }
 
-    /// <summary>No key points into the sources any more.</summary>
+    /// <summary>Deletes the sources, to which no key points any more.</summary>
     private void Unlink()
     {
         var job = _job!;
@@ -425,7 +428,7 @@ internal sealed class MergeWorker : IStorageParticipant
         _lane.ScheduleAfter(this, MergeThrottle.Pause);
     }
 
-    /// <summary>Segments that hold nothing but merged records, and that nobody else needs.</summary>
+    /// <summary>Releases fully merged segments that nothing else retains.</summary>
     private void ReleaseSegments(Lsn floor)
     {
         var below = Lsn.Min(floor, _mergedThrough.Next);
@@ -441,10 +444,11 @@ internal sealed class MergeWorker : IStorageParticipant
         }, atOnce: true);
     }
 
-    /// <summary>The oldest segment, if it may go.</summary>
-    private Segment? ToRelease(Lsn below) => _log.Segments is [{ IsSealed: true } oldest, { IsSealed: true }, ..] && oldest.Last < below ? oldest : null;
+    /// <summary>The oldest segment, if it can be released.</summary>
+    private Segment? ToRelease(Lsn below) =>
+        _log.Segments is [{ IsSealed: true } oldest, { IsSealed: true }, ..] && oldest.Last < below ? oldest : null;
 
-    /// <summary>What was written is named by no manifest and goes; the sources are as they were.</summary>
+    /// <summary>Deletes the output, which is in no manifest. The sources are unchanged.</summary>
     private void Abandon()
     {
         _job?.Output.Abandon();
@@ -458,13 +462,13 @@ internal sealed class MergeWorker : IStorageParticipant
         _job?.Dispose();
         Volatile.Write(ref _job, null);
         _output = [];
-        _phase = Phase.Idle;
+        _phase = MergePhase.Idle;
     }
 
     private void End(Exception? error)
     {
         _ended = true;
-        if (_phase is Phase.Copying or Phase.Ending or Phase.Syncing)
+        if (_phase is MergePhase.Copying or MergePhase.Ending or MergePhase.Syncing)
             _job?.Output.Abandon();
         // From Replacing on the manifest on disk may name the output.
         Drop();

@@ -1,14 +1,15 @@
 namespace Cluster.Storage.Keys;
 
 /// <summary>
-/// What the appended, uncommitted records of a shard do to its keys: the newest pending state of each, older ones behind it, and
-/// whole-shard marks. Bounded by its owner, who asks <see cref="HasRoom"/> before appending. One owner, no other threads.
+/// The effect of a shard's uncommitted records on its keys: each key's pending versions, and whole-shard marks. The owner bounds it by
+/// calling <see cref="HasRoom"/> before appending. Owner only.
 /// </summary>
 /// <remarks>
-/// Invariants: (I1) entries are in LSN order, those of one record next to each other. (I2) commits take whole records from the
-/// front, cuts take whole records from the end, so that a cut restores exactly the state before the append. (I3) a key's pending
-/// state is its newest entry, unless a whole-shard mark is newer. Nothing here survives a crash: recovery fills it again from the
-/// records behind the commit LSN.
+/// Invariants:
+/// I1 Entries are in LSN order, and those of one record are adjacent.
+/// I2 Commits remove whole records from the front, truncations from the back. A truncation restores the exact earlier state.
+/// I3 A key's pending state is its newest entry, unless a whole-shard mark is newer.
+/// Recovery rebuilds the overlay from the records after the commit LSN.
 /// </remarks>
 public sealed class PendingOverlay
 {
@@ -31,7 +32,7 @@ public sealed class PendingOverlay
     /// <summary>Pending operations, marks included.</summary>
     public int Operations => _entries.Count;
 
-    /// <summary>Bytes of the records that they belong to.</summary>
+    /// <summary>The size of the pending records.</summary>
     public long Bytes { get; private set; }
 
     /// <summary>The newest pending record that changes keys, or none.</summary>
@@ -41,19 +42,18 @@ public sealed class PendingOverlay
     public Lsn WholeShardLsn => _newestMark == 0 ? Lsn.None : _entries[_newestMark].Lsn;
 
     /// <summary>
-    /// Whether a record may be appended. A record that exceeds the bounds by itself is taken when nothing else waits, and one that
-    /// changes no keys always: it needs no room here.
-    /// <paramref name="share"/> multiplies the bounds: a follower must be able to hold more than its leader lets wait.
+    /// Whether a record may be appended. An oversized record is accepted if nothing is pending. A record that changes no keys is always
+    /// accepted. <paramref name="share"/> multiplies the limits, because a follower must be able to hold more than its leader.
     /// </summary>
     public bool HasRoom(int operations, long bytes, int share = 1) =>
         operations == 0
         || _entries.IsEmpty
         || (_entries.Count + (long)operations <= (long)_operationsMax * share && Bytes + bytes <= _bytesMax * share);
 
-    /// <summary>Three quarters of a bound are used.</summary>
+    /// <summary>More than three quarters of either limit is used.</summary>
     public bool IsNearlyFull => _entries.Count * 4L > _operationsMax * 3L || Bytes > _bytesMax - _bytesMax / 4;
 
-    /// <summary>The operation is appended at this LSN. <paramref name="recordBytes"/> is given with a record's first operation, else 0.</summary>
+    /// <summary>Pass <paramref name="recordBytes"/> with the first operation of a record, and 0 with the others.</summary>
     public void AddPut(in KeyHash hash, Lsn lsn, ValueLocation location, int recordBytes, long expiresAt = 0) =>
         Add(PendingKind.Put, hash, lsn, location, recordBytes, expiresAt);
 
@@ -120,7 +120,7 @@ public sealed class PendingOverlay
         }
     }
 
-    /// <summary>Forgets the records behind <paramref name="keep"/>, newest first.</summary>
+    /// <summary>Undoes the records after <paramref name="keep"/>, newest first.</summary>
     public void CutAfter(Lsn keep)
     {
         while (!_entries.IsEmpty)
@@ -146,7 +146,7 @@ public sealed class PendingOverlay
         }
     }
 
-    /// <summary>Keys there will be once everything pending is committed. Looks at every pending operation.</summary>
+    /// <summary>The key count once all pending records commit. Visits every pending operation.</summary>
     public long CountWith(KeyDirectory directory)
     {
         var emptied = _newestMark != 0;
@@ -166,7 +166,7 @@ public sealed class PendingOverlay
         return count;
     }
 
-    /// <summary>Adds the keys in an interval of positions whose pending state is a value. Looks at every pending operation.</summary>
+    /// <summary>Collects the keys with a pending value in an interval of the scan order. Visits every pending operation.</summary>
     internal void CollectPuts(long from, long end, List<ScannedKey> found)
     {
         for (var sequence = _newestMark != 0 ? _newestMark + 1 : _entries.First; sequence < _entries.End; sequence++)

@@ -5,7 +5,7 @@ namespace Cluster.Storage.Tests.Keys.Merge;
 
 public class MergeModelTests
 {
-    /// <summary>Lives per test; CLUSTER_CRASH_LIVES sets more for a long run.</summary>
+    /// <summary>Random runs per test; CLUSTER_CRASH_LIVES raises the number.</summary>
     private static readonly int Lives = int.TryParse(Environment.GetEnvironmentVariable("CLUSTER_CRASH_LIVES"), out var lives) ? lives : 24;
 
     /// <summary>Every point that a merge passes.</summary>
@@ -17,7 +17,7 @@ public class MergeModelTests
     ];
 
     [Fact]
-    public void A_merged_shard_says_something_else_than_its_records()
+    public void A_merged_shard_matches_the_model()
     {
         var merges = 0;
         for (var seed = 0; seed < Lives; seed++)
@@ -26,7 +26,7 @@ public class MergeModelTests
     }
 
     [Fact]
-    public void A_crash_at_a_point_of_the_merge_costs_or_brings_back_a_value()
+    public void A_crash_at_any_merge_step_neither_loses_nor_resurrects_a_value()
     {
         foreach (var point in Points)
         {
@@ -38,13 +38,13 @@ public class MergeModelTests
     }
 
     [Fact]
-    public void A_power_failure_at_any_file_operation_of_a_merge_costs_or_brings_back_a_value()
+    public void A_power_loss_during_a_merge_neither_loses_nor_resurrects_a_value()
     {
         for (var seed = 0; seed < Lives; seed++)
             new Life(seed, null, atAnyOperation: true).Run();
     }
 
-    /// <summary>One random life of a shard that merges all the time.</summary>
+    /// <summary>One random run of a shard that merges continuously.</summary>
     private sealed class Life(int seed, string? point, bool atAnyOperation = false)
     {
         private readonly Random _random = new(seed);
@@ -67,7 +67,8 @@ public class MergeModelTests
             }
             catch (Exception error)
             {
-                throw new InvalidOperationException($"seed {seed}, crash point {point ?? "none"}, at any operation {atAnyOperation}: {error}", error);
+                throw new InvalidOperationException(
+                    $"seed {seed}, crash point {point ?? "none"}, at any operation {atAnyOperation}: {error}", error);
             }
         }
 
@@ -82,7 +83,7 @@ public class MergeModelTests
         {
             try
             {
-                // The model cannot tell how far an interrupted cut came.
+                // The model cannot determine how far an interrupted truncation got.
                 MergeModelTests.Step(harness, _random, mayCut: !atAnyOperation);
             }
             catch (Exception) when (harness.Files.IsHalted)

@@ -5,6 +5,8 @@ namespace Cluster.Sqlite;
 /// <summary>Builds a database file by applying LTX files in order, one at a time.</summary>
 internal sealed class DatabaseBuilder(PendingFile output, Action<long, long>? progress)
 {
+    private const long EarlyBytesMax = 1 << 30;
+
     /// <summary>Consecutive pages are collected here and written together.</summary>
     private readonly byte[] _run = new byte[256 << 10];
 
@@ -25,25 +27,36 @@ internal sealed class DatabaseBuilder(PendingFile output, Action<long, long>? pr
         var start = plan.Last(file => file.MinTxId == TxId.First);
         var files = plan.SkipWhile(file => file != start).ToList();
         _totalBytes = files.Sum(file => file.Bytes);
-        var sources = files.Select(file => new ReadAhead.Source(file.Bytes, token => store.OpenAsync(file, token)));
-        using var downloads = new ReadAhead(sources, parallelism, Path.GetDirectoryName(output.Content.Path)!, cancellation);
+
+        // Level 0 of a live replica expires within minutes, and a large snapshot takes longer than that. So it is downloaded first.
+        long earlyBytes = 0;
+        var early = files.Skip(1).Where(file => file.Level == 0).TakeWhile(file => (earlyBytes += file.Bytes) <= EarlyBytesMax).ToList();
+        var sources = early.Union(files).Select(file => new ReadAhead.Source(file.Bytes, token => store.OpenAsync(file, token)));
+        var folder = Path.GetDirectoryName(output.Content.Path)!;
+        using var downloads = new ReadAhead(sources, parallelism, folder, cancellation);
+        using var spooled = new SpooledFiles(folder, cancellation);
+        ForEach(early, file => spooled.Add(file, downloads.Next()));
+        ForEach(files, file => Apply(file, spooled.Open(file) ?? downloads.Next()));
+        if (_firstMissing <= _header.Commit)
+            throw new SqliteRestoreException(SqliteRestoreProblem.Damaged, $"no file has page {_firstMissing} of {_header.Commit}");
+        output.Content.Truncate((long)_header.Commit * _header.PageSize);
+        if (_header is { HasChecksums: true, IsSnapshot: false } && ComputeChecksum(cancellation) != _checksum)
+            throw new SqliteRestoreException(SqliteRestoreProblem.Damaged, $"the database does not match the checksum in {files[^1]}");
+    }
+
+    private static void ForEach(List<LtxFileInfo> files, Action<LtxFileInfo> read)
+    {
         foreach (var file in files)
         {
             try
             {
-                Apply(file, downloads.Next());
+                read(file);
             }
             catch (Exception error) when (FileDamage.Is(error))
             {
                 throw SqliteRestoreException.Damaged(file, error);
             }
         }
-
-        if (_firstMissing <= _header.Commit)
-            throw new SqliteRestoreException(SqliteRestoreProblem.Damaged, $"no file has page {_firstMissing} of {_header.Commit}");
-        output.Content.Truncate((long)_header.Commit * _header.PageSize);
-        if (_header is { HasChecksums: true, IsSnapshot: false } && ComputeChecksum(cancellation) != _checksum)
-            throw new SqliteRestoreException(SqliteRestoreProblem.Damaged, $"the database does not match the checksum in {files[^1]}");
     }
 
     private void Apply(LtxFileInfo file, Stream content)

@@ -16,6 +16,8 @@ internal sealed class Spool(string? folder, CancellationToken cancellation) : Fo
 
     public override bool CanWrite => true;
 
+    public long Bytes => _file?.Position ?? _length;
+
     public override void Write(ReadOnlySpan<byte> buffer)
     {
         cancellation.ThrowIfCancellationRequested();

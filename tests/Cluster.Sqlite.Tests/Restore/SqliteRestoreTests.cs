@@ -124,24 +124,29 @@ public sealed class SqliteRestoreTests
     }
 
     [Fact]
-    public async Task A_restore_is_planned_again_when_retention_deletes_its_files()
+    public async Task A_restore_outlasts_the_retention_of_level_0()
     {
         using var replica = new ReplicaFolder();
         var history = new PageHistory(3);
-        await history.WriteAsync(replica.Store, 5);
-        await new ReplicaCompactor(replica.Store).CompactAsync(1);
-        var hidden = Path.Combine(replica.Root, "hidden");
-        File.Move(replica.PathOf(1, 1, 5), hidden);
-        Assert.Equal(history.Latest, await replica.RestoreAsync(new() { Parallelism = 1, Progress = Expire, Warning = _warnings.Add }));
-        Assert.Single(_warnings);
+        await PutAsync(replica.Store, history.Next(400));
+        await history.WriteAsync(replica.Store, 20);
+        Assert.Equal(history.Latest, await replica.RestoreAsync(new() { Progress = Expire }));
 
         void Expire(long done, long total)
         {
             Assert.InRange(done, 0, total);
-            if (File.Exists(hidden))
-                File.Move(hidden, replica.PathOf(1, 1, 5));
-            File.Delete(replica.PathOf(0, 3, 3));
+            Array.ForEach(Directory.GetFiles(Path.Combine(replica.Store.Address, "ltx/0")), File.Delete);
         }
+    }
+
+    [Fact]
+    public async Task A_restore_is_planned_again_when_one_of_its_files_is_deleted()
+    {
+        using var replica = new ReplicaFolder(Litestream);
+        File.Delete(replica.PathOf(3, 1, 12));
+        Assert.Equal(Latest, await replica.RestoreAsync(
+            new() { Parallelism = 1, Progress = (_, _) => File.Delete(replica.PathOf(2, 7, 12)), Warning = _warnings.Add }));
+        Assert.Contains("starts again", Assert.Single(_warnings));
     }
 
     [Fact]

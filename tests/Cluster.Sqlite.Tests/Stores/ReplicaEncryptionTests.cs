@@ -42,6 +42,15 @@ public sealed class ReplicaEncryptionTests : IDisposable
         await Assert.ThrowsAsync<AgeException>(() => _replica.RestoreAsync(new() { IfReplicaExists = true }));
     }
 
+    [Fact]
+    public async Task The_golden_replica_is_restored_and_its_recipients_are_recognized()
+    {
+        Tool.Run("cp", [], "-r", Fixtures.PathOf("replica-v1/replica"), _replica.Store.Address);
+        await Open([Recipient], []).CheckAsync();
+        await Assert.ThrowsAsync<AgeException>(() => Open([AgeIdentity.Generate().Recipient.ToString()], []).CheckAsync());
+        Assert.Equal(Fixtures.Read("replica-v1/expected.db"), await _replica.RestoreAsync(store: Open([], [Identity])));
+    }
+
     [Theory]
     [InlineData("sample.ltx.age")]
     [InlineData("sample.ltx.armored.age")]

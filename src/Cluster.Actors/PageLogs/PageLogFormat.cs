@@ -25,8 +25,8 @@ internal static class PageLogFormat
     {
         byte[] holder = head.Holder.ToByteArray(bigEndian: true);
         List<long> numbers = [head.Revision, head.ClearedIn, head.Generation, head.Nonce, NumberAt(holder, 0), NumberAt(holder, 1)];
-        foreach (var (number, level) in head.Levels.Index())
-            if (level != default) numbers.AddRange(number, level.Start, level.End, level.Last, level.Bytes, level.StagedLast, level.StagedParts);
+        foreach (var (number, level) in head.Levels.Index().Where(row => row.Item != default))
+            numbers.AddRange(number, level.Start, level.End, level.Last, level.Bytes, level.StagedLast, level.StagedParts);
         return Pack([.. numbers]);
     }
 

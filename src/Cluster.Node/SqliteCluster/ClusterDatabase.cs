@@ -10,7 +10,7 @@ namespace Cluster.Node.SqliteCluster;
 /// <summary>What a database needs to know of its node.</summary>
 internal sealed record DatabaseNode(Guid Id, Func<int> FeatureLevel, Func<Guid, bool> CanReach)
 {
-    /// <summary>How long a reachable writer gets for its last sync.</summary>
+    /// <summary>How long the last sync of a reachable writer may make no progress.</summary>
     public TimeSpan ReleaseTimeout { get; init; } = TimeSpan.FromSeconds(5);
 }
 
@@ -36,7 +36,7 @@ internal sealed class ClusterDatabase : IAsyncDisposable
     private volatile DatabaseWriter? _writer;
     private DatabaseFollower? _standby;
     private long _standbyUpdatedAt;
-    private (long Generation, long At) _requested;
+    private (long Generation, PageLogLevel Syncs, long At) _requested;
 
     public ClusterDatabase(DatabaseContext database, DatabaseNode node)
     {
@@ -99,8 +99,8 @@ internal sealed class ClusterDatabase : IAsyncDisposable
         var head = _head.Refresh(_stop.Token);
         if (_writer is { } writer)
         {
-            if (_head.ReleaseRequested == writer.Head.Generation) writer.Release(_node.ReleaseTimeout);
-            if (writer.IsEnding || head.Generation > writer.Head.Generation) EndWriter();
+            if (_head.ReleaseRequested == writer.Head.Generation) writer.BeginRelease();
+            if (writer.HasEnded || head.Generation > writer.Head.Generation) EndWriter();
         }
         else if (Leads || Stopwatch.GetElapsedTime(_standbyUpdatedAt) > StandbyInterval)
         {
@@ -123,8 +123,9 @@ internal sealed class ClusterDatabase : IAsyncDisposable
                 lease = PageLogWriter.TryAcquireAsync(_database.Log, _node.Id, head.Generation, lifetime.Token).Await();
             if (lease is null) return;
             PromoteStandby(lease.Head);
+            long position = lease.Head.Position;
             _writer = new DatabaseWriter(_database, lease, lifetime);
-            _database.Logger.LogInformation("this node is the writer after transaction {Position}: {Path}", head.Position, _writer.Path);
+            _database.Logger.LogInformation("this node is the writer after transaction {Position}: {Path}", position, _writer.Path);
         }
         finally
         {
@@ -139,9 +140,9 @@ internal sealed class ClusterDatabase : IAsyncDisposable
     private bool AwaitsRelease(PageLogHead head)
     {
         if (head.Holder == _node.Id || !_node.CanReach(head.Holder)) return false;
-        if (_requested.Generation == head.Generation) return Stopwatch.GetElapsedTime(_requested.At) < _node.ReleaseTimeout;
-        _database.Log.RequestReleaseAsync(head.Generation, _stop.Token).Await();
-        _requested = (head.Generation, Stopwatch.GetTimestamp());
+        if (_requested.Generation != head.Generation) _database.Log.RequestReleaseAsync(head.Generation, _stop.Token).Await();
+        else if (_requested.Syncs == head.Levels[0]) return Stopwatch.GetElapsedTime(_requested.At) < _node.ReleaseTimeout;
+        _requested = (head.Generation, head.Levels[0], Stopwatch.GetTimestamp());
         return true;
     }
 

@@ -23,7 +23,8 @@ internal sealed class ClusterDatabases : IAsyncDisposable
         _root = _settings.Folder.Length > 0 ? Path.GetFullPath(_settings.Folder) : Path.Combine(settings.DataDir, "sqlite");
         try
         {
-            Directory.CreateDirectory(_root);
+            if (!OperatingSystem.IsWindows())
+                Directory.CreateDirectory(_root, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
             _folderLock = File.Open(Path.Combine(_root, "sqlite.lock"), FileMode.OpenOrCreate, FileAccess.Write, FileShare.None);
             foreach (string name in _settings.Databases) FolderOf(name).ResetWork();
         }

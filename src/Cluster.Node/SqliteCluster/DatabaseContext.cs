@@ -11,7 +11,8 @@ internal sealed record DatabaseContext(
     string Name, PageLog Log, ShardCell Shard, DatabaseFolder Folder, SqliteClusterSettings Settings, ILogger Logger)
 {
     /// <summary>The shard of the Redis key with that name.</summary>
-    public static int ShardOf(ShardRouter router, string name) => HashSlot.ToShard(HashSlot.Of(Encoding.UTF8.GetBytes(name)), router.Shards);
+    public static int ShardOf(ShardRouter router, string name) =>
+        HashSlot.ToShard(HashSlot.Of(Encoding.UTF8.GetBytes(name)), router.Shards);
 
     public static PageLog LogOf(ShardRouter router, string name) => new(router, ShardOf(router, name), "sqlite/" + name);
 }

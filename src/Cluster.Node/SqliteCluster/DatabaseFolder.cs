@@ -17,7 +17,8 @@ internal sealed class DatabaseFolder(string root, string name, int keepSetAside)
 
     private string SetAsideFolder => Path.Combine(root, "set-aside");
 
-    public static string LeaseOf(PageLogHead head) => string.Create(CultureInfo.InvariantCulture, $"{head.Generation}-{(uint)head.Nonce:x8}");
+    public static string LeaseOf(PageLogHead head) =>
+        string.Create(CultureInfo.InvariantCulture, $"{head.Generation}-{(uint)head.Nonce:x8}");
 
     public string WriterFile(string lease) => Path.Combine(root, WriterPrefix + lease, name + ".db");
 
@@ -40,7 +41,8 @@ internal sealed class DatabaseFolder(string root, string name, int keepSetAside)
         string stamp = DateTime.UtcNow.ToString("yyyyMMdd'T'HHmmss'Z'", CultureInfo.InvariantCulture);
         string to = Path.Combine(SetAsideFolder, $"{stamp}-{Path.GetFileName(from)}");
         Directory.Move(from, to);
-        foreach (string old in earlier.OrderDescending(StringComparer.Ordinal).Skip(keepSetAside - 1)) Directory.Delete(old, recursive: true);
+        foreach (string old in earlier.OrderDescending(StringComparer.Ordinal).Skip(keepSetAside - 1))
+            Directory.Delete(old, recursive: true);
         return to;
     }
 }

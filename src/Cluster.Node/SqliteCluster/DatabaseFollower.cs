@@ -68,6 +68,8 @@ internal sealed class DatabaseFollower(DatabaseContext database, string path) : 
     private void Apply(Spool merged, CancellationToken cancellation)
     {
         using var changes = merged.OpenRead();
+        // DatabaseCopy would create it for this user alone, but the umask has to decide which applications may open it.
+        if (_copy is null && !File.Exists(path)) File.WriteAllBytes(path, []);
         Volatile.Write(ref _applyingSince, Environment.TickCount64);
         try
         {

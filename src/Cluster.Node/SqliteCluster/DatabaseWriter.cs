@@ -47,18 +47,26 @@ internal sealed class DatabaseWriter : IDisposable
 
     public bool IsEnding => _isReleasing || _lifetime.IsCancellationRequested;
 
+    public bool HasEnded => _syncing.IsCompleted;
+
     /// <summary>Once it has ended: the file is sealed and holds no transaction that the log lacks.</summary>
     public bool IsFullyReplicated { get; private set; }
 
     /// <inheritdoc cref="SyncRequests.RequestAsync"/>
     public Task<long?> SyncAsync() => _requests.RequestAsync();
 
-    /// <summary>Blocks until the lease is released or the timeout passes.</summary>
-    public void Release(TimeSpan timeout)
+    public void BeginRelease()
     {
         _isReleasing = true;
         _ = SyncAsync();
-        _syncing.Wait(timeout);
+    }
+
+    /// <summary>Blocks until the lease is released, or the last sync has made no progress for that long.</summary>
+    public void Release(TimeSpan timeout)
+    {
+        BeginRelease();
+        var syncs = Head.Levels[0];
+        while (!_syncing.Wait(timeout) && syncs != Head.Levels[0]) syncs = Head.Levels[0];
     }
 
     public void Dispose()
@@ -96,7 +104,8 @@ internal sealed class DatabaseWriter : IDisposable
         _requests.Take(TimeSpan.Zero);
         _shipper.Sync();
         _requests.Answer(Head.Position);
-        _lease.ReleaseAsync().Await();
+        // The file is fully replicated even if the next lease overtakes the reply to this release.
+        _sync.TryRun(() => WhileLeased(() => _lease.ReleaseAsync().Await()), _lifetime.Token);
         if (fence is null) return;
         // Nothing commits under the write lock, so the last sync covers these requests too.
         for (var held = Stopwatch.StartNew(); held.Elapsed < Linger; _requests.Answer(Head.Position)) _requests.Take(Linger / 10);

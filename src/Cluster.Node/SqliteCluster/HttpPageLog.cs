@@ -51,7 +51,8 @@ internal sealed class HttpPageLog : IPageLogReader, IDisposable
         }
         catch (Exception e) when (e is JsonException or KeyNotFoundException or InvalidOperationException or FormatException)
         {
-            throw new PageLogException(PageLogProblem.Unreadable, "the reply is not a list of files; check that this is a node's HTTP port");
+            throw new PageLogException(
+                PageLogProblem.Unreadable, "the reply is not a list of files; check that this is a node's HTTP port");
         }
     }
 
@@ -78,7 +79,8 @@ internal sealed class HttpPageLog : IPageLogReader, IDisposable
         }
         catch (Exception e) when (e is HttpRequestException or TaskCanceledException && !cancellation.IsCancellationRequested)
         {
-            throw new PageLogException(PageLogProblem.Unavailable, $"{e.GetBaseException().Message}; expected the HTTP port of a running node");
+            throw new PageLogException(
+                PageLogProblem.Unavailable, $"{e.GetBaseException().Message}; expected the HTTP port of a running node");
         }
     }
 }

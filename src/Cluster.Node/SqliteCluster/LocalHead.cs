@@ -5,11 +5,15 @@ namespace Cluster.Node.SqliteCluster;
 /// <summary>The head of a page log as this node has it. Polling an idle shard costs no command. Thread-safe.</summary>
 internal sealed class LocalHead(DatabaseContext database)
 {
+    /// <summary>A node without a running replica of the shard has to ask the leader.</summary>
+    private const int RemotePollMillis = 100;
+
     private readonly Lock _gate = new();
     private readonly PageLog _log = database.Log.Local;
     private volatile PageLogHead _current = PageLogHead.Empty;
     private long _requested;
     private long _lsn = -1;
+    private long _readAt;
 
     public PageLogHead Current => _current;
 
@@ -21,10 +25,10 @@ internal sealed class LocalHead(DatabaseContext database)
         lock (_gate)
         {
             long lsn = database.Shard.CommitLsn;
-            if (lsn == _lsn && database.Shard.IsRunning) return _current;
+            if (database.Shard.IsRunning ? lsn == _lsn : Environment.TickCount64 - _readAt < RemotePollMillis) return _current;
             _current = _log.ReadHeadAsync(cancellation).Await();
             Volatile.Write(ref _requested, _log.ReadReleaseRequestAsync(cancellation).Await());
-            _lsn = lsn;
+            (_lsn, _readAt) = (lsn, Environment.TickCount64);
             return _current;
         }
     }

@@ -13,9 +13,11 @@ internal sealed class PageLogStore(IPageLogReader log, PageLogWriter? writer = n
 
     public string Address => log.Name;
 
-    private PageLogWriter Writer => writer ?? throw new ObjectStoreException(ObjectStoreProblem.Denied, "write", Address, "it needs the lease");
+    private PageLogWriter Writer =>
+        writer ?? throw new ObjectStoreException(ObjectStoreProblem.Denied, "write", Address, "it needs the lease");
 
-    public Task<IReadOnlyList<LtxFileInfo>> ListAsync(int level, CancellationToken cancellation = default) => ListAsync(level, 0, cancellation);
+    public Task<IReadOnlyList<LtxFileInfo>> ListAsync(int level, CancellationToken cancellation = default) =>
+        ListAsync(level, 0, cancellation);
 
     public async Task<IReadOnlyList<LtxFileInfo>> ListAsync(int level, long after, CancellationToken cancellation) =>
         [.. (await TranslateAsync(log.ListAsync(level, after, cancellation)).ConfigureAwait(false)).Select(FileOf)];

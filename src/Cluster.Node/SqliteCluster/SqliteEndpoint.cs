@@ -8,7 +8,7 @@ using static Microsoft.AspNetCore.Http.StatusCodes;
 
 namespace Cluster.Node.SqliteCluster;
 
-/// <summary>The routes below /api/sqlite (docs/sqlite-cluster.md). Every node serves the page logs, also of databases it does not list.</summary>
+/// <summary>The routes below /api/sqlite (docs/sqlite-cluster.md). A node also serves the logs of unlisted databases.</summary>
 internal sealed class SqliteEndpoint(RespServices resp, NodeHealth health, HttpContext context)
 {
     public const string Path = "/api/sqlite";
@@ -76,7 +76,7 @@ internal sealed class SqliteEndpoint(RespServices resp, NodeHealth health, HttpC
             || await writer.SyncAsync().WaitAsync(timeout).ConfigureAwait(false) is not { } position)
         {
             throw new BadHttpRequestException(
-                $"this node does not hold lease {lease}; unacknowledged transactions may be lost. GET {Path}/{database.Name} names the writer",
+                $"this node does not hold lease {lease}; unacknowledged transactions may be lost. See {Path}/{database.Name}",
                 Status409Conflict);
         }
 
@@ -142,12 +142,14 @@ internal sealed class SqliteEndpoint(RespServices resp, NodeHealth health, HttpC
 
     private string? Query(string name) => context.Request.Query[name];
 
-    private static int Level(string text) =>
-        Number("level", text) is < PageLogHead.LevelCount and var level ? (int)level : throw new BadHttpRequestException("level: expected 0 to 9");
+    private static int Level(string text) => Number("level", text) is < PageLogHead.LevelCount and var level
+        ? (int)level
+        : throw new BadHttpRequestException("level: expected 0 to 9");
 
-    private static long Number(string name, string text) => long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out long value)
-        ? value
-        : throw new BadHttpRequestException($"{name}: expected a decimal number");
+    private static long Number(string name, string text) =>
+        long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out long value)
+            ? value
+            : throw new BadHttpRequestException($"{name}: expected a decimal number");
 
     private Task NotAllowedAsync(string allowed)
     {

@@ -29,7 +29,10 @@ public class PageLogFormatTests
     {
         const string log = "sqlite/app";
         byte[][] keys =
-            [PageLogFormat.HeadKey(log), PageLogFormat.RequestKey(log), PageLogFormat.EntryKey(log, 9, 10), PageLogFormat.PartKey(log, 9, 40, 11)];
+        [
+            PageLogFormat.HeadKey(log), PageLogFormat.RequestKey(log),
+            PageLogFormat.EntryKey(log, 9, 10), PageLogFormat.PartKey(log, 9, 40, 11),
+        ];
         Assert.Equal(Golden("keys"), keys.SelectMany(key => key.Append((byte)'\n')));
     }
 

@@ -98,7 +98,8 @@ public sealed class PageLogTests : IAsyncLifetime, IAsyncDisposable
     {
         using var writer = await AcquireAsync();
         var entry = new PageLogEntry(0, 1, 1, ThreeParts, DateTimeOffset.UnixEpoch);
-        await Assert.ThrowsAsync<EndOfStreamException>(() => writer.AppendAsync(entry, new MemoryStream(new byte[ThreeParts - 1]), default));
+        await Assert.ThrowsAsync<EndOfStreamException>(
+            () => writer.AppendAsync(entry, new MemoryStream(new byte[ThreeParts - 1]), default));
         await AppendAsync(writer, 1);
         await AssertEntriesAsync(1, 1);
         Assert.Equal(3, await _keys.CountStoredAsync());
@@ -138,7 +139,8 @@ public sealed class PageLogTests : IAsyncLifetime, IAsyncDisposable
         Assert.Equal([299, 300], (await _log.ListAsync(0, 298, default)).Select(entry => entry.Last));
         await writer.TrimAsync(0, 290);
         await AssertEntriesAsync(291, 300);
-        Assert.Equal(PageLogProblem.NotFound, (await Assert.ThrowsAsync<PageLogException>(() => _log.ReadPartAsync(0, 290, 0, default))).Problem);
+        Assert.Equal(
+            PageLogProblem.NotFound, (await Assert.ThrowsAsync<PageLogException>(() => _log.ReadPartAsync(0, 290, 0, default))).Problem);
         await writer.ClearAsync();
         Assert.Equal((0, 0, 1), (writer.Head.Position, writer.Head.Bytes, await _keys.CountStoredAsync()));
     }
@@ -215,7 +217,8 @@ public sealed class PageLogTests : IAsyncLifetime, IAsyncDisposable
         Assert.Equal(Enumerable.Range(first, last - first + 1), entries.Select(entry => (int)entry.Last));
         foreach (var entry in entries)
         {
-            var parts = await Task.WhenAll(Enumerable.Range(0, entry.Parts).Select(part => _log.ReadPartAsync(0, entry.Last, part, default)));
+            var parts = await Task.WhenAll(
+                Enumerable.Range(0, entry.Parts).Select(part => _log.ReadPartAsync(0, entry.Last, part, default)));
             Assert.True(ContentOf(entry.Last, entry.Bytes).SequenceEqual(parts.SelectMany(part => part)));
         }
     }

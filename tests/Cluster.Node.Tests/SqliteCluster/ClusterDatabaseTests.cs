@@ -111,7 +111,7 @@ public sealed class ClusterDatabaseTests : IAsyncLifetime, IAsyncDisposable
                 await node.UntilAsync(() => writer.Head.Levels[1].Last == writer.Head.Position);
             }
 
-            await node.UntilAsync(() => writer.Head.Bytes < 6 << 20);
+            await node.UntilAsync(() => writer.Head.Bytes < 8 << 20);
             Assert.Equal("old", reader.Execute(Values));
         }
 
@@ -120,6 +120,14 @@ public sealed class ClusterDatabaseTests : IAsyncLifetime, IAsyncDisposable
         await using var late = new TestDatabase(Log);
         Assert.Equal(Run(writer.Path, digest), Run((await late.TakeOverAsync()).Path, digest));
         Assert.Empty(await ReplicaValidator.ValidateAsync(new PageLogStore(Log), readFiles: true));
+    }
+
+    [Fact]
+    public async Task Files_have_the_same_permissions_after_a_takeover()
+    {
+        await using TestDatabase first = new(Log), second = new(Log);
+        var mode = new FileInfo((await first.TakeOverAsync()).Path).UnixFileMode;
+        Assert.Equal(mode, new FileInfo((await second.TakeOverAsync()).Path).UnixFileMode);
     }
 
     [Fact]

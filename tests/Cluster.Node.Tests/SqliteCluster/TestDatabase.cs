@@ -20,7 +20,8 @@ internal sealed class TestDatabase : IAsyncDisposable
     private readonly TemporaryFolder _folder = new();
     private readonly ShardCell _cell = new(0);
 
-    public TestDatabase(PageLog log, SqliteClusterSettings? settings = null, bool reachesOthers = false, int level = FeatureLevels.SystemKeys)
+    public TestDatabase(
+        PageLog log, SqliteClusterSettings? settings = null, bool reachesOthers = false, int level = FeatureLevels.SystemKeys)
     {
         var folder = new DatabaseFolder(_folder.Path, "app", OnRequest.KeepSetAside);
         folder.ResetWork();

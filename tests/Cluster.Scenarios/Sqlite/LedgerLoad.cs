@@ -1,8 +1,11 @@
 using System.Collections.Concurrent;
+using System.Net.Sockets;
 using Cluster.Scenarios.Harness;
 using Xunit;
 
 namespace Cluster.Scenarios.Sqlite;
+
+internal readonly record struct AcknowledgedRow(long Id, long Generation);
 
 /// <summary>An application beside each node. It writes rows while its node is the writer and notes the acknowledged ones.</summary>
 internal sealed class LedgerLoad : IAsyncDisposable
@@ -14,18 +17,19 @@ internal sealed class LedgerLoad : IAsyncDisposable
         CREATE TRIGGER IF NOT EXISTS tally AFTER INSERT ON ledger BEGIN UPDATE total SET n = n + 1; END;
         """;
 
-    private readonly ConcurrentQueue<long> _acknowledged = [];
+    private readonly ConcurrentQueue<AcknowledgedRow> _acknowledged = [];
     private readonly Task _running;
     private volatile bool _stopped;
     private long _lastId;
 
     public LedgerLoad(Member[] nodes) => _running = Task.WhenAll(nodes.Select(node => Task.Run(() => RunAsync(node))));
 
-    public long[] Acknowledged => [.. _acknowledged];
+    public AcknowledgedRow[] Acknowledged => [.. _acknowledged];
 
-    public static void AssertConsistent(SqliteFile file) => Assert.Equal("0", file.Run("SELECT n - (SELECT count(*) FROM ledger) FROM total"));
+    public static void AssertConsistent(SqliteFile file) =>
+        Assert.Equal("0", file.Run("SELECT n - (SELECT count(*) FROM ledger) FROM total"));
 
-    public static void AssertHas(string path, long[] ids) => Assert.Null(SqliteFile.Query(
+    public static void AssertHas(string path, IEnumerable<long> ids) => Assert.Null(SqliteFile.Query(
         path, $"SELECT group_concat(value) FROM json_each('[{string.Join(',', ids)}]') WHERE value NOT IN (SELECT id FROM ledger)"));
 
     public async ValueTask DisposeAsync()
@@ -48,10 +52,10 @@ internal sealed class LedgerLoad : IAsyncDisposable
                     long id = Interlocked.Increment(ref _lastId);
                     file.Run($"INSERT INTO ledger VALUES({id}, randomblob({(id % 200 == 0 ? 1_200_000 : 200)}))");
                     if (await SqliteApi.SyncAsync(writer) is null) break;
-                    _acknowledged.Enqueue(id);
+                    _acknowledged.Enqueue(new AcknowledgedRow(id, writer.Generation));
                 }
             }
-            catch (Exception e) when (e is HttpRequestException or IOException or TaskCanceledException or System.Net.Sockets.SocketException)
+            catch (Exception e) when (e is HttpRequestException or IOException or TaskCanceledException or SocketException)
             {
                 // The node is down or deposed. The row is not acknowledged.
             }

@@ -26,18 +26,19 @@ public class SqliteFailoverScenarios(ITestOutputHelper output)
             for (int kill = 0; kill < Kills; kill++) times.Add(await FailOverAsync(cluster, load, pause: false));
             long afterPause = await FailOverAsync(cluster, load, pause: true);
 
-            long[] acknowledged = load.Acknowledged;
+            var acknowledged = load.Acknowledged;
             var (_, txid) = await SqliteApi.WriteAsync(cluster.All, "PRAGMA user_version = 1");
             foreach (var node in cluster.All)
             {
                 string replica = await SqliteApi.ReplicaAsync(node, txid);
-                LedgerLoad.AssertHas(replica, acknowledged);
+                LedgerLoad.AssertHas(replica, acknowledged.Select(row => row.Id));
                 Assert.Equal("0", SqliteFile.Query(replica, "SELECT count(*) FROM ledger WHERE id < 0"));
                 Assert.Equal("ok", SqliteFile.Query(replica, "PRAGMA integrity_check"));
             }
 
             output.WriteLine($"takeovers in ms: {string.Join(' ', times)}");
-            output.WriteLine($"{Kills} kills: median {times.Order().ElementAt(Kills / 2)} ms, longest {times.Max()} ms; pause: {afterPause} ms");
+            output.WriteLine(
+                $"{Kills} kills: median {times.Order().ElementAt(Kills / 2)} ms, longest {times.Max()} ms; pause: {afterPause} ms");
             output.WriteLine($"{acknowledged.Length} acknowledged transactions, {_replicaReads} replica reads during takeovers");
         }
         catch
@@ -65,9 +66,9 @@ public class SqliteFailoverScenarios(ITestOutputHelper output)
             // An error here must fail the test, and Poll would retry an IOException.
             Assert.All([first, second], LedgerLoad.AssertConsistent);
             _replicaReads += 2;
-            long[] acknowledged = load.Acknowledged;
+            var acknowledged = load.Acknowledged;
             if (await SqliteApi.FindWriterAsync(survivors) is not { } next || next.Generation <= deposed.Generation) return "not yet";
-            LedgerLoad.AssertHas(next.Path, acknowledged);
+            LedgerLoad.AssertHas(next.Path, acknowledged.Where(row => row.Generation <= next.Generation).Select(row => row.Id));
             return null;
         });
         long millis = clock.ElapsedMilliseconds;
@@ -88,7 +89,8 @@ public class SqliteFailoverScenarios(ITestOutputHelper output)
         await Poll.UntilAsync("the deposed writer's file is gone", () => !File.Exists(deposed.Path));
         if (hasTail)
         {
-            string aside = Directory.GetDirectories(Path.Combine(deposed.Node.Folder, "sqlite", "app", "set-aside"), "*" + deposed.Lease).Single();
+            string aside = Directory.GetDirectories(
+                Path.Combine(deposed.Node.Folder, "sqlite", "app", "set-aside"), "*" + deposed.Lease).Single();
             Assert.Equal("1", SqliteFile.Query(Path.Combine(aside, "app.db"), "SELECT count(*) FROM ledger WHERE id < 0"));
         }
 

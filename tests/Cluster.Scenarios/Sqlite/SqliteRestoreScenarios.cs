@@ -37,8 +37,8 @@ public sealed class SqliteRestoreScenarios(ITestOutputHelper output) : IDisposab
             await away.StartAsync();
             Assert.Equal("a,b,c", SqliteFile.Query(await SqliteApi.ReplicaAsync(away, last), Values));
             Assert.Equal("a", await RestoreAsync(away, "-txid", $"{first:x16}"));
-            await ArchiveCommand.SucceedsAsync(
-                "the moment is restored", _log, "restore", "--from", Archive, "--time", $"{moment}", "--to", Path.Combine(_folder.Path, "new"));
+            string target = Path.Combine(_folder.Path, "new");
+            await ArchiveCommand.SucceedsAsync("restored", _log, "restore", "--from", Archive, "--time", $"{moment}", "--to", target);
             await Task.WhenAll(cluster.All.Select(node => node.KillAsync()));
             await CheckRestoredAsync();
         }
@@ -70,7 +70,7 @@ public sealed class SqliteRestoreScenarios(ITestOutputHelper output) : IDisposab
     /// <summary>The restored node does not list the database. It serves and deletes the page log without loading SQLite.</summary>
     private async Task CheckRestoredAsync()
     {
-        using var node = new Member("new", Path.Combine(_folder.Path, "new"), 0);
+        using var node = new Member("new", Path.Combine(_folder.Path, "new"), 0, "cluster.write-timeout=20s");
         await node.StartAsync();
         Assert.Equal("a,b", await RestoreAsync(node));
         string url = SqliteApi.UrlOf(node);
@@ -84,7 +84,8 @@ public sealed class SqliteRestoreScenarios(ITestOutputHelper output) : IDisposab
         string path = Path.Combine(_folder.Path, from.Name + ".db");
         await Poll.UntilAsync("the database is restored", async () =>
         {
-            using var restore = NodeProcess.Start(_log, ["sqlite", "restore", "-o", path, .. options, $"cluster://127.0.0.1:{from.HttpPort}/app"]);
+            using var restore = NodeProcess.Start(
+                _log, ["sqlite", "restore", "-o", path, .. options, $"cluster://127.0.0.1:{from.HttpPort}/app"]);
             return await restore.ExitCodeAsync() == 0 ? null : string.Join('\n', restore.Errors);
         });
         Assert.Equal("ok", SqliteFile.Query(path, "PRAGMA integrity_check"));

@@ -1,0 +1,49 @@
+using Cluster.Scenarios.Harness;
+using Cluster.Storage.Tests.Archive;
+using Xunit;
+using Xunit.Abstractions;
+
+namespace Cluster.Scenarios.Sqlite;
+
+/// <summary>CLUSTER_SQLITE_ROUNDS=500 is the long form. CLUSTER_SQLITE_SEED chooses other plans; timing varies in any case.</summary>
+public class SqliteTortureScenarios(ITestOutputHelper output)
+{
+    private const int RoundsPerDatabase = 10;
+
+    private readonly SortedDictionary<string, int> _counts = [];
+
+    [TortureFact]
+    public Task Every_transaction_id_of_a_folder_restores_to_a_committed_state() => RunAsync(usesS3: false,
+        [TortureFault.FullDisk, TortureFault.Kill, TortureFault.Pause, TortureFault.KillAndTruncateWal]);
+
+    [TortureFact("s3rver")]
+    public Task Every_transaction_id_of_a_bucket_restores_to_a_committed_state() => RunAsync(usesS3: true, [TortureFault.S3]);
+
+    private static int? Variable(string name) => int.TryParse(Environment.GetEnvironmentVariable(name), out int value) ? value : null;
+
+    private async Task RunAsync(bool usesS3, TortureFault[] plan)
+    {
+        var random = new Random((2 * (Variable("CLUSTER_SQLITE_SEED") ?? 1)) + (usesS3 ? 1 : 0));
+        if (Variable("CLUSTER_SQLITE_ROUNDS") is { } rounds)
+        {
+            TortureFault[] common = [.. Enum.GetValues<TortureFault>().Except([TortureFault.S3]), TortureFault.FullDisk];
+            plan = usesS3
+                ? random.GetItems([.. common, .. Enumerable.Repeat(TortureFault.S3, 7)], rounds / 5)
+                : random.GetItems([.. common, TortureFault.None], rounds - (rounds / 5));
+        }
+
+        foreach (var faults in plan.Chunk(RoundsPerDatabase))
+        {
+            using var run = new TortureRun(random, usesS3, name => _counts[name] = _counts.GetValueOrDefault(name) + 1);
+            await run.RunAsync(faults, output.WriteLine);
+        }
+
+        foreach (var (name, count) in _counts) output.WriteLine($"{count,8} {name}");
+    }
+
+    private sealed class TortureFactAttribute : FactAttribute
+    {
+        public TortureFactAttribute(params string[] programs) =>
+            Skip = new ToolFactAttribute(["python3", "sqlite3", .. programs]).Skip ?? new FaultFactAttribute().Skip;
+    }
+}

@@ -10,10 +10,11 @@ namespace Cluster.Sqlite.Capture;
 /// Invariants:
 /// I1. A read transaction, the pin, is open at or before the captured position. The next pin is taken before a capture reads the
 ///     wal-index. The previous pin is released only after the change is stored.
+///     The one exception is a pin on frames that are not backfilled. Such a reader prevents any restart for as long as it is open.
 /// I2. No checkpoint backfills past a reader, and the WAL restarts only when all of it is backfilled. So by I1, new salts mean that
 ///     the previous WAL was captured to its end.
 /// I3. Only frames that the wal-index lists are read. A killed writer can leave a valid commit after them, which SQLite overwrites.
-/// I4. A position from before the first pin is used only if the WAL still holds its frames. Otherwise the capture is a full copy.
+/// I4. A position from before the first pin is used only if the WAL proves that no commit was missed. Otherwise a full copy follows.
 /// </summary>
 internal sealed class DatabaseCapture : IDisposable
 {
@@ -29,6 +30,7 @@ internal sealed class DatabaseCapture : IDisposable
     private CapturePosition? _position;
     private WalIndex _index;
     private bool _isPinned;
+    private bool _isPinAhead;
 
     /// <summary>A lower bound of the pin's frame.</summary>
     private uint _pinnedFrames;
@@ -86,7 +88,7 @@ internal sealed class DatabaseCapture : IDisposable
                 _position = change.Position;
             }
 
-            (_pin, _spare, _isPinned) = (_spare, _pin, true); // I1
+            (_pin, _spare, _isPinned, _isPinAhead) = (_spare, _pin, true, false); // I1
             _pinnedFrames = Math.Min(framesBefore, _index.Frames);
             return change is not null;
         }
@@ -137,6 +139,27 @@ internal sealed class DatabaseCapture : IDisposable
         {
             _spare.SetBusyTimeout(_busyTimeout);
         }
+    }
+
+    /// <summary>
+    /// Moves the pin into a WAL that has restarted since the last capture. A pin from before the restart blocks all backfilling,
+    /// and a writer's automatic checkpoint finds that out only after sorting the WAL, at every commit.
+    /// </summary>
+    public void FollowRestart()
+    {
+        if (!_isPinned || _isPinAhead || _spare.File.ReadWalIndex() is not { Frames: > 0 } index || index.Salt == _index.Salt) return;
+        try
+        {
+            // The old pin keeps these frames from being backfilled until the new one is taken (I1).
+            _spare.BeginRead();
+            (_pin, _spare, _isPinAhead, _pinnedFrames) = (_spare, _pin, true, index.Frames);
+        }
+        finally
+        {
+            _spare.Rollback();
+        }
+
+        Backfill();
     }
 
     /// <summary>Closes without the checkpoint that the last connection makes. The WAL may no longer belong to the file.</summary>
@@ -221,7 +244,7 @@ internal sealed class DatabaseCapture : IDisposable
     {
         if (_position is not { } last) return FullCopy("there is no earlier position");
         if (last.Inode != _inodes.Database) return FullCopy("the database file was replaced");
-        if (!_isPinned && !IsInWal(last)) return FullCopy("the WAL was reset while the database was not being replicated"); // I4
+        if (!_isPinned && !CanResume(last)) return FullCopy("the WAL was reset while the database was not being replicated"); // I4
         if (WalFrames > 0 && WalFileBytes < SqliteWalReader.OffsetAfter(_index.Frames, PageSize))
             throw new InvalidDataException($"{_pin.FilePath}-wal was truncated outside SQLite");
 
@@ -230,11 +253,18 @@ internal sealed class DatabaseCapture : IDisposable
         return after == _index.Frames ? null : ChangeOf(_spare, after, last.Pages, null);
     }
 
-    private bool IsInWal(CapturePosition position)
+    private bool CanResume(CapturePosition position)
     {
-        if (position.Frames == 0 || position.Frames > _index.Frames || position.Salt != _index.Salt) return false;
+        if (position.Frames == 0) return false;
         using var wal = DatabaseChange.OpenWal(_spare);
-        return SqliteWalReader.Open(wal) is { } reader && reader.TrySkipTo(position.Frames) && reader.Checksum == position.Checksum;
+
+        // A restart adds 1 to the first salt and overwrites the file from the top. If our frame is intact and a frame of an even
+        // older WAL follows it, our WAL ended there. The end of the file proves nothing, because journal_size_limit truncates it.
+        bool isContinued = position.Salt == _index.Salt
+            ? position.Frames <= _index.Frames
+            : (_index.Salt >> 32) == (position.Salt >> 32) + 1
+                && SqliteWalReader.ReadSeal(wal, position.Frames + 1, PageSize) is { Salt: var next and not 0 } && next != position.Salt;
+        return isContinued && SqliteWalReader.ReadSeal(wal, position.Frames, PageSize) == (position.Salt, position.Checksum);
     }
 
     private DatabaseChange FullCopy(string reason) => ChangeOf(_spare, _index.Backfilled, 0, reason);

@@ -5,7 +5,8 @@ using Microsoft.Extensions.Logging;
 namespace Cluster.Sqlite;
 
 /// <summary>Moves a database's commits into its staging folder and decides when to checkpoint. Calls block; they are thread-safe.</summary>
-internal sealed class DatabaseMonitor(string path, StagingFolder staging, SqliteReplicatorOptions options, ReplicationCounters counters)
+internal sealed class DatabaseMonitor(
+    string path, StagingFolder staging, SqliteReplicatorOptions options, ReplicationCounters counters, CancellationToken closing)
     : IDisposable
 {
     /// <summary>Every attempt to truncate blocks writers while a long reader is open.</summary>
@@ -49,6 +50,11 @@ internal sealed class DatabaseMonitor(string path, StagingFolder staging, Sqlite
         if (truncate && !isDone) options.Logger.LogWarning("{Path}: an open transaction prevents truncating the WAL", path);
         return isDone;
     });
+
+    public void FollowRestart()
+    {
+        lock (_lock) _capture?.FollowRestart();
+    }
 
     public DatabaseSnapshot? OpenSnapshot() => Run(capture =>
     {
@@ -129,7 +135,7 @@ internal sealed class DatabaseMonitor(string path, StagingFolder staging, Sqlite
 
     private void Stage(DatabaseChange change)
     {
-        if (!staging.Add(change, _time.GetUtcNow())) return;
+        if (!staging.Add(change, _time.GetUtcNow(), closing)) return;
         counters.CapturedWalBytes += change.WalBytes;
         if (change.FullCopyReason is not { } reason) return;
         counters.FullCopies++;

@@ -12,6 +12,9 @@ namespace Cluster.Sqlite;
 /// </summary>
 public sealed class SqliteReplicator : IAsyncDisposable
 {
+    /// <summary>By then a busy writer has restarted the WAL after a checkpoint.</summary>
+    private static readonly TimeSpan RestartDelay = TimeSpan.FromMilliseconds(100);
+
     private readonly string _path;
     private readonly SqliteReplicatorOptions _options;
     private readonly StagingFolder _staging;
@@ -38,7 +41,7 @@ public sealed class SqliteReplicator : IAsyncDisposable
         (_path, _options) = (path, options);
         _lease = options.LeaseDuration > TimeSpan.Zero ? new LeaseKeeper(path, store, options) : null;
         _staging = new StagingFolder(options.MetaPathOf(path));
-        _monitor = new DatabaseMonitor(path, _staging, options, Counters);
+        _monitor = new DatabaseMonitor(path, _staging, options, Counters, _closing.Token);
         _uploader = new ReplicaUploader(path, store, _staging, _monitor, options);
         _maintenance = new ReplicaMaintenance(path, store, _monitor, _uploader, options, Counters);
         _captureLoop = new RetryLoop(path, "capture", options);
@@ -204,18 +207,22 @@ public sealed class SqliteReplicator : IAsyncDisposable
         _loops.Add(_uploadLoop.Start(Upload, _options.SyncInterval, _stopping.Token));
         _loops.Add(_maintenanceLoop.Start(MaintainAsync, TimeSpan.FromSeconds(1), _stopping.Token));
 
-        Task<TimeSpan> Capture()
+        async Task<TimeSpan> Capture()
         {
             try
             {
-                if (_monitor.Capture()) _monitor.CheckpointIfDue();
-                return Task.FromResult(_options.MonitorInterval);
+                if (!_monitor.Capture() || !_monitor.CheckpointIfDue()) return _options.MonitorInterval;
             }
             finally
             {
                 // Also after a failure: uploads free space on a full disk.
                 _captured.Writer.TryWrite(true);
             }
+
+            var delay = TimeSpan.FromTicks(Math.Min(RestartDelay.Ticks, _options.MonitorInterval.Ticks / 2));
+            await Task.Delay(delay, _options.Time, _stopping.Token).ConfigureAwait(false);
+            _monitor.FollowRestart();
+            return _options.MonitorInterval - delay;
         }
 
         async Task<TimeSpan> Upload()
@@ -229,8 +236,9 @@ public sealed class SqliteReplicator : IAsyncDisposable
     /// <summary>False if there is no database.</summary>
     private async Task<bool> TrySyncAsync(bool wait, CancellationToken cancellation)
     {
-        // The first transaction id comes from the replica.
-        if (_staging.Position is null) await UploadAsync(compare: true, cancellation).ConfigureAwait(false);
+        // The first transaction id comes from the replica. And if captures fail on a full disk, an upload makes room.
+        if (_staging.Position is null || (wait && _captureLoop.Error is not null))
+            await UploadAsync(compare: true, cancellation).ConfigureAwait(false);
         bool exists = _monitor.Capture();
         _captureLoop.ClearError();
         if (!wait)
@@ -261,6 +269,7 @@ public sealed class SqliteReplicator : IAsyncDisposable
         bool retries = _options.ShutdownSyncTimeout > TimeSpan.Zero;
         using var timeout = new CancellationTokenSource(retries ? _options.ShutdownSyncTimeout : Timeout.InfiniteTimeSpan, _options.Time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellation, timeout.Token);
+        using var abort = either.Token.Register(_closing.Cancel);
         var failure = Status.Error;
         try
         {

@@ -29,6 +29,9 @@ internal sealed class StagingFolder : IDisposable
     public StagingFolder(string folder)
     {
         _pending = Path.Join(folder, "pending");
+
+        // The parent is usually the application's folder, so it gets the default mode.
+        Directory.GetParent(folder)?.Create();
         _files.CreateFolder(_pending);
         _file = PosixFileLayer.OpenHandle(PositionPath(folder), Libc.O_RDWR | Libc.O_CREAT);
         try
@@ -64,7 +67,7 @@ internal sealed class StagingFolder : IDisposable
     public string PathOf(TxId txId) => Path.Join(_pending, LtxFormat.FileName(txId, txId));
 
     /// <summary>Stores the change as the next transaction. False for a full copy that equals the previous transaction.</summary>
-    public bool Add(DatabaseChange change, DateTimeOffset time)
+    public bool Add(DatabaseChange change, DateTimeOffset time, CancellationToken cancellation)
     {
         var last = _position!;
         var txId = last.TxId.Next;
@@ -75,7 +78,7 @@ internal sealed class StagingFolder : IDisposable
         {
             using (var handle = PosixFileLayer.OpenHandle(PathOf(txId), Libc.O_RDWR | Libc.O_CREAT | Libc.O_TRUNC))
             using (var file = new FileStream(handle, FileAccess.Write, bufferSize: 0))
-                change.WriteLtx(file, txId.Value, txId.Value, time, _pending, change.FullCopyReason is null ? null : Digest);
+                change.WriteLtx(file, txId.Value, txId.Value, time, _pending, Observe);
             bool isNew = digest == 0 || digest != last.Digest;
             lock (_saving) Save(_position! with { TxId = isNew ? txId : last.TxId, Wal = change.Position, Digest = digest });
             return isAdded = isNew;
@@ -85,9 +88,14 @@ internal sealed class StagingFolder : IDisposable
             if (!isAdded) File.Delete(PathOf(txId));
         }
 
-        // The multiplication keeps equal changes of two pages from cancelling, as they do in LTX's own database checksum.
-        void Digest(uint number, ReadOnlySpan<byte> page) =>
+        void Observe(uint number, ReadOnlySpan<byte> page)
+        {
+            cancellation.ThrowIfCancellationRequested();
+            if (change.FullCopyReason is null) return;
+
+            // The multiplication keeps equal changes of two pages from cancelling, as they do in LTX's own database checksum.
             digest = (ulong.RotateLeft(digest, 29) ^ LtxChecksum.OfPage(number, page)) * 0x9E3779B97F4A7C15;
+        }
     }
 
     /// <summary>The header of a pending file. Null if the file is missing or damaged (I2).</summary>

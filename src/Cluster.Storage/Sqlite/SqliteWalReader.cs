@@ -96,6 +96,15 @@ public sealed class SqliteWalReader
         return true;
     }
 
+    /// <summary>The salts and the checksum that are stored in a frame, counted from 1. Null past the end of the file.</summary>
+    internal static (ulong Salt, ulong Checksum)? ReadSeal(Stream wal, uint frame, int pageSize)
+    {
+        Span<byte> header = stackalloc byte[FrameHeaderBytes];
+        wal.Position = OffsetAfter(frame - 1, pageSize);
+        if (wal.ReadAtLeast(header, FrameHeaderBytes, throwOnEndOfStream: false) < FrameHeaderBytes) return null;
+        return (ReadUInt64BigEndian(header[8..]), ReadUInt64BigEndian(header[16..]));
+    }
+
     internal static ulong Extend(ulong checksum, ReadOnlySpan<byte> bytes, bool bigEndian)
     {
         uint first = (uint)(checksum >> 32), second = (uint)checksum;

@@ -26,12 +26,13 @@ public sealed class DatabaseCaptureTests : IDisposable
         HashSet<ulong> salts = [];
         for (int step = 1; step <= 600; step++)
         {
-            switch (random.Next(12))
+            switch (random.Next(15))
             {
                 case < 3: database.Insert(random.Next(1, 4)); break;
                 case 3: database.Run($"DELETE FROM t WHERE id % 5 = {random.Next(5)}{(random.Next(4) == 0 ? "; VACUUM" : "")}"); break;
                 case < 7: database.Run($"PRAGMA wal_checkpoint({modes[random.Next(4)]})"); break;
                 case 7: capture.Checkpoint(truncate: random.Next(2) == 0, Apply); break;
+                case < 11: capture.FollowRestart(); break;
                 default: capture.Capture(Apply); break;
             }
 
@@ -109,7 +110,7 @@ public sealed class DatabaseCaptureTests : IDisposable
     [InlineData("SELECT 1", 1)]
     [InlineData("PRAGMA wal_checkpoint(RESTART)", 2)]
     [InlineData("PRAGMA wal_checkpoint(TRUNCATE)", 2)]
-    public void A_resume_is_a_full_copy_only_if_the_WAL_restarted(string meanwhile, int fullCopies)
+    public void A_resume_is_a_full_copy_if_a_restart_of_the_WAL_hid_commits(string meanwhile, int fullCopies)
     {
         _database.Insert(20);
         Open().Dispose();
@@ -119,6 +120,41 @@ public sealed class DatabaseCaptureTests : IDisposable
         using var capture = Open(_position);
         AssertCopyEquals(_database);
         Assert.Equal(fullCopies, _fullCopies);
+    }
+
+    [Theory]
+    [InlineData(1, 1, 1)]
+    [InlineData(1, 30, 2)]
+    [InlineData(2, 1, 2)]
+    public void A_resume_crosses_one_restart_if_the_end_of_the_old_WAL_is_still_visible(int restarts, int rows, int fullCopies)
+    {
+        _database.Insert(50);
+        _database.Run("PRAGMA wal_checkpoint");
+        _database.Insert(20);
+        Open().Dispose();
+        for (int i = 0; i < restarts; i++)
+        {
+            _database.Run("PRAGMA wal_checkpoint");
+            _database.Insert(rows);
+        }
+
+        using var capture = Open(_position);
+        AssertCopyEquals(_database);
+        Assert.Equal(fullCopies, _fullCopies);
+    }
+
+    [Fact]
+    public void A_pin_that_followed_a_restart_protects_the_frames_before_it()
+    {
+        using var capture = Open();
+        capture.Checkpoint(truncate: false, Apply);
+        _database.Insert(10);
+        capture.FollowRestart();
+        capture.FollowRestart();
+        Assert.Equal("0", _database.Run("PRAGMA wal_checkpoint(FULL)"));
+        Assert.Equal("1", _database.Run("PRAGMA wal_checkpoint(TRUNCATE)"));
+        capture.Capture(Apply);
+        AssertCopyEquals(_database);
     }
 
     [Fact]

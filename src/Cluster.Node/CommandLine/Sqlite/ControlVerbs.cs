@@ -25,17 +25,26 @@ internal static class ControlVerbs
             Post(new("register", "Adds a database until the replicator exits.") { replica }, (parsed, body) =>
                 body["replica_url"] = Absolute(parsed.GetValue(replica)!)),
             Post(new("unregister", "Stops a database and removes it from the list.")),
-            Get(new("list", "Lists the databases of the running replicator."), reply =>
-                [["path", "status", "last sync"], .. reply["databases"]!.AsArray().Select(RowOf)]),
-            Get(new("info", "Prints the version, process id and uptime of the running replicator."), reply =>
-                [.. reply.Select(field => new[] { field.Key, $"{field.Value}" })]),
+            Get(new("list", "Lists the databases of the running replicator."), ListOf),
+            Get(new("info", "Prints the version, process id and uptime of the running replicator."), InfoOf),
         ];
     }
 
     private static string Absolute(string replica) => ReplicaOptions.IsUrl(replica) ? replica : SqliteConfig.ExpandPath(replica);
 
-    private static string[] RowOf(JsonNode? database) =>
-        [$"{database!["path"]}", $"{database["status"]}", database["last_sync_at"]?.ToString() ?? "never"];
+    private static string ListOf(JsonObject reply) => string.Join('\n', reply["databases"]!.AsArray()
+        .Select(database => $"{database!["path"]} [{database["status"]}] (last sync: {TimeOf(database["last_sync_at"])})")
+        .DefaultIfEmpty("No databases configured"));
+
+    private static string InfoOf(JsonObject reply) => $"""
+        Cluster {reply["version"]}
+          PID:        {reply["pid"]}
+          Uptime:     {reply["uptime_seconds"]}s
+          Started at: {TimeOf(reply["started_at"])}
+          Databases:  {reply["database_count"]}
+        """;
+
+    private static string TimeOf(JsonNode? time) => time is null ? "never" : $"{((DateTimeOffset)time).UtcDateTime:s}Z";
 
     private static Command Post(Command command, Action<ParseResult, JsonObject>? addFields = null)
     {
@@ -53,7 +62,7 @@ internal static class ControlVerbs
         return command;
     }
 
-    private static Command Get(Command command, Func<JsonObject, string[][]> table)
+    private static Command Get(Command command, Func<JsonObject, string> describe)
     {
         var json = new Option<bool>("--json") { Description = "Prints the reply as JSON." };
         command.Add(json);
@@ -61,8 +70,7 @@ internal static class ControlVerbs
         command.SetAction(async parsed =>
         {
             var reply = await SendAsync(parsed.GetValue(socket)!, command.Name, null, parsed.GetValue(timeout)).ConfigureAwait(false);
-            if (parsed.GetValue(json)) parsed.InvocationConfiguration.Output.WriteLine(GoJson.Format(reply, indented: true));
-            else TextTable.Write(parsed.InvocationConfiguration.Output, table(reply));
+            parsed.InvocationConfiguration.Output.WriteLine(parsed.GetValue(json) ? GoJson.Format(reply, indented: true) : describe(reply));
         });
         return command;
     }

@@ -55,6 +55,7 @@ internal sealed class ReplicateVerb
         var streams = parsed.InvocationConfiguration;
         using var output = new ServerOutput(config.LogsToStandardError ? streams.Error : streams.Output, streams.Error);
         var log = new ReplicationLog(output, config.LogLevel, config.LogsJson);
+        using var garbage = GarbageLimit.Start();
         using var signals = new ShutdownSignals();
         try
         {

@@ -4,6 +4,7 @@ using Cluster.Node.CommandLine;
 using Cluster.Node.CommandLine.Sqlite;
 using Cluster.Node.Configuration;
 using Cluster.Sqlite.Capture;
+using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging.Abstractions;
 using Xunit;
 
@@ -86,7 +87,7 @@ public sealed class ReplicationServiceTests : IAsyncLifetime
         Assert.Contains("'status': 'registered'", await RunAsync("register -socket @/s -replica @/r @/a.db"));
         Assert.Contains("'replicated_txid': 1", await RunAsync("sync --wait -timeout=90 -socket=@/s @/a.db"));
         Assert.Contains("'status': 'stopped'", await RunAsync("stop @/a.db --socket @/s"));
-        Assert.Contains("@/a.db  stopped", await RunAsync("list -socket @/s"));
+        Assert.Contains("@/a.db [stopped] (last sync: 2", await RunAsync("list -socket @/s"));
         Assert.Equal("1 cluster: sync failed: database not open: @/a.db\n", await RunAsync("sync -socket @/s @/a.db"));
         Assert.Contains("'status': 'started'", await RunAsync("start -socket @/s @/a.db"));
         Assert.Contains("already being replicated", await RunAsync("reset -config @/c.yml @/a.db"));
@@ -158,7 +159,7 @@ public sealed class ReplicationServiceTests : IAsyncLifetime
         int beats = 0;
         var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         socket.Bind(new IPEndPoint(IPAddress.Loopback, 0));
-        await using var server = await SmallHttpServer.StartAsync(socket.LocalEndPoint!, _ => Task.FromResult(beats++), _ => socket);
+        await using var server = await SmallHttpServer.StartAsync(socket.LocalEndPoint!, Count, _ => socket);
         await StartAsync("");
         var url = new Uri($"http://{socket.LocalEndPoint}/");
         var heartbeat = new Heartbeat(url, TimeSpan.FromHours(1), _service!.Databases, NullLogger.Instance, TimeProvider.System);
@@ -169,6 +170,8 @@ public sealed class ReplicationServiceTests : IAsyncLifetime
             await heartbeat.SendIfDueAsync(default);
             Assert.Equal(step.Beats, beats);
         }
+
+        Task Count(HttpContext context) => context.Response.WriteAsync($"{++beats}");
     }
 
     private string Expand(string text) => text.Replace("@", _folder).Replace('\'', '"');

@@ -28,8 +28,8 @@ public class SqliteTortureScenarios(ITestOutputHelper output)
         {
             TortureFault[] common = [.. Enum.GetValues<TortureFault>().Except([TortureFault.S3]), TortureFault.FullDisk];
             plan = usesS3
-                ? random.GetItems([.. common, .. Enumerable.Repeat(TortureFault.S3, 7)], rounds / 5)
-                : random.GetItems([.. common, TortureFault.None], rounds - (rounds / 5));
+                ? random.GetItems([.. common, .. Enumerable.Repeat(TortureFault.S3, 14)], rounds / 10)
+                : random.GetItems([.. common, TortureFault.None, TortureFault.Pause], rounds - (rounds / 10));
         }
 
         foreach (var faults in plan.Chunk(RoundsPerDatabase))

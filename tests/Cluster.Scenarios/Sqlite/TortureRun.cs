@@ -55,7 +55,7 @@ internal sealed class TortureRun : IDisposable
             l0-retention: 0
             dbs:
               - path: {{Database}}
-                monitor-interval: {{random.Next(5, 60)}}ms
+                monitor-interval: {{random.Next(5, 60) * (usesS3 ? 10 : 1)}}ms
                 min-checkpoint-page-count: {{random.Next(1, 200)}}
                 truncate-page-n: {{random.Next(200, 2000)}}
                 replica: { url: "{{url}}", sync-interval: 50ms }

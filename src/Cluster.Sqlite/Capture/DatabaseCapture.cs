@@ -165,8 +165,18 @@ internal sealed class DatabaseCapture : IDisposable
     /// <summary>Closes without the checkpoint that the last connection makes. The WAL may no longer belong to the file.</summary>
     public void Abandon()
     {
-        _pin.SkipCheckpointOnClose();
-        Dispose();
+        using (this)
+        {
+            _pin.SkipCheckpointOnClose();
+
+            // Our connections kept the WAL of a replaced database alive, and SQLite would apply it to the new file.
+            // It is emptied into the old file, unless it has new commits, which may be the new database's.
+            var now = ReadInodes();
+            if (now.Database == _inodes.Database || now.Wal != _inodes.Wal) return;
+            if (_spare.File.ReadWalIndex() is not { } index || (index.Salt, index.Frames) != (_index.Salt, _index.Frames)) return;
+            _pin.Rollback();
+            _spare.Execute("PRAGMA wal_checkpoint(TRUNCATE)");
+        }
     }
 
     public void Dispose()
@@ -179,7 +189,7 @@ internal sealed class DatabaseCapture : IDisposable
     private static bool IsComplete(WalIndex? index) => index is { } known && known.Backfilled == known.Frames;
 
     /// <summary>An inode is not reused while its file is open.</summary>
-    private (ulong, ulong, ulong) ReadInodes() =>
+    private (ulong Database, ulong Wal, ulong Index) ReadInodes() =>
         (FileStatus.Of(_path).Inode, FileStatus.Of(_pin.FilePath + "-wal").Inode, FileStatus.Of(_pin.FilePath + "-shm").Inode);
 
     private bool BackfillWithWritersBlocked(bool waitForReaders, Action<DatabaseChange> store)

@@ -96,8 +96,7 @@ internal sealed class DatabaseMonitor(
                 catch (Exception e) when (e is InvalidDataException || (e is SqliteException { IsDamage: true } && _capture is not null))
                 {
                     // SQLite rebuilds the wal-index once all connections are closed.
-                    _capture?.Abandon();
-                    _capture = null;
+                    Interlocked.Exchange(ref _capture, null)?.Abandon();
                     if (e is InvalidDataException) staging.ForgetWal();
                     if (isRetry) throw;
                     options.Logger.LogWarning("{Path}: {Reason}; reopening the database", path, e.Message);

@@ -9,6 +9,7 @@ internal sealed class RetryLoop(string path, string job, SqliteReplicatorOptions
     private static readonly TimeSpan LogInterval = TimeSpan.FromSeconds(30);
 
     private volatile Exception? _error;
+    private volatile TaskCompletionSource _recovered = new();
 
     /// <summary>Of the last run.</summary>
     public Exception? Error => _error;
@@ -37,15 +38,21 @@ internal sealed class RetryLoop(string path, string job, SqliteReplicatorOptions
                     loggedAt = options.Time.GetTimestamp();
                 }
 
+                _recovered = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
                 _error = e;
+                await _recovered.Task.WaitAsync(pause, options.Time, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                continue;
             }
 
             if (pause > TimeSpan.Zero) await Task.Delay(pause, options.Time, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }, CancellationToken.None);
 
+    /// <summary>Also ends the back-off.</summary>
     public void ClearError()
     {
-        if (Interlocked.Exchange(ref _error, null) is not null) options.Logger.LogInformation("{Path}: {Job} works again", path, job);
+        if (Interlocked.Exchange(ref _error, null) is null) return;
+        _recovered.TrySetResult();
+        options.Logger.LogInformation("{Path}: {Job} works again", path, job);
     }
 }

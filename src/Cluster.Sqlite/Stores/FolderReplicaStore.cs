@@ -34,14 +34,14 @@ internal sealed class FolderReplicaStore(string root, ReplicaKeys? keys = null) 
 
     public override async Task<IObjectStore> ConnectAsync(CancellationToken cancellation) => _objects ??= await RunAsync("open", () =>
     {
+        RejectFile();
         DurableFolder.Ensure(_files, Address);
         return FolderObjectStore.Open(Address);
     }, cancellation).ConfigureAwait(false);
 
     public override async Task<List<StoredObject>> ListObjectsAsync(string folder, CancellationToken cancellation)
     {
-        if (File.Exists(Address))
-            throw new ObjectStoreException(ObjectStoreProblem.Invalid, "list", Address, "a replica must be a folder, and this is a file");
+        RejectFile();
         return FolderObjectStore.Guard("list", Address, () => _files.FolderExists(Path.Combine(Address, folder)))
             ? await FolderObjectStore.OpenForReading(Address).ListAsync(folder, cancellation)
                 .ToListAsync(cancellation).ConfigureAwait(false)
@@ -86,4 +86,10 @@ internal sealed class FolderReplicaStore(string root, ReplicaKeys? keys = null) 
 
     private Task<T> RunAsync<T>(string operation, Func<T> work, CancellationToken cancellation) =>
         BlockingWork.RunAsync(() => FolderObjectStore.Guard(operation, Address, work), cancellation);
+
+    private void RejectFile()
+    {
+        if (File.Exists(Address))
+            throw new ObjectStoreException(ObjectStoreProblem.Invalid, "open", Address, "a replica must be a folder, and this is a file");
+    }
 }

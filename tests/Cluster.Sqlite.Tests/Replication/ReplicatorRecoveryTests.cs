@@ -64,6 +64,19 @@ public class ReplicatorRecoveryTests : ReplicatorTestBase
     }
 
     [Fact]
+    public async Task A_file_that_is_moved_over_the_database_does_not_inherit_its_WAL()
+    {
+        await using var replicator = await StartAsync();
+        await WriteAsync(replicator, 2);
+        Database.Close();
+        LiveDatabase.Shell(Database.PathOf("new.db"), "CREATE TABLE other AS SELECT 42");
+        File.Move(Database.PathOf("new.db"), Database.Path, overwrite: true);
+        await replicator.SyncAsync();
+        Assert.Equal("42", Database.Run("SELECT * FROM other"));
+        await AssertRestoresAsync();
+    }
+
+    [Fact]
     public async Task An_upload_whose_reply_was_lost_causes_no_full_copy()
     {
         await using var store = new UnreliableStore(Replica);

@@ -1,5 +1,6 @@
 using Cluster.Sqlite.Capture;
 using Cluster.Storage.Archive.Age;
+using Cluster.Storage.Archive.Stores;
 using Xunit;
 
 namespace Cluster.Sqlite.Tests;
@@ -87,6 +88,7 @@ public class SqliteReplicatorTests : ReplicatorTestBase
         File.WriteAllText(Database.PathOf("notes"), "text");
         var error = await Assert.ThrowsAsync<IOException>(() => SqliteReplicator.StartAsync(Database.PathOf("notes"), Replica));
         Assert.Contains("not a SQLite database", error.Message);
+        await Assert.ThrowsAsync<ObjectStoreException>(() => SqliteReplicator.StartAsync(Database.PathOf("new.db"), Database.Path));
         await Assert.ThrowsAsync<ArgumentOutOfRangeException>("MonitorInterval", () => StartAsync(new() { MonitorInterval = default }));
     }
 

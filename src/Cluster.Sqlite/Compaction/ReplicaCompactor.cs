@@ -1,4 +1,4 @@
-using Cluster.Storage.Archive.Stores;
+using Cluster.Storage.Archive.Age;
 using Cluster.Storage.Sqlite;
 
 namespace Cluster.Sqlite;
@@ -13,9 +13,9 @@ namespace Cluster.Sqlite;
 /// I4. The newest level-0 file stays, because Litestream reads the replica's position from it.
 /// </summary>
 /// <param name="store">The replica.</param>
-/// <param name="local">Has copies of level-0 files, which save their download.</param>
 /// <param name="temporaryFolder">For scratch files. Null: the system's.</param>
-internal sealed class ReplicaCompactor(IReplicaStore store, IReplicaStore? local = null, string? temporaryFolder = null)
+/// <param name="time">Null: the system's.</param>
+internal sealed class ReplicaCompactor(IReplicaStore store, string? temporaryFolder = null, TimeProvider? time = null)
 {
     /// <summary>Merges the new files of the level below into one file. Null if there are none, or they cannot be decrypted.</summary>
     public async Task<LtxFileInfo?> CompactAsync(int level, CancellationToken cancellation = default)
@@ -66,9 +66,9 @@ internal sealed class ReplicaCompactor(IReplicaStore store, IReplicaStore? local
         var files = await store.ListAsync(0, cancellation).ConfigureAwait(false);
         var snapshots = await store.ListAsync(LtxFileInfo.SnapshotLevel, cancellation).ConfigureAwait(false);
         var covered = LtxChain.From(TxId.Zero, [.. snapshots, .. merged]).LastOrDefault()?.MaxTxId;
+        var old = LastExpired(files, before)?.MaxTxId;
         List<LtxFileInfo> expired =
-            [.. files.SkipLast(1)
-                .TakeWhile(file => file.CreatedAt < before && file.MaxTxId <= merged[^1].MaxTxId && file.MaxTxId <= covered)];
+            [.. files.SkipLast(1).TakeWhile(file => file.MaxTxId <= old && file.MaxTxId <= merged[^1].MaxTxId && file.MaxTxId <= covered)];
         await store.DeleteAsync(expired, cancellation).ConfigureAwait(false);
         return expired;
     }
@@ -77,13 +77,15 @@ internal sealed class ReplicaCompactor(IReplicaStore store, IReplicaStore? local
     /// Keeps the last snapshot from before that time, because restores to the time just after it start there.
     /// Deletes the files of every level that end before that snapshot, and returns them.
     /// </summary>
+    /// <exception cref="SqliteRestoreException">That snapshot is damaged. Restores need the older files, so they stay.</exception>
     public async Task<IReadOnlyList<LtxFileInfo>> ExpireSnapshotsAsync(DateTimeOffset before, CancellationToken cancellation = default)
     {
         var files = await store.ListAllAsync(cancellation).ConfigureAwait(false);
-        var floor = files.Where(file => file.Level == LtxFileInfo.SnapshotLevel && file.MinTxId == TxId.First)
-            .TakeWhile(snapshot => snapshot.CreatedAt < before).LastOrDefault();
+        var floor = LastExpired(files.Where(file => file.Level == LtxFileInfo.SnapshotLevel && file.MinTxId == TxId.First), before);
         var newestSync = files.FindLast(file => file.Level == 0);
         var expired = files.FindAll(file => file.MaxTxId < floor?.MaxTxId && file != newestSync);
+        if (store.CanRead && expired.Exists(file => file.MinTxId == TxId.First))
+            await VerifyAsync(floor!, cancellation).ConfigureAwait(false);
 
         // From the top down: a level that lags behind the floor is emptied before the files that would continue it go.
         await store.DeleteAsync([.. expired.OrderByDescending(file => file.Level)], cancellation).ConfigureAwait(false);
@@ -95,29 +97,32 @@ internal sealed class ReplicaCompactor(IReplicaStore store, IReplicaStore? local
 
     private async Task<LtxFileInfo> MergeAsync(int level, LtxFileInfo[] files, CancellationToken cancellation)
     {
-        var copies = local is null ? [] : await local.ListAsync(0, cancellation).ConfigureAwait(false);
-        var names = copies.Select(NameOf).Intersect(files.Select(NameOf)).ToHashSet();
+        using var inputs = new MergeInputs(file => store.OpenAsync(file, cancellation), temporaryFolder, cancellation);
+        var merge = await BlockingWork.RunAsync(() => inputs.Open(files), cancellation).ConfigureAwait(false);
+        return await store.WriteAsync(level, merge.Header.MinTxId, merge.Header.MaxTxId, merge.Header.Timestamp,
+            target => merge.WriteTo(target, temporaryFolder, cancellation), cancellation).ConfigureAwait(false);
+    }
+
+    /// <summary>A file dated in the future comes from a wrong clock. It expires with the files after it.</summary>
+    private LtxFileInfo? LastExpired(IEnumerable<LtxFileInfo> files, DateTimeOffset before)
+    {
+        var now = (time ?? TimeProvider.System).GetUtcNow();
+        return files.TakeWhile(file => file.CreatedAt < before || file.CreatedAt > now).LastOrDefault(file => file.CreatedAt < before);
+    }
+
+    private async Task VerifyAsync(LtxFileInfo snapshot, CancellationToken cancellation)
+    {
         try
         {
-            return await WriteAsync().ConfigureAwait(false);
+            await ReplicaValidator.VerifyAsync(store, snapshot, cancellation).ConfigureAwait(false);
         }
-        catch (Exception error)
-            when (names.Count > 0 && error is LtxException or ObjectStoreException { Problem: ObjectStoreProblem.NotFound })
+        catch (AgeException error) when (error.Problem == AgeProblem.NoMatch)
         {
-            // A local copy may be damaged or deleted while the replica's file is sound.
-            names.Clear();
-            return await WriteAsync().ConfigureAwait(false);
+            // Retention must also work without the snapshot's key.
         }
-
-        static (int, TxId, TxId) NameOf(LtxFileInfo file) => (file.Level, file.MinTxId, file.MaxTxId);
-
-        async Task<LtxFileInfo> WriteAsync()
+        catch (Exception error) when (FileDamage.Is(error))
         {
-            using var inputs = new MergeInputs(
-                file => (names.Contains(NameOf(file)) ? local! : store).OpenAsync(file, cancellation), temporaryFolder, cancellation);
-            var merge = await BlockingWork.RunAsync(() => inputs.Open(files), cancellation).ConfigureAwait(false);
-            return await store.WriteAsync(level, merge.Header.MinTxId, merge.Header.MaxTxId, merge.Header.Timestamp,
-                target => merge.WriteTo(target, temporaryFolder, cancellation), cancellation).ConfigureAwait(false);
+            throw SqliteRestoreException.Damaged(snapshot, error);
         }
     }
 }

@@ -28,6 +28,18 @@ internal static class ReplicaValidator
         return findings;
     }
 
+    /// <summary>Reads a whole file. Throws if it is missing or damaged.</summary>
+    public static async Task VerifyAsync(IReplicaStore store, LtxFileInfo file, CancellationToken cancellation)
+    {
+        using var content = await store.OpenAsync(file, cancellation).ConfigureAwait(false);
+        await BlockingWork.RunAsync(() =>
+        {
+            using var decoder = new LtxDecoder(content);
+            file.CheckName(decoder.Header);
+            decoder.ReadToEnd(cancellation);
+        }, cancellation).ConfigureAwait(false);
+    }
+
     private static IEnumerable<ReplicaFinding> CheckChain(List<LtxFileInfo> files)
     {
         foreach (var (previous, file) in files.Zip(files.Skip(1)))
@@ -51,13 +63,7 @@ internal static class ReplicaValidator
     {
         try
         {
-            using var content = await store.OpenAsync(file, cancellation).ConfigureAwait(false);
-            await BlockingWork.RunAsync(() =>
-            {
-                using var decoder = new LtxDecoder(content);
-                file.CheckName(decoder.Header);
-                decoder.ReadToEnd(cancellation);
-            }, cancellation).ConfigureAwait(false);
+            await VerifyAsync(store, file, cancellation).ConfigureAwait(false);
             return null;
         }
         catch (ObjectStoreException error) when (error.Problem == ObjectStoreProblem.NotFound)

@@ -28,7 +28,7 @@ internal sealed class ReplicaMaintenance
         ReplicationCounters counters)
     {
         (_path, _store, _monitor, _uploader, _options, _counters) = (path, store, monitor, uploader, options, counters);
-        _compactor = new ReplicaCompactor(store, temporaryFolder: options.MetaPathOf(path));
+        _compactor = new ReplicaCompactor(store, options.MetaPathOf(path), options.Time);
         _jobs.Add(new Job(options.SnapshotInterval, SnapshotIfDueAsync));
         _jobs.Add(new Job(AuditInterval, AuditAsync, TimeSpan.Zero));
         foreach (var (index, interval) in options.Levels.Index())
@@ -174,7 +174,15 @@ internal sealed class ReplicaMaintenance
     {
         if (!_options.RetentionEnabled || retention == TimeSpan.Zero) return;
         using var scope = await SemaphoreScope.EnterAsync(_uploader.RebaseLock, cancellation).ConfigureAwait(false);
-        await expire(Now - retention, cancellation).ConfigureAwait(false);
+        try
+        {
+            await expire(Now - retention, cancellation).ConfigureAwait(false);
+        }
+        catch (SqliteRestoreException e)
+        {
+            _counters.ValidationErrors++;
+            _options.Logger.LogWarning("{Path}: retention waits for a later snapshot: {Reason}", _path, e.Message);
+        }
     }
 
     private async Task ValidateAsync(CancellationToken cancellation)

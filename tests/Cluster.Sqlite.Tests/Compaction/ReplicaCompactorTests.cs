@@ -90,19 +90,6 @@ public sealed class ReplicaCompactorTests : IDisposable
         Assert.Equal(_history.Latest, await _replica.RestoreAsync());
     }
 
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task Local_copies_are_used_unless_they_are_damaged(bool localDamage)
-    {
-        using var local = new ReplicaFolder();
-        await _history.WriteAsync(_replica.Store, 3);
-        await local.Store.UploadAsync(0, _replica.PathOf(0, 2, 2));
-        (localDamage ? local : _replica).Damage(0, 2, 2);
-        await new ReplicaCompactor(_replica.Store, local.Store).CompactAsync(1);
-        Assert.Equal(_history.Latest, LtxFormatTests.Decode(File.ReadAllBytes(_replica.PathOf(1, 1, 3))));
-    }
-
     [Fact]
     public async Task Validation_names_gaps_overlaps_and_damage()
     {

@@ -20,6 +20,42 @@ public class ReplicaMaintenanceTests : ReplicatorTestBase
     }
 
     [Fact]
+    public async Task Retention_keeps_the_files_that_lead_around_a_damaged_snapshot()
+    {
+        await using var replicator = await StartAsync();
+        for (int day = 0; day < 2; day++)
+        {
+            await WriteAsync(replicator);
+            await AfterAsync(replicator, TimeSpan.FromHours(25));
+        }
+
+        string snapshot = Directory.GetFiles(Path.Join(Replica, "ltx", "9")).Max()!;
+        var time = File.GetLastWriteTimeUtc(snapshot);
+        File.WriteAllBytes(snapshot, File.ReadAllBytes(snapshot)[..^1]);
+        File.SetLastWriteTimeUtc(snapshot, time);
+        await AfterAsync(replicator, TimeSpan.FromHours(25));
+        await AssertRestoresAsync();
+
+        await WriteAsync(replicator);
+        await AfterAsync(replicator, TimeSpan.FromHours(25));
+        Assert.EndsWith("3:3-3 9:1-3", await AfterAsync(replicator, TimeSpan.FromHours(25)));
+    }
+
+    [Fact]
+    public async Task Files_from_a_clock_that_was_ahead_do_not_stop_retention()
+    {
+        await using var replicator = await StartAsync(Manual with { Levels = [TimeSpan.FromMinutes(1)] });
+        Time.Leap(TimeSpan.FromDays(3650));
+        await WriteAsync(replicator);
+        await replicator.MaintainAsync();
+        Time.Leap(TimeSpan.FromDays(-3650));
+        await WriteAsync(replicator, 2);
+        Assert.Equal("0:3-3 1:1-1 1:2-3 9:1-1 9:1-3", await AfterAsync(replicator, TimeSpan.FromHours(1)));
+        Assert.Equal("0:3-3 1:2-3 9:1-3", await AfterAsync(replicator, TimeSpan.FromHours(25)));
+        await AssertRestoresAsync();
+    }
+
+    [Fact]
     public async Task Disabled_retention_deletes_nothing()
     {
         await using var replicator = await StartAsync(Manual with { RetentionEnabled = false, Levels = [TimeSpan.FromHours(1)] });

@@ -7,6 +7,7 @@ namespace Cluster.Sqlite;
 /// Keeps a read-only copy of a replicated database current. One caller at a time.
 /// The position in <c>PATH-txid</c> is written after the copy is synced, so a crash at most repeats changes.
 /// Each catch-up is applied as one merged file, which covers every page that an interrupted one has touched.
+/// A replica that has lost files reuses TXIDs. So a position includes its timestamp, stored as the modification time of that file.
 /// </summary>
 internal sealed class ReplicaFollower(IReplicaStore store, string path, SqliteFollowOptions? options = null) : IDisposable
 {
@@ -14,6 +15,10 @@ internal sealed class ReplicaFollower(IReplicaStore store, string path, SqliteFo
 
     private readonly string _path = SqliteRestore.FullPath(path);
     private DatabaseCopy? _copy;
+    private long _positionMillis;
+
+    /// <summary>A file that is known to end at the position. While it is listed, no timestamp has to be read.</summary>
+    private LtxFileInfo? _anchor;
 
     public TxId Position { get; private set; }
 
@@ -32,9 +37,11 @@ internal sealed class ReplicaFollower(IReplicaStore store, string path, SqliteFo
         var chain = LtxChain.From(Position, syncs);
         if (syncs.Count == 0 || syncs[^1].MaxTxId != (chain.Count > 0 ? chain[^1].MaxTxId : Position))
             chain = await LtxChain.ToLatestAsync(store, Position, cancellation).ConfigureAwait(false);
+        if (!syncs.Contains(_anchor) && await FindStartAsync(cancellation).ConfigureAwait(false) is var start && start != Position)
+            chain = await LtxChain.ToLatestAsync(store, start, cancellation).ConfigureAwait(false);
         if (chain.Count > 0)
             await BlockingWork.RunAsync(() => Apply([.. chain], cancellation), cancellation).ConfigureAwait(false);
-        if (Position != before)
+        if (Position != before || chain.Count > 0)
             options?.Applied?.Invoke(Position);
         return Position;
     }
@@ -48,7 +55,7 @@ internal sealed class ReplicaFollower(IReplicaStore store, string path, SqliteFo
     private async Task<bool> OpenAsync(CancellationToken cancellation)
     {
         Dispose();
-        Position = TxId.Zero;
+        (Position, _anchor) = (TxId.Zero, null);
         var restore = new RestoreJob(store, _path, options?.Restore ?? new(), cancellation)
         {
             BeforePublish = (database, plan) =>
@@ -56,7 +63,7 @@ internal sealed class ReplicaFollower(IReplicaStore store, string path, SqliteFo
                 if (plan.TxId.IsZero)
                     throw new SqliteRestoreException(SqliteRestoreProblem.NotAvailable, "a replica of Litestream 0.3 cannot be followed");
                 DatabaseCopy.UseRollbackJournal(database);
-                WritePosition(plan.TxId);
+                WritePosition(plan.TxId, plan.Timestamp);
             },
         };
         try
@@ -76,8 +83,44 @@ internal sealed class ReplicaFollower(IReplicaStore store, string path, SqliteFo
         }
 
         (_copy, Position) = (new DatabaseCopy(_path), position);
+        _positionMillis = new DateTimeOffset(File.GetLastWriteTimeUtc(_path + PositionSuffix)).ToUnixTimeMilliseconds();
         PendingFile.DeleteAbandoned(Folder, Path.GetFileName(_path));
         return true;
+    }
+
+    /// <summary>
+    /// The last TXID that the copy shares with the replica's history, or zero if that cannot be shown.
+    /// Another history begins with a full copy, so the files after a shared TXID replace every page that differs.
+    /// </summary>
+    private async Task<TxId> FindStartAsync(CancellationToken cancellation)
+    {
+        var files = await store.ListAllAsync(cancellation).ConfigureAwait(false);
+        var end = files.Where(file => file.MaxTxId <= Position).MaxBy(file => file.MaxTxId)?.MaxTxId;
+        files.RemoveAll(file => file.MaxTxId != end);
+        foreach (var file in files)
+        {
+            var millis = await ReadMillisAsync(file, cancellation).ConfigureAwait(false);
+            if (end == Position ? millis == _positionMillis : millis <= _positionMillis)
+            {
+                _anchor = end == Position ? files[0] : null;
+                return file.MaxTxId;
+            }
+        }
+
+        return TxId.Zero;
+    }
+
+    /// <summary>Null for a damaged file.</summary>
+    private async Task<long?> ReadMillisAsync(LtxFileInfo file, CancellationToken cancellation)
+    {
+        try
+        {
+            return (await store.GetTimestampAsync(file, cancellation).ConfigureAwait(false)).ToUnixTimeMilliseconds();
+        }
+        catch (Exception error) when (FileDamage.Is(error))
+        {
+            return null;
+        }
     }
 
     private void Apply(LtxFileInfo[] chain, CancellationToken cancellation)
@@ -86,15 +129,18 @@ internal sealed class ReplicaFollower(IReplicaStore store, string path, SqliteFo
         using (var inputs = new MergeInputs(file => store.OpenAsync(file, cancellation), Folder, cancellation))
             inputs.Open(chain).WriteTo(spool, Folder, cancellation);
         using var changes = spool.OpenRead();
+        var time = LtxHeader.Read(changes).Timestamp;
+        changes.Position = 0;
         _copy!.Apply(changes, cancellation);
-        WritePosition(chain[^1].MaxTxId);
-        Position = chain[^1].MaxTxId;
+        WritePosition(chain[^1].MaxTxId, time);
+        (Position, _positionMillis, _anchor) = (chain[^1].MaxTxId, time.ToUnixTimeMilliseconds(), chain[^1]);
     }
 
-    private void WritePosition(TxId position)
+    private void WritePosition(TxId position, DateTimeOffset time)
     {
         using var file = new PendingFile(_path + PositionSuffix);
         file.Write(Encoding.ASCII.GetBytes($"{position}\n"));
+        File.SetLastWriteTimeUtc(file.Content.Path, time.UtcDateTime);
         file.Publish(replace: true);
     }
 }

@@ -27,7 +27,7 @@ public static class SqliteRestore
             return await new RestoreJob(store, FullPath(outputPath), options, cancellation).RunAsync().ConfigureAwait(false);
         }
         catch (SqliteRestoreException error) when ((error.Problem == SqliteRestoreProblem.NoBackup && options.IfReplicaExists)
-            || (error.Problem == SqliteRestoreProblem.OutputExists && options.IfDatabaseNotExists && File.Exists(outputPath)))
+            || (error.Problem == SqliteRestoreProblem.OutputExists && options.IfDatabaseNotExists && Exists(outputPath)))
         {
             return null;
         }
@@ -43,7 +43,7 @@ public static class SqliteRestore
         (options ??= new()).Restore.Validate();
         if (options.Restore.TxId is not null || options.Restore.Timestamp is not null)
             throw new ArgumentException("A copy that follows cannot have a TXID or a timestamp.", nameof(options));
-        if (options.Restore.IfDatabaseNotExists && File.Exists(outputPath))
+        if (options.Restore.IfDatabaseNotExists && Exists(outputPath))
             return;
         using var timer = new PeriodicTimer(options.Interval);
         using var follower = new ReplicaFollower(store, outputPath, options);
@@ -66,6 +66,12 @@ public static class SqliteRestore
         var file = new FileInfo(path);
         return file.LinkTarget is null ? file.FullName : file.ResolveLinkTarget(returnFinalTarget: true)!.FullName;
     }
+
+    /// <summary>Unlike <see cref="File.Exists"/>, it is false for a link whose target is missing.</summary>
+    internal static bool Exists(string path) => File.Exists(FullPath(path));
+
+    /// <summary>False for a missing or empty database, also behind a link.</summary>
+    internal static bool HasContent(string path) => new FileInfo(FullPath(path)) is { Exists: true, Length: > 0 };
 
     private static async Task PollAsync(ReplicaFollower follower, PeriodicTimer timer, Action<string>? warn, CancellationToken cancellation)
     {

@@ -27,7 +27,7 @@ internal sealed class SqliteRestorePlanner(
             throw new SqliteRestoreException(SqliteRestoreProblem.NoBackup, $"no snapshots available in {store.Address}");
         if (options.TxId is { } wanted)
             throw NotAvailable(files.Count == 0 ? "a replica of Litestream 0.3 has no TXIDs" : Nearest(wanted, reached));
-        if (LegacyReplica.Choose(legacy, options.Timestamp) is [.., var last] chosen && (plan is null || last.CreatedAt > plan.Timestamp))
+        if (LegacyReplica.Choose(legacy, options.Timestamp) is [.., var last] chosen && (plan is null || IsLater(last, plan)))
         {
             LegacyReplica.CheckIndexes(chosen);
             return new SqliteRestorePlan([], chosen, last.CreatedAt);
@@ -38,6 +38,21 @@ internal sealed class SqliteRestorePlanner(
 
     private static SqliteRestoreException NotAvailable(string reason) =>
         new(SqliteRestoreProblem.NotAvailable, $"transaction not available: {reason}");
+
+    /// <summary>
+    /// A copy of a replica gives all files new times, in any order, and only an LTX file shows by how much.
+    /// The legacy file must be ahead of the LTX file's stored time by more than that error.
+    /// </summary>
+    private bool IsLater(LegacyFile legacy, SqliteRestorePlan plan)
+    {
+        if (legacy.CreatedAt <= plan.Timestamp)
+            return false;
+        var storedAt = plan.Files[^1].CreatedAt;
+        if (legacy.CreatedAt - storedAt > storedAt - plan.Timestamp)
+            return true;
+        options.Warning?.Invoke("the files of Litestream 0.3 in generations/ are ignored, because their times seem to come from a copy");
+        return false;
+    }
 
     private async Task<List<LtxFileInfo>> ChainAsync()
     {

@@ -55,6 +55,14 @@ public sealed class SqliteRestoreVerbTests : IDisposable
     }
 
     [Fact]
+    public async Task A_link_to_a_lost_database_does_not_skip_the_restore()
+    {
+        File.CreateSymbolicLink(Output, $"{_folder}/target.db");
+        Assert.StartsWith("restored", await RunAsync(0, "restore -if-db-not-exists -o OUT URL"));
+        Assert.True(File.Exists($"{_folder}/target.db"));
+    }
+
+    [Fact]
     public async Task Validate_finds_a_damaged_file_unless_it_is_quick()
     {
         File.WriteAllText($"{Directory.CreateDirectory($"{_folder}/ltx/0").FullName}/{1:x16}-{1:x16}.ltx", "LTX1");

@@ -128,6 +128,35 @@ public sealed class ReplicaFollowerTests : IDisposable
         AssertCopyAt(2);
     }
 
+    [Theory]
+    [InlineData(3, false)]
+    [InlineData(4, false)]
+    [InlineData(4, true)]
+    public async Task A_copy_is_rewritten_if_its_TXIDs_were_reused_for_another_history(ulong last, bool restarts)
+    {
+        await new PageHistory(1) { PageSize = 4096 }.WriteAsync(_replica.Store, 3);
+        using var follower = new ReplicaFollower(_replica.Store, _replica.Output);
+        await follower.CatchUpAsync();
+        if (restarts)
+            follower.Dispose();
+        await PublishAsync(1, last);
+        await (restarts ? CatchUpAsync() : follower.CatchUpAsync());
+        AssertCopyAt(last);
+    }
+
+    [Fact]
+    public async Task A_restarted_follower_does_not_download_what_it_has()
+    {
+        for (ulong id = 1; id <= 3; id++)
+        {
+            await PublishAsync(id, id);
+            await CatchUpAsync();
+            _replica.Damage(0, id, id);
+        }
+
+        AssertCopyAt(3);
+    }
+
     private static byte[] Sync(ulong id) => Fixtures.Read($"ltx-v3-block/replica/ltx/0/{LtxFormat.FileName(new(id), new(id))}");
 
     private static void LockPendingByte(FileStream file)

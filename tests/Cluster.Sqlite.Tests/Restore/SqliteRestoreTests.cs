@@ -74,6 +74,17 @@ public sealed class SqliteRestoreTests
     }
 
     [Fact]
+    public async Task Copying_a_replica_does_not_make_its_files_of_the_old_format_the_latest()
+    {
+        using var replica = new ReplicaFolder(Legacy);
+        Fixtures.CopyReplica(Litestream, replica.Store.Address);
+        var copiedAt = Fixtures.Time("2027-06-01T00:00:00Z").UtcDateTime;
+        foreach (var path in Directory.GetFiles(replica.Root, "*", SearchOption.AllDirectories))
+            File.SetLastWriteTimeUtc(path, copiedAt.AddMinutes(Path.GetExtension(path) == ".ltx" ? 0 : 1));
+        Assert.Equal(Latest, await replica.RestoreAsync());
+    }
+
+    [Fact]
     public async Task A_timestamp_gives_the_state_before_it_even_if_file_times_were_lost()
     {
         using var replica = new ReplicaFolder();

@@ -68,6 +68,15 @@ internal sealed class DatabaseCapture : IDisposable
     /// <summary>Switches the database to WAL mode.</summary>
     public static DatabaseCapture Open(string path, TimeSpan busyTimeout, CapturePosition? resume = null) => new(path, busyTimeout, resume);
 
+    /// <summary>Null unless the database file was deleted or replaced without its WAL.</summary>
+    public OrphanedWal? FindOrphanedWal()
+    {
+        // The header is read first, so that it cannot be that of a later WAL.
+        var found = OrphanedWal.At(_pin.FilePath + "-wal");
+        var (database, wal, _) = ReadInodes();
+        return database != _inodes.Database && wal == _inodes.Wal ? found : null;
+    }
+
     /// <summary>Declares that the target has the present content.</summary>
     public void AssumeCaptured() => Capture(static _ => { });
 

@@ -15,6 +15,7 @@ internal sealed class DatabaseMonitor(
     private readonly Lock _lock = new();
     private readonly TimeProvider _time = options.Time;
     private DatabaseCapture? _capture;
+    private OrphanedWal? _orphanedWal;
     private long _checkpointedAt = options.Time.GetTimestamp();
     private long? _truncateFailedAt;
     private long _capturedTicks;
@@ -95,6 +96,8 @@ internal sealed class DatabaseMonitor(
                 }
                 catch (Exception e) when (e is InvalidDataException || (e is SqliteException { IsDamage: true } && _capture is not null))
                 {
+                    _orphanedWal = _capture?.FindOrphanedWal();
+
                     // SQLite rebuilds the wal-index once all connections are closed.
                     Interlocked.Exchange(ref _capture, null)?.Abandon();
                     if (e is InvalidDataException) staging.ForgetWal();
@@ -118,9 +121,16 @@ internal sealed class DatabaseMonitor(
 
         // The application may still want to choose the page size of an empty file.
         bool wasMissing = _isMissing;
-        _isMissing = new FileInfo(path) is not { Exists: true, Length: > 0 };
+        _isMissing = !SqliteRestore.HasContent(path);
         if (_isMissing && !wasMissing) options.Logger.LogInformation("{Path}: waiting for the database to be created", path);
-        return _isMissing ? null : _capture = DatabaseCapture.Open(path, options.BusyTimeout, position.Wal);
+        if (_isMissing) return null;
+        if (_orphanedWal is { Exists: true } wal)
+        {
+            throw new IOException($"the database was replaced, and {wal.Path} is left from the old one. Stop the application and delete "
+                + "the -wal and -shm files. If they do belong to this database, restart the replicator instead");
+        }
+
+        return _capture = DatabaseCapture.Open(path, options.BusyTimeout, position.Wal);
     }
 
     private void Close()

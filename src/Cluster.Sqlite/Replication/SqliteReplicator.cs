@@ -97,7 +97,7 @@ public sealed class SqliteReplicator : IAsyncDisposable
         ArgumentNullException.ThrowIfNull(target);
         (options ??= new SqliteReplicatorOptions()).Validate();
         path = Path.GetFullPath(path);
-        if (Directory.Exists(path) || (new FileInfo(path) is { Exists: true, Length: > 0 } && !SqliteConnection.IsDatabase(path)))
+        if (Directory.Exists(path) || (SqliteRestore.HasContent(path) && !SqliteConnection.IsDatabase(path)))
             throw new IOException($"{path} is not a SQLite database");
 
         var replicator = new SqliteReplicator(path, target, options);
@@ -178,12 +178,8 @@ public sealed class SqliteReplicator : IAsyncDisposable
 
     private async Task PrepareAsync(IReplicaStore store, CancellationToken cancellation)
     {
-        if (_options.RestoreIfMissing && !File.Exists(_path))
-        {
-            var plan = await SqliteRestore.RestoreAsync(store, _path, new() { IfReplicaExists = true }, cancellation).ConfigureAwait(false);
-            if (plan is not null) _options.Logger.LogInformation("{Path}: restored transaction {TxId}", _path, plan.TxId);
-        }
-
+        if (_lease is not null) _loops.Add(_lease.KeepAsync(_closing.Token));
+        if (_options.RestoreIfMissing && !SqliteRestore.Exists(_path)) await RestoreAsync(store, cancellation).ConfigureAwait(false);
         try
         {
             await _uploader.CheckStoreAsync(cancellation).ConfigureAwait(false);
@@ -199,9 +195,35 @@ public sealed class SqliteReplicator : IAsyncDisposable
         if (!store.CanRead) _options.Logger.LogWarning("{Path}: compaction is off, because there is no age identity", _path);
     }
 
+    /// <summary>The restored state becomes the replica's latest, so no commit may reach the replica after it is read.</summary>
+    private async Task RestoreAsync(IReplicaStore store, CancellationToken cancellation)
+    {
+        for (bool isReported = false; ; isReported = true)
+        {
+            try
+            {
+                await WriteAsync(Restore, cancellation).ConfigureAwait(false);
+                return;
+            }
+            catch (LeaseException e)
+            {
+                if (!isReported) _options.Logger.LogWarning("{Path}: the restore waits for the lease: {Reason}", _path, e.Message);
+            }
+
+            var pause = new[] { _options.SyncInterval, TimeSpan.FromSeconds(1) }.Min();
+            await Task.Delay(pause, _options.Time, cancellation).ConfigureAwait(false);
+        }
+
+        async Task Restore(CancellationToken token)
+        {
+            if (Status.TxId > Status.ReplicatedTxId) await _uploader.UploadAsync(compare: true, token).ConfigureAwait(false);
+            var plan = await SqliteRestore.RestoreAsync(store, _path, new() { IfReplicaExists = true }, token).ConfigureAwait(false);
+            if (plan is not null) _options.Logger.LogInformation("{Path}: restored transaction {TxId}", _path, plan.TxId);
+        }
+    }
+
     private void StartLoops()
     {
-        if (_lease is not null) _loops.Add(_lease.KeepAsync(_closing.Token));
         if (_options.IsManual) return;
         _loops.Add(_captureLoop.Start(Capture, _options.MonitorInterval, _stopping.Token));
         _loops.Add(_uploadLoop.Start(Upload, _options.SyncInterval, _stopping.Token));

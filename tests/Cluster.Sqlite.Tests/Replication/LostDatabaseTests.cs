@@ -1,0 +1,90 @@
+using Microsoft.Extensions.Logging;
+using Xunit;
+
+namespace Cluster.Sqlite.Tests;
+
+public class LostDatabaseTests : ReplicatorTestBase
+{
+    [Fact]
+    public async Task A_restore_at_the_start_waits_for_the_last_commits_of_the_holder_of_the_lease()
+    {
+        var options = Manual with { LeaseDuration = TimeSpan.FromHours(1), SyncInterval = TimeSpan.FromMilliseconds(10) };
+        await using var holder = await StartAsync(options);
+        await WriteAsync(holder);
+        var log = new WarningSignal();
+        string path = Database.PathOf("next.db");
+        var starting = SqliteReplicator.StartAsync(path, Replica, options with { RestoreIfMissing = true, Logger = log });
+        await log.Warned.WaitAsync(LiveDatabase.Patience);
+        await WriteAsync(holder);
+        await holder.StopAsync();
+
+        await using var successor = await starting.WaitAsync(LiveDatabase.Patience);
+        await successor.SyncAsync();
+        await AssertRestoresAsync();
+    }
+
+    [Fact]
+    public async Task A_restore_at_the_start_includes_the_commits_that_waited_for_upload()
+    {
+        var first = await StartAsync();
+        await WriteAsync(first);
+        await WriteAsync(first, 2, upload: false);
+        await first.AbortAsync();
+        Database.Delete();
+
+        await using var second = await StartAsync(Manual with { RestoreIfMissing = true });
+        Assert.Equal("9", Database.Run("SELECT count(*) FROM t"));
+        await WriteAsync(second);
+        await AssertRestoresAsync();
+    }
+
+    [Fact]
+    public async Task A_link_whose_target_is_lost_counts_as_a_missing_database()
+    {
+        await using (var first = await StartAsync()) await WriteAsync(first);
+        Database.Delete();
+        File.CreateSymbolicLink(Database.Path, Database.PathOf("target.db"));
+        await using (var waiting = await StartAsync()) await Assert.ThrowsAsync<FileNotFoundException>(() => waiting.SyncAsync());
+
+        await using var restoring = await StartAsync(Manual with { RestoreIfMissing = true });
+        Assert.Equal("3", Database.Run("SELECT count(*) FROM t"));
+    }
+
+    [Fact]
+    public async Task Uncaptured_commits_of_a_replaced_database_are_not_applied_to_the_new_file()
+    {
+        await using var replicator = await StartAsync(Manual with { CheckpointPages = 1 });
+        await WriteAsync(replicator);
+        Database.Insert();
+        Database.Close();
+        LiveDatabase.Shell(Database.PathOf("new.db"), "CREATE TABLE u(v); INSERT INTO u VALUES('new')");
+        File.Move(Database.PathOf("new.db"), Database.Path, overwrite: true);
+        var error = await Record.ExceptionAsync(() => replicator.SyncAsync());
+        _ = Record.Exception(() => replicator.CheckpointIfDue());
+
+        File.Delete(Database.Path + "-wal");
+        File.Delete(Database.Path + "-shm");
+        await replicator.SyncAsync();
+        Assert.Equal("new", Database.Run("SELECT v FROM u"));
+        Assert.Contains("-wal", Assert.IsType<IOException>(error).Message);
+        await AssertRestoresAsync();
+    }
+
+    private sealed class WarningSignal : ILogger
+    {
+        private readonly TaskCompletionSource _warned = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        public Task Warned => _warned.Task;
+
+        public IDisposable? BeginScope<TState>(TState state)
+            where TState : notnull => null;
+
+        public bool IsEnabled(LogLevel logLevel) => true;
+
+        public void Log<TState>(
+            LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
+        {
+            if (logLevel == LogLevel.Warning) _warned.TrySetResult();
+        }
+    }
+}

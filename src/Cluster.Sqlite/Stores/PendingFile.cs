@@ -40,9 +40,11 @@ internal sealed partial class PendingFile : ForwardStream
 
     public override bool CanWrite => true;
 
+    public static bool IsTemporary(ReadOnlySpan<char> path) => TemporaryName().IsMatch(path);
+
     public static void DeleteAbandoned(string folder, string namePrefix = "")
     {
-        foreach (var path in Directory.EnumerateFiles(folder, namePrefix + "*.tmp").Where(path => TemporaryName().IsMatch(path)))
+        foreach (var path in Directory.EnumerateFiles(folder, namePrefix + "*.tmp").Where(path => IsTemporary(path)))
         {
             try
             {

@@ -143,6 +143,24 @@ public sealed class ReplicationServiceTests : IAsyncLifetime
     }
 
     [Fact]
+    public void A_folder_omits_the_unfinished_output_of_a_restore()
+    {
+        Write("@/b.db.0123456789abcdef.tmp");
+        var config = SqliteConfigReader.Read("f", Expand("dbs: [{ dir: @, pattern: '*', replica: { path: @/r } }]"), null);
+        Assert.Equal(Expand("@/a.db"), Assert.Single(config.Discover()).Path);
+    }
+
+    [Theory]
+    [InlineData("url: 's3://b/x/y'", "bucket: b, path: /x//y")]
+    [InlineData("url: 's3://b/x'", "bucket: b, path: ./x")]
+    public void Two_spellings_of_one_replica_are_rejected(string first, string second)
+    {
+        string yaml = $$"""dbs: [{ path: @/a.db, replica: { {{first}} } }, { path: @/b.db, replica: { {{second}} } }]""";
+        var config = SqliteConfigReader.Read("f", Expand(yaml), null);
+        Assert.Contains("the same replica", Assert.Throws<SettingsException>(config.DiscoverForWriting).Message);
+    }
+
+    [Fact]
     public async Task Health_fails_while_the_replica_cannot_be_written()
     {
         string obstacle = Directory.CreateDirectory(Expand("@/r/ltx/0/0000000000000001-0000000000000001.ltx")).FullName;

@@ -1,5 +1,6 @@
 using System.IO.Enumeration;
 using System.Text.RegularExpressions;
+using Cluster.Sqlite;
 using Cluster.Sqlite.Capture;
 
 namespace Cluster.Node.CommandLine.Sqlite;
@@ -68,7 +69,8 @@ internal sealed partial record FolderConfig(DatabaseConfig Root, Regex Pattern, 
 
     /// <summary>SQLite's side files are never opened: closing a -shm file would drop this process's locks on it.</summary>
     private bool Matches(ReadOnlySpan<char> name) =>
-        !name.EndsWith("-shm") && !name.EndsWith("-wal") && !name.EndsWith("-journal") && Pattern.IsMatch(name);
+        !name.EndsWith("-shm") && !name.EndsWith("-wal") && !name.EndsWith("-journal") && Pattern.IsMatch(name)
+        && !PendingFile.IsTemporary(name);
 
     [GeneratedRegex(@"\[[^\]]+\]|\\.|.")]
     private static partial Regex GlobToken();

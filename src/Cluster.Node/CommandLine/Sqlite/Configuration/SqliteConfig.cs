@@ -85,13 +85,15 @@ internal sealed record DatabaseConfig(string Path, ReplicaOptions Replica, Sqlit
 {
     public string MetaPath => Options.MetaPathOf(Path);
 
-    private (string? Endpoint, string? Bucket, string Path) Location => (Replica.Endpoint, Replica.Bucket, Replica.Path.TrimEnd('/'));
+    private (string? Endpoint, string? Bucket, string Path) Location =>
+        (Replica.Endpoint, Replica.Bucket, System.IO.Path.GetFullPath(Replica.Path, "/").TrimEnd('/'));
 
     public void RejectSharing(IEnumerable<DatabaseConfig> others)
     {
+        var location = Location;
         foreach (var other in others)
         {
-            if (other.Location == Location) throw new SettingsException($"{other.Path} and {Path} have the same replica, {Replica}");
+            if (other.Location == location) throw new SettingsException($"{other.Path} and {Path} have the same replica, {Replica}");
             if (Options.MetaPath is not null && other.Options.MetaPath == Options.MetaPath)
                 throw new SettingsException($"{other.Path} and {Path} have the same meta-path");
         }

@@ -25,6 +25,7 @@ public sealed class PageLogWriter : IDisposable
     public string? Problem => _lease.Problem;
 
     /// <summary>Begins the generation after <paramref name="generation"/>. Null if another has begun it, or the log is changing.</summary>
+    /// <param name="node">Empty: the new generation is released at once.</param>
     /// <param name="lifetime">Cancels this and every later change.</param>
     public static async Task<PageLogWriter?> TryAcquireAsync(PageLog log, Guid node, long generation, CancellationToken lifetime)
     {
@@ -89,6 +90,9 @@ public sealed class PageLogWriter : IDisposable
             return head with { ClearedIn = head.Generation, Levels = PageLogHead.Empty.Levels };
         }).ConfigureAwait(false);
     }
+
+    /// <summary>Raises only the revision, which shows a waiting successor that this writer is at work.</summary>
+    public Task TouchAsync() => _lease.CommitAsync((head, _) => head);
 
     /// <summary>Ends the lease, so that the next writer need not wait.</summary>
     public Task ReleaseAsync() => _lease.CommitAsync((head, _) => head with { Holder = Guid.Empty });

@@ -28,6 +28,9 @@ internal sealed class ChangeShipper : IDisposable
         if (log.Head.Position > 0) _capture.AssumeCaptured();
     }
 
+    /// <summary>Called for every page that is encoded.</summary>
+    public required Action OnProgress { get; init; }
+
     /// <summary>On return the log holds every transaction that was committed before the call.</summary>
     /// <exception cref="InvalidDataException">The file was changed outside SQLite.</exception>
     public void Sync()
@@ -62,7 +65,7 @@ internal sealed class ChangeShipper : IDisposable
         try
         {
             var time = TimeProvider.System.GetUtcNow();
-            change.WriteLtx(content, (ulong)number, (ulong)number, time);
+            change.WriteLtx(content, (ulong)number, (ulong)number, time, _folder.Work, (_, _) => OnProgress());
             using var written = content.OpenRead();
             _captured.Enqueue((new PageLogEntry(0, number, number, written.Length, time), content));
         }

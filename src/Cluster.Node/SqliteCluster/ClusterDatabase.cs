@@ -36,7 +36,7 @@ internal sealed class ClusterDatabase : IAsyncDisposable
     private volatile DatabaseWriter? _writer;
     private DatabaseFollower? _standby;
     private long _standbyUpdatedAt;
-    private (long Generation, PageLogLevel Syncs, long At) _requested;
+    private (long Generation, long Revision, long At) _requested;
 
     public ClusterDatabase(DatabaseContext database, DatabaseNode node)
     {
@@ -102,6 +102,11 @@ internal sealed class ClusterDatabase : IAsyncDisposable
             if (_head.ReleaseRequested == writer.Head.Generation) writer.BeginRelease();
             if (writer.HasEnded || head.Generation > writer.Head.Generation) EndWriter();
         }
+        else if (head.Holder == _node.Id && _head.ReleaseRequested == head.Generation && !Leads)
+        {
+            // The lease is left from a crash or a failed writer. The leader can reach this node and would wait for it in vain.
+            using var lease = PageLogWriter.TryAcquireAsync(_database.Log, Guid.Empty, head.Generation, _stop.Token).Await();
+        }
         else if (Leads || Stopwatch.GetElapsedTime(_standbyUpdatedAt) > StandbyInterval)
         {
             _standby!.Follow(head, _stop.Token);
@@ -141,8 +146,8 @@ internal sealed class ClusterDatabase : IAsyncDisposable
     {
         if (head.Holder == _node.Id || !_node.CanReach(head.Holder)) return false;
         if (_requested.Generation != head.Generation) _database.Log.RequestReleaseAsync(head.Generation, _stop.Token).Await();
-        else if (_requested.Syncs == head.Levels[0]) return Stopwatch.GetElapsedTime(_requested.At) < _node.ReleaseTimeout;
-        _requested = (head.Generation, head.Levels[0], Stopwatch.GetTimestamp());
+        else if (_requested.Revision == head.Revision) return Stopwatch.GetElapsedTime(_requested.At) < _node.ReleaseTimeout;
+        _requested = (head.Generation, head.Revision, Stopwatch.GetTimestamp());
         return true;
     }
 

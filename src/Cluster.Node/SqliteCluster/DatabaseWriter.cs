@@ -9,6 +9,7 @@ internal sealed class DatabaseWriter : IDisposable
 {
     /// <summary>How long after a release the applications can still collect the acknowledgements of their last transactions.</summary>
     private static readonly TimeSpan Linger = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan ProgressInterval = TimeSpan.FromSeconds(1);
 
     private readonly PageLogWriter _lease;
     private readonly CancellationTokenSource _lifetime;
@@ -20,6 +21,7 @@ internal sealed class DatabaseWriter : IDisposable
     private readonly Task _compacting;
     private readonly ILogger _log;
     private volatile bool _isReleasing;
+    private long _progressAt;
 
     /// <param name="lifetime">Cancels the changes of the lease. This object disposes both.</param>
     public DatabaseWriter(DatabaseContext database, PageLogWriter lease, CancellationTokenSource lifetime)
@@ -27,7 +29,7 @@ internal sealed class DatabaseWriter : IDisposable
         (_lease, _lifetime, _log) = (lease, lifetime, database.Logger);
         Lease = DatabaseFolder.LeaseOf(lease.Head);
         Path = database.Folder.WriterFile(Lease);
-        _shipper = new ChangeShipper(Path, lease, database.Folder);
+        _shipper = new ChangeShipper(Path, lease, database.Folder) { OnProgress = ReportProgress };
         _sync = new RepeatedStep("the sync", _log);
         _compaction = new RepeatedStep("compaction", _log);
         var compaction = new DatabaseCompaction(database, lease);
@@ -65,8 +67,8 @@ internal sealed class DatabaseWriter : IDisposable
     public void Release(TimeSpan timeout)
     {
         BeginRelease();
-        var syncs = Head.Levels[0];
-        while (!_syncing.Wait(timeout) && syncs != Head.Levels[0]) syncs = Head.Levels[0];
+        long revision = Head.Revision;
+        while (!_syncing.Wait(timeout) && revision != Head.Revision) revision = Head.Revision;
     }
 
     public void Dispose()
@@ -111,6 +113,14 @@ internal sealed class DatabaseWriter : IDisposable
         for (var held = Stopwatch.StartNew(); held.Elapsed < Linger; _requests.Answer(Head.Position)) _requests.Take(Linger / 10);
         fence.Seal();
         IsFullyReplicated = true;
+    }
+
+    /// <summary>Encoding a large transaction commits nothing for a while, which would look like a stall.</summary>
+    private void ReportProgress()
+    {
+        if (!_isReleasing || Stopwatch.GetElapsedTime(_progressAt) < ProgressInterval) return;
+        _lease.TouchAsync().Await();
+        _progressAt = Stopwatch.GetTimestamp();
     }
 
     /// <summary>Ends the writer on a failure that no retry can mend.</summary>

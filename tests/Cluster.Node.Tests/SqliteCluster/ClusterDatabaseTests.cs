@@ -123,6 +123,16 @@ public sealed class ClusterDatabaseTests : IAsyncLifetime, IAsyncDisposable
     }
 
     [Fact]
+    public async Task A_holder_without_a_writer_gives_up_its_lease_on_request()
+    {
+        await using TestDatabase first = new(Log), second = new(Log, reachesOthers: true);
+        var failed = await first.TakeOverAsync();
+        File.Delete(failed.Path);
+        Assert.Null(await failed.SyncAsync());
+        Assert.Equal(failed.Head.Position, (await second.TakeOverAsync()).Head.Position);
+    }
+
+    [Fact]
     public async Task Files_have_the_same_permissions_after_a_takeover()
     {
         await using TestDatabase first = new(Log), second = new(Log);

@@ -27,7 +27,7 @@ internal sealed class TestDatabase : IAsyncDisposable
         folder.ResetWork();
         Database = new ClusterDatabase(
             new DatabaseContext("app", log, _cell, folder, settings ?? OnRequest, NullLogger.Instance),
-            new DatabaseNode(Guid.NewGuid(), () => level, other => reachesOthers && other != Guid.Empty) { ReleaseTimeout = Patience });
+            new DatabaseNode(Guid.NewGuid(), () => level, other => reachesOthers && other != Guid.Empty) { ReleaseTimeout = 2 * Patience });
     }
 
     public ClusterDatabase Database { get; }

@@ -13,17 +13,20 @@ namespace Cluster.Sqlite;
 /// I1. A file is complete before the position includes it, and is deleted after the position records its upload.
 ///     A crash between two steps leaves a file outside the position's range, which the next start deletes.
 /// I2. Files are not synced, because writers may be waiting. They are verified before upload, and a damaged one leads to a rebase.
+///     The last large file that this process wrote is exempt while it is unmodified, since no crash can have damaged it.
 /// I3. A rebase is synced before transaction ids are reused, so an old position never describes new files.
 /// </summary>
 internal sealed class StagingFolder : IDisposable
 {
     private const int Unlock = 8;
+    private const int LargeFileBytes = 1 << 20;
 
     private readonly PosixFileLayer _files = new();
     private readonly Lock _saving = new();
     private readonly string _pending;
     private readonly SafeFileHandle _file;
     private volatile LocalPosition? _position;
+    private volatile FileStamp? _lastLargeFile;
 
     /// <exception cref="IOException">Another replicator holds the folder.</exception>
     public StagingFolder(string folder)
@@ -78,7 +81,11 @@ internal sealed class StagingFolder : IDisposable
         {
             using (var handle = PosixFileLayer.OpenHandle(PathOf(txId), Libc.O_RDWR | Libc.O_CREAT | Libc.O_TRUNC))
             using (var file = new FileStream(handle, FileAccess.Write, bufferSize: 0))
+            {
                 change.WriteLtx(file, txId.Value, txId.Value, time, _pending, Observe);
+                if (file.Length >= LargeFileBytes) _lastLargeFile = StampOf(txId, file);
+            }
+
             bool isNew = digest == 0 || digest != last.Digest;
             lock (_saving) Save(_position! with { TxId = isNew ? txId : last.TxId, Wal = change.Position, Digest = digest });
             return isAdded = isNew;
@@ -104,7 +111,7 @@ internal sealed class StagingFolder : IDisposable
         try
         {
             using var file = File.OpenRead(PathOf(txId));
-            var header = LtxDecoder.Verify(file);
+            var header = StampOf(txId, file) == _lastLargeFile ? LtxHeader.Read(file) : LtxDecoder.Verify(file);
             return header.MinTxId == txId && header.MaxTxId == txId ? header : null;
         }
         catch (Exception e) when (e is LtxException or FileNotFoundException or DirectoryNotFoundException)
@@ -147,6 +154,8 @@ internal sealed class StagingFolder : IDisposable
         _file.Dispose();
     }
 
+    private static FileStamp StampOf(TxId txId, FileStream file) => new(txId, file.Length, File.GetLastWriteTimeUtc(file.SafeFileHandle));
+
     private static string PositionPath(string folder) => Path.Join(folder, "position");
 
     private static LocalPosition? Read(SafeFileHandle file)
@@ -173,4 +182,6 @@ internal sealed class StagingFolder : IDisposable
             if (_position is null || txId <= _position.ReplicatedTxId || txId > _position.TxId) File.Delete(path);
         }
     }
+
+    private sealed record FileStamp(TxId TxId, long Bytes, DateTime WrittenAt);
 }

@@ -77,6 +77,19 @@ public class ReplicatorRecoveryTests : ReplicatorTestBase
     }
 
     [Fact]
+    public async Task A_large_pending_file_that_was_modified_is_not_uploaded()
+    {
+        await using var replicator = await StartAsync();
+        await WriteAsync(replicator);
+        Database.Insert(400);
+        await WriteAsync(replicator, upload: false);
+        string pending = Directory.GetFiles(Path.Join(Meta, "pending")).Single();
+        File.WriteAllBytes(pending, File.ReadAllBytes(pending)[..^1]);
+        await replicator.SyncAsync();
+        await AssertRestoresAsync();
+    }
+
+    [Fact]
     public async Task An_upload_whose_reply_was_lost_causes_no_full_copy()
     {
         await using var store = new UnreliableStore(Replica);

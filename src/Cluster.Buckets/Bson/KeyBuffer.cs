@@ -1,0 +1,142 @@
+using System.Buffers.Binary;
+using System.Globalization;
+using System.Text;
+using MongoDB.Bson;
+
+namespace Cluster.Buckets;
+
+/// <summary>
+/// Encodes values as keys (docs/formats/bucket.md). Filters, sorts and indexes all compare these bytes, so they agree.
+/// No key is a prefix of another. Keys can therefore be concatenated, and inverting a key reverses its order.
+/// </summary>
+internal sealed class KeyBuffer
+{
+    public const byte NullRank = 0x14;
+    public const byte ArrayRank = 0x50;
+    public const int TerminatorSize = 2;
+
+    private const byte NumberRank = 0x20;
+    private const byte StringRank = 0x30;
+
+    [ThreadStatic]
+    private static KeyBuffer? t_shared;
+
+    private byte[] _bytes = new byte[256];
+    private int _length;
+
+    public static ReadOnlySpan<byte> Null => [NullRank];
+
+    private Span<byte> Written => _bytes.AsSpan(0, _length);
+
+    /// <summary>Valid until the thread encodes the next key.</summary>
+    public static Span<byte> Encode(RawValue value)
+    {
+        var buffer = Start();
+        buffer.Append(value);
+        return buffer.Written;
+    }
+
+    public static byte[] Encode(BsonValue value)
+    {
+        var buffer = Start();
+        if (value.IsInt32 || value.IsInt64) buffer.AppendInteger(value.ToInt64());
+        else if (value.IsString) buffer.AppendText(StringRank, Encoding.UTF8.GetBytes(value.AsString));
+        else buffer.Append(RawBson.IdOf(RawBson.Encode(new BsonDocument(RawBson.IdName, value))));
+        return buffer.Written.ToArray();
+    }
+
+    public static byte[] Copy(ReadOnlySpan<byte> key, bool invert)
+    {
+        byte[] copy = key.ToArray();
+        for (int i = 0; invert && i < copy.Length; i++) copy[i] ^= 0xFF;
+        return copy;
+    }
+
+    private static KeyBuffer Start()
+    {
+        var buffer = t_shared is { _bytes.Length: <= 1 << 16 } small ? small : t_shared = new KeyBuffer();
+        buffer._length = 0;
+        return buffer;
+    }
+
+    private void Append(RawValue value)
+    {
+        var bytes = value.Bytes;
+        switch (value.Type)
+        {
+            case BsonType.MinKey: Add(0x10); break;
+            case BsonType.Null: Add(NullRank); break;
+            case BsonType.Int32: AppendInteger(BitConverter.ToInt32(bytes)); break;
+            case BsonType.Int64: AppendInteger(BitConverter.ToInt64(bytes)); break;
+            case BsonType.Double: AppendNumber(BitConverter.ToDouble(bytes), 0); break;
+            case BsonType.Decimal128: AppendDecimal(bytes); break;
+            case BsonType.String: AppendText(StringRank, value.Text); break;
+            case BsonType.Document or BsonType.Array: AppendContainer(value); break;
+            case BsonType.Binary: AppendText(0x60, bytes[sizeof(int)..]); break;
+            case BsonType.ObjectId: Add(0x70); Add(bytes); break;
+            case BsonType.Boolean: Add(0x80, bytes[0]); break;
+            case BsonType.DateTime: AppendWord(0x90, BitConverter.ToInt64(bytes) ^ long.MinValue); break;
+            case BsonType.Timestamp: AppendWord(0xA0, BitConverter.ToInt64(bytes)); break;
+            case BsonType.RegularExpression: AppendText(0xB0, bytes); break;
+            case BsonType.JavaScript: AppendText(0xC0, value.Text); break;
+            case BsonType.MaxKey: Add(0xE0); break;
+            default: throw RawValue.Malformed();
+        }
+    }
+
+    private void AppendContainer(RawValue container)
+    {
+        Add(container.Type == BsonType.Array ? ArrayRank : (byte)0x40);
+        foreach (var element in container)
+        {
+            if (container.Type == BsonType.Document) AppendText(StringRank, element.Name);
+            Append(element);
+        }
+
+        Add(0);
+    }
+
+    private void AppendDecimal(ReadOnlySpan<byte> bytes)
+    {
+        string text = Decimal128.FromIEEEBits(BitConverter.ToUInt64(bytes[8..]), BitConverter.ToUInt64(bytes)).ToString();
+        if (long.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out long integer)) AppendInteger(integer);
+        else AppendNumber(double.Parse(text, CultureInfo.InvariantCulture), 0);
+    }
+
+    /// <summary>The remainder distinguishes integers that round to the same double.</summary>
+    private void AppendInteger(long value) => AppendNumber(value, value == (int)value ? 0 : (int)(value - (Int128)(double)value));
+
+    private void AppendNumber(double value, int remainder)
+    {
+        long bits = value == 0 ? 0 : BitConverter.DoubleToInt64Bits(value);
+        AppendWord(NumberRank, double.IsNaN(value) ? 0 : bits < 0 ? ~bits : bits ^ long.MinValue);
+        BinaryPrimitives.WriteUInt16BigEndian(Extend(2), (ushort)(remainder + 0x8000));
+    }
+
+    private void AppendWord(byte rank, long word)
+    {
+        Add(rank);
+        BinaryPrimitives.WriteInt64BigEndian(Extend(sizeof(long)), word);
+    }
+
+    private void AppendText(byte rank, ReadOnlySpan<byte> text)
+    {
+        Add(rank);
+        for (int zero; (zero = text.IndexOf((byte)0)) >= 0; text = text[(zero + 1)..])
+        {
+            Add(text[..zero]);
+            Add(0, 0xFF);
+        }
+
+        Add(text);
+        Add(0, 1);
+    }
+
+    private void Add(params ReadOnlySpan<byte> bytes) => bytes.CopyTo(Extend(bytes.Length));
+
+    private Span<byte> Extend(int count)
+    {
+        if ((_length += count) > _bytes.Length) Array.Resize(ref _bytes, 2 * _length);
+        return _bytes.AsSpan(_length - count, count);
+    }
+}

@@ -1,0 +1,50 @@
+using System.Buffers;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using MongoDB.Bson;
+
+namespace Cluster.Buckets;
+
+/// <summary>Maps the application's types to documents through System.Text.Json.</summary>
+internal sealed class TypedDocuments(JsonSerializerOptions? options)
+{
+    private JsonSerializerOptions Options => field ??=
+        new JsonSerializerOptions(options ?? JsonSerializerOptions.Web) { Converters = { new ObjectIdConverter() } };
+
+    public BsonDocument ToDocument<T>(T value)
+    {
+        ArgumentNullException.ThrowIfNull(value);
+        if (value is BsonValue bson) return JsonInput.AsDocument(bson, "a document");
+        if (value is string json) return JsonInput.ParseDocument(json);
+        if (value is byte[] bytes)
+        {
+            RawBson.Validate(bytes);
+            return RawBson.Decode(bytes);
+        }
+
+        var document = JsonInput.AsDocument(JsonInput.Parse(JsonSerializer.SerializeToUtf8Bytes(value, Options), exact: true), "a document");
+        if (document.TryGetValue(RawBson.IdName, out var id) && (id.IsBsonNull || id == BsonObjectId.Empty)) document.Remove(RawBson.IdName);
+        return document;
+    }
+
+    public byte[] Encode<T>(T value) => value as byte[] ?? RawBson.Encode(ToDocument(value));
+
+    public T Decode<T>(byte[] bson)
+    {
+        if (typeof(T) == typeof(byte[])) return (T)(object)bson;
+        if (typeof(T) == typeof(BsonDocument)) return (T)(object)RawBson.Decode(bson);
+        if (typeof(T) == typeof(string)) return (T)(object)JsonText.Of(RawValue.Document(bson));
+        var json = new ArrayBufferWriter<byte>(2 * bson.Length + 256);
+        JsonText.Write(json, RawValue.Document(bson), plain: true);
+        return JsonSerializer.Deserialize<T>(json.WrittenSpan, Options)!;
+    }
+
+    private sealed class ObjectIdConverter : JsonConverter<ObjectId>
+    {
+        public override ObjectId Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
+            ObjectId.TryParse(reader.GetString(), out var id) ? id : throw new JsonException();
+
+        public override void Write(Utf8JsonWriter writer, ObjectId value, JsonSerializerOptions options) =>
+            writer.WriteRawValue($"{{\"$oid\":\"{value}\"}}");
+    }
+}

@@ -1,0 +1,105 @@
+using System.Runtime.CompilerServices;
+using MongoDB.Bson;
+
+namespace Cluster.Buckets;
+
+public sealed partial class Bucket
+{
+    private const int BytesPerAsyncRead = 128 << 10;
+
+    private TaskCompletionSource _nextCommit = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    public BsonDocument? Get(BsonValue id) => Get<BsonDocument>(id);
+
+    public T? Get<T>(BsonValue id) => Find<T>(BucketQuery.ById(id)).FirstOrDefault();
+
+    public IEnumerable<BsonDocument> Find(BucketQuery? query = null) => Find<BsonDocument>(query);
+
+    /// <summary>Streams the matches from the state in which the enumeration begins. The bucket may be written meanwhile.</summary>
+    /// <typeparam name="T">BsonDocument, string (JSON), byte[] (BSON), or a type for System.Text.Json.</typeparam>
+    public IEnumerable<T> Find<T>(BucketQuery? query = null) => Run<T>(new CompiledQuery(query), default);
+
+    public IAsyncEnumerable<BsonDocument> FindAsync(BucketQuery? query = null, CancellationToken cancellation = default) =>
+        FindAsync<BsonDocument>(query, cancellation);
+
+    /// <summary>As <see cref="Find{T}"/>, but reads the file on the thread pool.</summary>
+    public async IAsyncEnumerable<T> FindAsync<T>(
+        BucketQuery? query = null, [EnumeratorCancellation] CancellationToken cancellation = default)
+    {
+        using var matches = Run<byte[]>(new CompiledQuery(query), cancellation).GetEnumerator();
+        while (await Task.Run(() => ReadSome(matches), cancellation).ConfigureAwait(false) is { Count: > 0 } documents)
+        {
+            foreach (byte[] document in documents)
+            {
+                cancellation.ThrowIfCancellationRequested();
+                yield return Types.Decode<T>(document);
+            }
+        }
+    }
+
+    public long Count(BucketQuery? query = null) =>
+        query is null or { Filter.ElementCount: 0, Offset: 0, Limit: null } ? Status.Documents : Explain(query with { Sort = null }).Returned;
+
+    /// <summary>Runs the query and reports how it was answered.</summary>
+    public QueryPlan Explain(BucketQuery query)
+    {
+        using var snapshot = _pager.OpenSnapshot();
+        using var cursor = new QueryCursor(snapshot, CatalogOf(snapshot), new CompiledQuery(query));
+        return cursor.Explain();
+    }
+
+    /// <summary>The changes after a sequence. Throws <see cref="BucketError.ChangeGap"/> if some are no longer retained.</summary>
+    public IReadOnlyList<BucketChange> ReadChanges(long after, int limit = 1000)
+    {
+        ArgumentOutOfRangeException.ThrowIfNegative(after);
+        ArgumentOutOfRangeException.ThrowIfNegativeOrZero(limit);
+        using var snapshot = _pager.OpenSnapshot();
+        return ChangeLog.Read(snapshot, CatalogOf(snapshot).Counters, after, limit);
+    }
+
+    /// <summary>Streams the changes after a sequence, by default those after this call. Ends when the bucket is disposed.</summary>
+    public IAsyncEnumerable<BucketChange> WatchAsync(long? after = null, CancellationToken cancellation = default) =>
+        FollowAsync(after ?? Status.LastChange, cancellation);
+
+    internal static List<byte[]> ReadSome(IEnumerator<byte[]> matches)
+    {
+        var documents = new List<byte[]>();
+        for (int bytes = 0; bytes < BytesPerAsyncRead && matches.MoveNext(); bytes += documents[^1].Length) documents.Add(matches.Current);
+        return documents;
+    }
+
+    internal IEnumerable<T> Run<T>(CompiledQuery query, CancellationToken cancellation)
+    {
+        using var snapshot = _pager.OpenSnapshot();
+        using var cursor = new QueryCursor(snapshot, CatalogOf(snapshot), query, cancellation);
+        while (cursor.MoveNext()) yield return Types.Decode<T>(cursor.CopyDocument());
+    }
+
+    private async IAsyncEnumerable<BucketChange> FollowAsync(long after, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        while (true)
+        {
+            cancellation.ThrowIfCancellationRequested();
+            var committed = Volatile.Read(ref _nextCommit).Task;
+            if (ReadChangesUnlessDisposed(after) is not { } changes) yield break;
+            foreach (var change in changes) yield return change;
+            after += changes.Count;
+            if (changes.Count == 0) await committed.WaitAsync(cancellation).ConfigureAwait(false);
+        }
+    }
+
+    private IReadOnlyList<BucketChange>? ReadChangesUnlessDisposed(long after)
+    {
+        try
+        {
+            return Volatile.Read(ref _isDisposed) == 0 ? ReadChanges(after) : null;
+        }
+        catch (ObjectDisposedException)
+        {
+            return null;
+        }
+    }
+
+    private void NotifyWatchers() =>
+        Interlocked.Exchange(ref _nextCommit, new(TaskCreationOptions.RunContinuationsAsynchronously)).SetResult();
+}

@@ -1,0 +1,93 @@
+using Cluster.Storage.Buckets;
+using MongoDB.Bson;
+
+namespace Cluster.Buckets;
+
+public sealed partial class Bucket
+{
+    private readonly SemaphoreSlim _writer = new(1);
+    private long _writesSinceSync;
+    private long _changeAtBegin;
+
+    /// <inheritdoc cref="BucketTransaction.Insert"/>
+    public BsonValue Insert<T>(T document) => Write(transaction => transaction.Insert(document));
+
+    /// <summary>Inserts all documents or none. Returns their ids.</summary>
+    public IReadOnlyList<BsonValue> InsertMany<T>(IEnumerable<T> documents) =>
+        Write(transaction => documents.Select(transaction.Insert).ToList());
+
+    /// <inheritdoc cref="BucketTransaction.Replace"/>
+    public bool Replace<T>(BsonValue id, T document, bool upsert = false) => Write(transaction => transaction.Replace(id, document, upsert));
+
+    /// <inheritdoc cref="BucketTransaction.Update"/>
+    public long Update<T>(BucketQuery query, T update) => Write(transaction => transaction.Update(query, update));
+
+    /// <inheritdoc cref="BucketTransaction.Transform(BucketQuery, Func{BsonDocument, BsonDocument})"/>
+    public long Transform(BucketQuery query, Func<BsonDocument, BsonDocument?> transform) =>
+        Write(transaction => transaction.Transform(query, transform));
+
+    /// <inheritdoc cref="BucketTransaction.Delete"/>
+    public long Delete(BucketQuery query) => Write(transaction => transaction.Delete(query));
+
+    /// <inheritdoc cref="BucketTransaction.EnsureIndex"/>
+    public bool EnsureIndex(string fields, bool unique = false, bool sparse = false) =>
+        Write(transaction => transaction.EnsureIndex(fields, unique, sparse));
+
+    /// <inheritdoc cref="BucketTransaction.DropIndex"/>
+    public bool DropIndex(string fields) => Write(transaction => transaction.DropIndex(fields));
+
+    /// <summary>Waits up to <see cref="BucketOptions.BusyTimeout"/> for the current transaction to end.</summary>
+    public BucketTransaction BeginTransaction() => Begin(promote: _options.CommitLog is not null);
+
+    internal void ReleaseWriter() => _writer.Release();
+
+    internal void Commit(PageTransaction pages, Catalog catalog)
+    {
+        catalog.Write(pages.Meta);
+        pages.Prepare();
+        _options.CommitLog?.Invoke(_source.ReadPrepared(pages, BatchBytes));
+        long writes = Math.Max(1, catalog.Counters.LastChange - _changeAtBegin);
+        bool isDue = Interlocked.Add(ref _writesSinceSync, writes) >= _options.SyncThreshold;
+        pages.Commit(sync: _options.Durability == Durability.All || (isDue && _options.Durability == Durability.Periodic));
+        _catalog = catalog;
+        NotifyWatchers();
+        if (!isDue) return;
+        Volatile.Write(ref _writesSinceSync, 0);
+        _sender?.Signal();
+    }
+
+    internal T Write<T>(Func<BucketTransaction, T> write)
+    {
+        using var transaction = BeginTransaction();
+        var result = write(transaction);
+        transaction.Commit();
+        return result;
+    }
+
+    private BucketTransaction Begin(bool promote)
+    {
+        AcquireWriter();
+        try
+        {
+            if (promote) _receiver.Abandon();
+            else if (_pager.State.IsReplica || _receiver.IsReceiving)
+                throw new BucketException(BucketError.ReadOnly, $"{Path} is a replica; write to its primary, or promote it");
+            var pages = _pager.Begin();
+            var catalog = CatalogOf(pages, pages.Before);
+            _changeAtBegin = catalog.Counters.LastChange;
+            return new BucketTransaction(this, pages, new DocumentWriter(pages, catalog, _options.ChangeBytes, _options.Time.GetUtcNow()));
+        }
+        catch
+        {
+            ReleaseWriter();
+            throw;
+        }
+    }
+
+    private void AcquireWriter()
+    {
+        if (_writer.Wait(_options.BusyTimeout)) return;
+        throw new BucketException(
+            BucketError.Busy, $"another transaction on {Path} did not end within BusyTimeout; inside a transaction, write through it");
+    }
+}

@@ -1,0 +1,104 @@
+using Cluster.Storage.Buckets;
+using Cluster.Storage.Files;
+
+namespace Cluster.Buckets;
+
+/// <summary>
+/// A file of BSON documents with indexes (docs/buckets.md). Thread-safe: writers take turns, and each read sees one committed state.
+/// </summary>
+public sealed partial class Bucket : IDisposable
+{
+    private readonly BucketOptions _options;
+    private readonly Pager _pager;
+    private volatile Catalog _catalog = Catalog.Empty;
+    private int _isDisposed;
+
+    private Bucket(string path, BucketOptions options)
+    {
+        options.Validate();
+        var files = options.Files ?? new PosixFileLayer();
+        _pager = new Pager(path, new PagerOptions(files, options.ReadOnly, (int)(options.CacheBytes / Page.Size), options.CheckpointPages));
+        _codec = new BatchCodec(options.CompressBatches, options.DeltaBatches, options.ReplicationKey?.ToArray());
+        (_options, Types) = (options, new TypedDocuments(options.Json));
+        (_source, _receiver) = (new BatchSource(_pager, _codec), new BatchReceiver(_pager));
+    }
+
+    public string Path => _pager.Path;
+
+    public BucketStatus Status
+    {
+        get
+        {
+            using var snapshot = _pager.OpenSnapshot();
+            var (sequence, counters, indexes) = CatalogOf(snapshot);
+            return new BucketStatus(
+                counters.Documents, [.. indexes.Select(index => new BucketIndex(index.Name, index.IsUnique, index.IsSparse))],
+                sequence, counters.TrimmedChange + 1, counters.LastChange, snapshot.PageCount,
+                snapshot.PageCount == 0 ? 0 : new MetaPage(snapshot.Read(0)).FreeCount, _pager.WalBytes, snapshot.State.IsReplica);
+        }
+    }
+
+    internal TypedDocuments Types { get; }
+
+    /// <summary>Opens or creates a bucket, and recovers it after a crash. The folder must exist.</summary>
+    public static Bucket Open(string path, BucketOptions? options = null)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(path);
+        if (path == ":memory:") throw new ArgumentException("A bucket needs a file. For one in memory, use /dev/shm.", nameof(path));
+        // The WAL must be found under whichever name the file is opened.
+        var file = new FileInfo(path);
+        return new Bucket((file.LinkTarget is null ? file : file.ResolveLinkTarget(returnFinalTarget: true)!).FullName, options ?? new());
+    }
+
+    /// <summary>Moves the WAL into the main file.</summary>
+    public void Checkpoint()
+    {
+        AcquireWriter();
+        try
+        {
+            _pager.Checkpoint();
+        }
+        finally
+        {
+            ReleaseWriter();
+        }
+    }
+
+    /// <summary>Rewrites the bucket without free space, as one transaction. Needs disk space for a second copy.</summary>
+    public void Vacuum()
+    {
+        using (var transaction = BeginTransaction())
+        {
+            using (var source = _pager.OpenSnapshot()) transaction.Writer.Rebuild(source);
+            transaction.Commit();
+        }
+
+        Checkpoint();
+    }
+
+    /// <summary>Checks all checksums, documents and indexes. Throws <see cref="BucketError.Corrupt"/> at the first fault.</summary>
+    public void Verify()
+    {
+        using var snapshot = _pager.OpenSnapshot();
+        _pager.VerifyFiles();
+        BucketVerifier.Verify(snapshot);
+    }
+
+    /// <summary>Offers the last writes to the replication callback, runs a checkpoint and removes the WAL.</summary>
+    public void Dispose()
+    {
+        if (Interlocked.Exchange(ref _isDisposed, 1) != 0) return;
+        using (_pager)
+        using (var sender = _sender)
+        {
+            NotifyWatchers();
+            sender?.SendAsync().GetAwaiter().GetResult();
+        }
+    }
+
+    /// <summary>Page 0 changes with every commit, so indexes that arrive by replication are picked up here.</summary>
+    private Catalog CatalogOf(PageSnapshot snapshot) => CatalogOf(snapshot, snapshot.State.Commit);
+
+    private Catalog CatalogOf(IPageReader pages, CommitId commit) =>
+        _catalog is var known && known.Sequence == commit.Sequence ? known : _catalog = Catalog.Read(pages);
+}

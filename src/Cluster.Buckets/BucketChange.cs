@@ -1,0 +1,14 @@
+using MongoDB.Bson;
+
+namespace Cluster.Buckets;
+
+public enum ChangeKind
+{
+    Insert = 1,
+    Update = 2,
+    Delete = 3,
+}
+
+/// <param name="Sequence">Starts at 1 and has no gaps. It is the same on every replica.</param>
+/// <param name="Document">The new document, unless it was deleted or is larger than 1 KiB.</param>
+public sealed record BucketChange(long Sequence, ChangeKind Kind, BsonValue Id, DateTimeOffset Time, BsonDocument? Document);

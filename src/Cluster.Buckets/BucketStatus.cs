@@ -1,0 +1,10 @@
+namespace Cluster.Buckets;
+
+/// <param name="Fields">Such as "city,-age". This is also the name of the index.</param>
+public sealed record BucketIndex(string Fields, bool Unique, bool Sparse);
+
+/// <param name="Sequence">The number of the last commit.</param>
+/// <param name="FirstChange">The oldest retained change; above <paramref name="LastChange"/> if there is none.</param>
+public sealed record BucketStatus(
+    long Documents, IReadOnlyList<BucketIndex> Indexes, long Sequence, long FirstChange, long LastChange,
+    int Pages, int FreePages, long WalBytes, bool IsReplica);

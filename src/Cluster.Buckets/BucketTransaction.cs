@@ -1,0 +1,122 @@
+using Cluster.Storage.Buckets;
+using MongoDB.Bson;
+
+namespace Cluster.Buckets;
+
+/// <summary>
+/// Writes that commit together. It is the bucket's only writer until it ends, and serves one thread at a time.
+/// A write that throws rolls the whole transaction back. So does disposal without a commit.
+/// </summary>
+public sealed class BucketTransaction : IDisposable
+{
+    private readonly Bucket _bucket;
+    private readonly PageTransaction _pages;
+    private DocumentWriter? _writer;
+    private bool _isWriting;
+
+    internal BucketTransaction(Bucket bucket, PageTransaction pages, DocumentWriter writer) =>
+        (_bucket, _pages, _writer) = (bucket, pages, writer);
+
+    internal DocumentWriter Writer =>
+        _writer ?? throw new InvalidOperationException("The transaction has ended: it was committed or rolled back, or a write failed.");
+
+    /// <summary>Returns the document's _id. A document without one gets an ObjectId.</summary>
+    /// <typeparam name="T">BsonDocument, string (JSON), byte[] (BSON), or a type for System.Text.Json.</typeparam>
+    public BsonValue Insert<T>(T document) => Write(writer => writer.Insert(_bucket.Types.Encode(document)));
+
+    /// <summary>Replaces the document with that _id. Returns whether it existed.</summary>
+    /// <param name="upsert">Insert the document if it does not exist.</param>
+    public bool Replace<T>(BsonValue id, T document, bool upsert = false) => Write(writer =>
+    {
+        var replacement = new BsonDocument(_bucket.Types.ToDocument(document).Elements);
+        if (!replacement.TryGetValue(RawBson.IdName, out var own)) replacement.InsertAt(0, new BsonElement(RawBson.IdName, id));
+        else if (KeyOrder.Compare(KeyBuffer.Encode(own), KeyBuffer.Encode(id)) != 0)
+            throw BucketException.Invalid($"the document has the _id {own.ToJson()}, not {id.ToJson()}");
+        byte[] bson = RawBson.Encode(replacement);
+        bool existed = writer.Rewrite(new CompiledQuery(BucketQuery.ById(id)), _ => bson) > 0;
+        if (!existed && upsert) writer.Insert(bson);
+        return existed;
+    });
+
+    /// <summary>Applies $set and $unset to every match. Returns the number of matches.</summary>
+    public long Update<T>(BucketQuery query, T update) =>
+        Write(writer => Transform(writer, query, new DocumentUpdate(_bucket.Types.ToDocument(update), writer.Now).Apply));
+
+    /// <summary>Replaces every match by the function's result, or deletes it if that is null. Returns the number of matches.</summary>
+    public long Transform(BucketQuery query, Func<BsonDocument, BsonDocument?> transform) =>
+        Write(writer => Transform(writer, query, transform));
+
+    /// <summary>Returns the number of deleted documents.</summary>
+    public long Delete(BucketQuery query) => Write(writer => writer.Rewrite(Required(query), _ => null));
+
+    /// <summary>Builds an index unless it exists. Returns whether it was built.</summary>
+    /// <param name="fields">Such as "email" or "city,-age".</param>
+    /// <param name="sparse">Leave out documents that have none of the fields.</param>
+    public bool EnsureIndex(string fields, bool unique = false, bool sparse = false) =>
+        Write(writer => writer.EnsureIndex(fields, unique, sparse));
+
+    /// <summary>Returns whether the index existed.</summary>
+    public bool DropIndex(string fields) => Write(writer => writer.DropIndex(fields));
+
+    /// <summary>Sees the transaction's own writes.</summary>
+    public IReadOnlyList<T> Find<T>(BucketQuery? query = null)
+    {
+        var found = new List<T>();
+        using var cursor = Writer.Query(new CompiledQuery(query));
+        while (cursor.MoveNext()) found.Add(_bucket.Types.Decode<T>(cursor.CopyDocument()));
+        return found;
+    }
+
+    public IReadOnlyList<BsonDocument> Find(BucketQuery? query = null) => Find<BsonDocument>(query);
+
+    public BsonDocument? Get(BsonValue id) => Find(BucketQuery.ById(id)).SingleOrDefault();
+
+    public void Commit() => Commit(evenIfEmpty: false);
+
+    public void Rollback() => Dispose();
+
+    public void Dispose()
+    {
+        CheckNotWriting();
+        if (_writer is null) return;
+        _writer = null;
+        _pages.Dispose();
+        _bucket.ReleaseWriter();
+    }
+
+    internal void Commit(bool evenIfEmpty)
+    {
+        CheckNotWriting();
+        var catalog = Writer.Catalog;
+        using (this)
+            if (evenIfEmpty || _pages.HasChanges) _bucket.Commit(_pages, catalog);
+    }
+
+    private static CompiledQuery Required(BucketQuery query) => new(query ?? throw new ArgumentNullException(nameof(query)));
+
+    private static long Transform(DocumentWriter writer, BucketQuery query, Func<BsonDocument, BsonDocument?> transform) =>
+        writer.Rewrite(Required(query), bson => transform(RawBson.Decode(bson)) is { } result ? RawBson.Encode(result) : null);
+
+    private T Write<T>(Func<DocumentWriter, T> write)
+    {
+        CheckNotWriting();
+        _isWriting = true;
+        try
+        {
+            var result = write(Writer);
+            _isWriting = false;
+            return result;
+        }
+        catch
+        {
+            _isWriting = false;
+            Dispose();
+            throw;
+        }
+    }
+
+    private void CheckNotWriting()
+    {
+        if (_isWriting) throw new InvalidOperationException("Another write of this transaction is still running.");
+    }
+}

@@ -1,0 +1,56 @@
+using Cluster.Storage.Buckets;
+
+namespace Cluster.Buckets;
+
+/// <summary>Checks all pages, all documents, and that each index has exactly the keys of the documents.</summary>
+internal static class BucketVerifier
+{
+    public static void Verify(PageSnapshot pages)
+    {
+        if (pages.PageCount == 0) return;
+        try
+        {
+            var (_, counters, indexes) = Catalog.Read(pages);
+            var trees = new TreeVerifier(pages);
+            Require(trees.CheckTree(counters.DocumentRoot) == counters.Documents, "the number of documents is wrong");
+            Require(trees.CheckTree(counters.ChangeRoot) == counters.LastChange - counters.TrimmedChange, "the number of changes is wrong");
+            long entries = indexes.Sum(index => trees.CheckTree(index.Root));
+            trees.CheckRemainingPages();
+            Require(CheckDocuments(pages, counters, indexes) == entries, "an index has entries without a document");
+        }
+        catch (Exception e) when (e is ArgumentOutOfRangeException or BucketException { Error: BucketError.InvalidInput })
+        {
+            throw new BucketException(BucketError.Corrupt, $"a page has a valid checksum but malformed content: {e.Message}", e);
+        }
+    }
+
+    /// <summary>Returns the number of index entries that the documents account for.</summary>
+    private static long CheckDocuments(PageSnapshot pages, CatalogCounters counters, StoredIndex[] indexes)
+    {
+        long entries = 0;
+        var keys = new List<byte[]>();
+        using var documents = new TreeCursor(pages, counters.DocumentRoot);
+        for (bool more = documents.Seek([]); more; more = documents.Move(1))
+        {
+            long record = NumberKey.Read(documents.Key);
+            var document = documents.Value;
+            RawBson.Validate(document);
+            Require(record <= counters.LastRecord, "a record number is above the counter");
+            foreach (var index in indexes)
+            {
+                Require(index.Traits.HasFlag(index.GetKeys(document, record, keys)), "an index has wrong flags");
+                using var cursor = new TreeCursor(pages, index.Root);
+                if (!keys.TrueForAll(key => cursor.Find(key) && index.RecordAt(cursor) == record))
+                    throw BucketException.Corrupt($"the index {index.Name} lacks record {record}");
+                entries += keys.Count;
+            }
+        }
+
+        return entries;
+    }
+
+    private static void Require(bool condition, string problem)
+    {
+        if (!condition) throw BucketException.Corrupt(problem);
+    }
+}

@@ -1,0 +1,64 @@
+using System.Buffers.Binary;
+using Cluster.Storage.Buckets;
+
+namespace Cluster.Buckets;
+
+/// <summary>The recent changes. They live in a tree of the bucket, so they commit, recover and replicate with the documents.</summary>
+internal sealed class ChangeLog(TreeWriter trees, long retainedBytes, DateTimeOffset now)
+{
+    private const int DocumentSizeMax = 1024;
+    private const int HeaderSize = 10;
+
+    private byte[] _entry = [];
+
+    public static List<BucketChange> Read(IPageReader pages, CatalogCounters counters, long after, int limit)
+    {
+        if (after < counters.TrimmedChange)
+        {
+            throw new BucketException(
+                BucketError.ChangeGap, $"changes {after + 1} to {counters.TrimmedChange} are no longer retained; read the documents again");
+        }
+
+        if (after > counters.LastChange)
+            throw new BucketException(BucketError.InvalidCursor, $"change {after} is ahead of the last change, {counters.LastChange}");
+        var changes = new List<BucketChange>();
+        if (after == counters.LastChange) return changes;
+        using var cursor = new TreeCursor(pages, counters.ChangeRoot);
+        for (long sequence = after + 1; sequence <= counters.LastChange && changes.Count < limit; sequence++)
+        {
+            NumberKey.GoTo(cursor, sequence);
+            var entry = cursor.Value;
+            var time = DateTimeOffset.FromUnixTimeMilliseconds(BinaryPrimitives.ReadInt64LittleEndian(entry[2..]));
+            var document = RawBson.Decode(entry[HeaderSize..].ToArray());
+            changes.Add(new BucketChange(sequence, (ChangeKind)entry[0], document[RawBson.IdName], time, entry[1] != 0 ? document : null));
+        }
+
+        return changes;
+    }
+
+    public void Append(ref CatalogCounters counters, ChangeKind kind, ReadOnlySpan<byte> document)
+    {
+        var key = new NumberKey(++counters.LastChange);
+        if (retainedBytes == 0 && counters.ChangeBytes == 0)
+        {
+            counters.TrimmedChange++;
+            return;
+        }
+
+        bool isWhole = kind != ChangeKind.Delete && document.Length <= DocumentSizeMax;
+        if (!isWhole) document = RawBson.OnlyId(RawBson.IdOf(document));
+        int size = HeaderSize + document.Length;
+        if (_entry.Length < size) _entry = new byte[size];
+        (_entry[0], _entry[1]) = ((byte)kind, isWhole ? (byte)1 : (byte)0);
+        BinaryPrimitives.WriteInt64LittleEndian(_entry.AsSpan(2), now.ToUnixTimeMilliseconds());
+        document.CopyTo(_entry.AsSpan(HeaderSize));
+        trees.Put(counters.ChangeRoot, key, _entry.AsSpan(0, size));
+        counters.ChangeBytes += size;
+        while (counters.ChangeBytes > retainedBytes)
+        {
+            var oldest = new NumberKey(++counters.TrimmedChange);
+            int removed = trees.Remove(counters.ChangeRoot, oldest);
+            counters.ChangeBytes -= removed >= 0 ? removed : throw BucketException.Corrupt($"change {counters.TrimmedChange} is missing");
+        }
+    }
+}

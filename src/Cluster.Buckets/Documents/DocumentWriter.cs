@@ -1,0 +1,187 @@
+using Cluster.Storage.Buckets;
+using MongoDB.Bson;
+
+namespace Cluster.Buckets;
+
+/// <summary>Keeps documents, indexes and changes consistent within a transaction. After a failure the transaction must roll back.</summary>
+internal sealed class DocumentWriter
+{
+    private const int KeysPerSortedRun = 250_000;
+
+    private readonly PageTransaction _pages;
+    private readonly TreeWriter _trees;
+    private readonly ChangeLog _changes;
+    private readonly List<StoredIndex> _indexes;
+    private readonly List<byte[]> _oldKeys = [], _newKeys = [];
+    private CatalogCounters _counters;
+
+    public DocumentWriter(PageTransaction pages, Catalog catalog, long changeBytes, DateTimeOffset now)
+    {
+        (_pages, _trees, _counters, _indexes, Now) = (pages, new TreeWriter(pages), catalog.Counters, [.. catalog.Indexes], now);
+        _changes = new ChangeLog(_trees, changeBytes, now);
+    }
+
+    public DateTimeOffset Now { get; }
+
+    public Catalog Catalog => new(_pages.After.Sequence, _counters, [.. _indexes]);
+
+    public QueryCursor Query(CompiledQuery query) => new(_pages, Catalog, query);
+
+    public BsonValue Insert(ReadOnlySpan<byte> document)
+    {
+        RawBson.Validate(document);
+        if (!RawBson.IdOf(document).Exists)
+            document = RawBson.WithId(document, new RawValue(BsonType.ObjectId, ObjectId.GenerateNewId().ToByteArray()));
+        var id = RawBson.IdOf(document);
+        if (id.Type == BsonType.Array) throw BucketException.Invalid("_id must not be an array");
+        Initialize();
+        Store(++_counters.LastRecord, [], document);
+        return RawBson.Decode(id);
+    }
+
+    /// <summary>Replaces each match by the function's result, or deletes it if that is null. Returns the number of matches.</summary>
+    public long Rewrite(CompiledQuery query, Func<byte[], byte[]?> rewrite)
+    {
+        // Collected first, so that a document that moves within an index is not met again.
+        var records = new List<long>();
+        using (var matches = Query(query))
+            while (matches.MoveNext()) records.Add(matches.Record);
+        foreach (long record in records)
+        {
+            byte[] before = Load(record);
+            byte[] after = rewrite(before) is { } replacement ? KeepId(before, replacement) : [];
+            if (!before.AsSpan().SequenceEqual(after)) Store(record, before, after);
+        }
+
+        return records.Count;
+    }
+
+    public bool EnsureIndex(string fields, bool unique, bool sparse)
+    {
+        var index = new StoredIndex(OrderedField.ParseList(fields), (unique ? IndexTraits.Unique : 0) | (sparse ? IndexTraits.Sparse : 0), 0);
+        if (_indexes.Find(other => other.Name == index.Name) is { } existing)
+        {
+            if (index.Name == RawBson.IdName || (existing.IsUnique == unique && existing.IsSparse == sparse)) return false;
+            throw BucketException.Invalid($"the index {index.Name} exists with other options; drop it first");
+        }
+
+        Initialize();
+        _indexes.Add(index with { Root = _trees.Create(PageType.Index) });
+        Catalog.Write(_pages.Meta);
+        for (long next = 1; next <= _counters.LastRecord;)
+            foreach (var (key, record) in ReadSortedRun(ref next)) AddEntry(_indexes[^1], key, record);
+        return true;
+    }
+
+    public bool DropIndex(string fields)
+    {
+        string name = string.Join<OrderedField>(',', OrderedField.ParseList(fields));
+        int position = _indexes.FindIndex(index => index.Name == name);
+        if (position == 0) throw BucketException.Invalid("the index of _id cannot be dropped");
+        if (position < 0) return false;
+        _trees.Drop(_indexes[position].Root);
+        _indexes.RemoveAt(position);
+        return true;
+    }
+
+    /// <summary>Rewrites all trees without free space. Must be the first change.</summary>
+    public void Rebuild(IPageReader source)
+    {
+        if (source.PageCount == 0) return;
+        _pages.Truncate();
+        _counters.DocumentRoot = _trees.Copy(source, _counters.DocumentRoot);
+        _counters.ChangeRoot = _trees.Copy(source, _counters.ChangeRoot);
+        for (int i = 0; i < _indexes.Count; i++) _indexes[i] = _indexes[i] with { Root = _trees.Copy(source, _indexes[i].Root) };
+    }
+
+    private static byte[] KeepId(byte[] before, byte[] after)
+    {
+        RawBson.Validate(after);
+        RawValue oldId = RawBson.IdOf(before), newId = RawBson.IdOf(after);
+        if (!newId.Exists) return RawBson.WithId(after, oldId);
+        return KeyBuffer.Encode(oldId).ToArray().AsSpan().SequenceEqual(KeyBuffer.Encode(newId))
+            ? after
+            : throw BucketException.Invalid($"_id cannot change from {JsonText.Of(oldId)} to {JsonText.Of(newId)}");
+    }
+
+    /// <summary>A bucket gets its first pages with its first write. Until then it can become a replica of any other.</summary>
+    private void Initialize()
+    {
+        if (_pages.PageCount > 0) return;
+        (_counters.DocumentRoot, _counters.ChangeRoot) = (_trees.Create(PageType.Data), _trees.Create(PageType.Data));
+        _indexes[0] = _indexes[0] with { Root = _trees.Create(PageType.Index) };
+    }
+
+    private byte[] Load(long record)
+    {
+        using var documents = new TreeCursor(_pages, _counters.DocumentRoot);
+        NumberKey.GoTo(documents, record);
+        return documents.Value.ToArray();
+    }
+
+    /// <summary>An empty span stands for no document.</summary>
+    private void Store(long record, ReadOnlySpan<byte> before, ReadOnlySpan<byte> after)
+    {
+        RawBson.CheckSize(after.Length);
+        var number = new NumberKey(record);
+        if (after.IsEmpty) _trees.Remove(_counters.DocumentRoot, number);
+        else _trees.Put(_counters.DocumentRoot, number, after, replace: true);
+        for (int i = 0; i < _indexes.Count; i++)
+        {
+            var index = _indexes[i];
+            index.GetKeys(before, record, _oldKeys);
+            AddTraits(i, index.GetKeys(after, record, _newKeys));
+            foreach (byte[] key in _oldKeys)
+            {
+                if (_newKeys.BinarySearch(key, KeyOrder.Ascending) < 0 && _trees.Remove(index.Root, key) < 0)
+                    throw BucketException.Corrupt($"the index {index.Name} lacks record {record}");
+            }
+
+            foreach (byte[] key in _newKeys)
+                if (_oldKeys.BinarySearch(key, KeyOrder.Ascending) < 0) AddEntry(index, key, record);
+        }
+
+        var (kind, growth) = before.IsEmpty ? (ChangeKind.Insert, 1) : after.IsEmpty ? (ChangeKind.Delete, -1) : (ChangeKind.Update, 0);
+        _counters.Documents += growth;
+        _changes.Append(ref _counters, kind, after.IsEmpty ? before : after);
+    }
+
+    private void AddTraits(int position, IndexTraits traits)
+    {
+        var index = _indexes[position];
+        if ((traits & ~index.Traits) != 0) _indexes[position] = index with { Traits = index.Traits | traits };
+    }
+
+    private void AddEntry(StoredIndex index, byte[] key, long record)
+    {
+        var number = new NumberKey(record);
+        if (_trees.Put(index.Root, key, index.IsUnique ? number : ReadOnlySpan<byte>.Empty)) return;
+        byte[] fields = Projection.Of([.. index.Fields.Select(field => field.Path.Text)], [RawBson.IdName])!.Apply(Load(record));
+        string shown = JsonText.Of(RawValue.Document(fields)) switch
+        {
+            "{}" => "a document without that field; a sparse index allows several",
+            { Length: > 200 } text => string.Concat(text.EnumerateRunes().Take(200)) + "...",
+            var text => text,
+        };
+        throw new BucketException(BucketError.DuplicateKey, $"the unique index {index.Name} already has {shown}");
+    }
+
+    /// <summary>Keys for the newest index, from a record on. Adding them in order visits each page of the index once per run.</summary>
+    private List<(byte[] Key, long Record)> ReadSortedRun(ref long next)
+    {
+        var run = new List<(byte[] Key, long Record)>();
+        var start = new NumberKey(next);
+        using var documents = new TreeCursor(_pages, _counters.DocumentRoot);
+        bool more = documents.Seek(start);
+        for (; more && run.Count < KeysPerSortedRun; more = documents.Move(1))
+        {
+            long record = NumberKey.Read(documents.Key);
+            AddTraits(_indexes.Count - 1, _indexes[^1].GetKeys(documents.Value, record, _newKeys));
+            foreach (byte[] key in _newKeys) run.Add((key, record));
+        }
+
+        next = more ? NumberKey.Read(documents.Key) : long.MaxValue;
+        run.Sort((a, b) => KeyOrder.Compare(a.Key, b.Key));
+        return run;
+    }
+}

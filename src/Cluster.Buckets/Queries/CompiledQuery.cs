@@ -1,0 +1,18 @@
+namespace Cluster.Buckets;
+
+/// <summary>A validated query, independent of any bucket.</summary>
+internal sealed class CompiledQuery(BucketQuery? query)
+{
+    public AndFilter Filter { get; } = FilterParser.Parse(query?.Filter);
+
+    public OrderedField[] Sort { get; } = query?.Sort is { } sort ? OrderedField.ParseList(sort) : [];
+
+    public long Offset { get; } = NotNegative(query?.Offset ?? 0, "offset");
+
+    public long Limit { get; } = NotNegative(query?.Limit ?? long.MaxValue, "limit");
+
+    public Projection? Projection { get; } = Projection.Of(query?.Pick, query?.Omit);
+
+    private static long NotNegative(long value, string name) =>
+        value >= 0 ? value : throw BucketException.Invalid($"the {name} must not be negative");
+}

@@ -1,0 +1,120 @@
+using Cluster.Storage.Buckets;
+
+namespace Cluster.Buckets;
+
+/// <summary>Runs a query on one state of the pages. It holds one document at a time; a sort without an index holds keys only.</summary>
+internal sealed class QueryCursor : IDisposable
+{
+    private readonly IPageReader _pages;
+    private readonly CompiledQuery _query;
+    private readonly IndexScan[] _scans;
+    private readonly TreeCursor? _documents;
+    private readonly IEnumerator<long> _matches;
+    private readonly CancellationToken _cancellation;
+    private long _examined;
+    private long _position;
+
+    public QueryCursor(IPageReader pages, Catalog catalog, CompiledQuery query, CancellationToken cancellation = default)
+    {
+        (_pages, _query, _cancellation) = (pages, query, cancellation);
+        _scans = QueryPlanner.Plan(query.Filter, query.Sort, catalog.Indexes);
+        _documents = pages.PageCount == 0 ? null : new TreeCursor(pages, catalog.Counters.DocumentRoot);
+        var matches = _documents is null ? [] : _scans.Length == 0 ? ScanDocuments(_documents) : ScanIndexes();
+        _matches = (SortsInMemory ? Sort(matches) : matches).GetEnumerator();
+    }
+
+    public long Record => _matches.Current;
+
+    private bool SortsInMemory => _query.Sort.Length > 0 && _scans is not [{ Direction: not 0 }];
+
+    public bool MoveNext()
+    {
+        while (_position - _query.Offset < _query.Limit && _matches.MoveNext())
+            if (++_position > _query.Offset) return true;
+        return false;
+    }
+
+    public byte[] CopyDocument() => _query.Projection?.Apply(_documents!.Value) ?? _documents!.Value.ToArray();
+
+    public long Count()
+    {
+        long count = 0;
+        while (MoveNext()) count++;
+        return count;
+    }
+
+    public QueryPlan Explain()
+    {
+        long returned = Count();
+        string kind = _scans switch { [] => "scan", [{ IsPoints: true }] => "points", [_] => "range", _ => "union" };
+        return new QueryPlan(kind, [.. _scans.Select(scan => scan.Index.Name).Distinct()], SortsInMemory, _examined, returned);
+    }
+
+    public void Dispose()
+    {
+        _matches.Dispose();
+        _documents?.Dispose();
+    }
+
+    private IEnumerable<long> ScanDocuments(TreeCursor documents)
+    {
+        for (bool more = documents.Seek([]); more; more = documents.Move(1))
+            if (Examine()) yield return NumberKey.Read(documents.Key);
+    }
+
+    private IEnumerable<long> ScanIndexes()
+    {
+        HashSet<long>? seen = _scans is [{ Index.HasArrays: false }] ? null : [];
+        foreach (var scan in _scans)
+        {
+            using var entries = new TreeCursor(_pages, scan.Index.Root);
+            bool forward = scan.Direction >= 0;
+            for (int i = 0; i < scan.Ranges.Count; i++)
+            {
+                var (start, end) = scan.Ranges[forward ? i : ^(i + 1)];
+                for (bool more = forward ? entries.Seek(start) : entries.SeekBefore(end); more; more = entries.Move(forward ? 1 : -1))
+                {
+                    if (forward ? entries.Key.SequenceCompareTo(end) >= 0 : entries.Key.SequenceCompareTo(start) < 0) break;
+                    long record = scan.Index.RecordAt(entries);
+                    if (seen?.Add(record) == false) continue;
+                    NumberKey.GoTo(_documents!, record);
+                    if (Examine()) yield return record;
+                }
+            }
+        }
+    }
+
+    private bool Examine()
+    {
+        _cancellation.ThrowIfCancellationRequested();
+        _examined++;
+        return _query.Filter.Parts.Count == 0 || _query.Filter.Matches(_documents!.Value);
+    }
+
+    private IEnumerable<long> Sort(IEnumerable<long> matches)
+    {
+        var first = new PriorityQueue<long, byte[]>(KeyOrder.Descending);
+        var keys = new List<byte[]>();
+        foreach (long record in matches)
+        {
+            byte[] key = [];
+            var document = _documents!.Value;
+            foreach (var field in _query.Sort)
+            {
+                field.GetKeys(document, keys);
+                key = [.. key, .. keys[0]];
+            }
+
+            key = [.. key, .. _documents.Key];
+            if (first.Count - _query.Offset < _query.Limit) first.Enqueue(record, key);
+            else first.EnqueueDequeue(record, key);
+        }
+
+        foreach (var (record, _) in first.UnorderedItems.OrderBy(item => item.Priority, KeyOrder.Ascending))
+        {
+            _cancellation.ThrowIfCancellationRequested();
+            NumberKey.GoTo(_documents!, record);
+            yield return record;
+        }
+    }
+}

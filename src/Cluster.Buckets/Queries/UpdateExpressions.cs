@@ -1,0 +1,85 @@
+using System.Globalization;
+using MongoDB.Bson;
+
+namespace Cluster.Buckets;
+
+/// <summary>Compiles the values of an update. A result shares nothing with the document or with the update.</summary>
+internal sealed class UpdateExpressions(DateTimeOffset now)
+{
+    private static readonly string[] IsoFormats = ["yyyy-MM-dd'T'HH:mm:ss.FFFFFFFK", "yyyy-MM-dd'T'HH:mmK", "yyyy-MM-dd"];
+
+    public Func<BsonDocument, BsonValue> Compile(BsonValue expression, int depth)
+    {
+        RawBson.CheckDepth(depth);
+        switch (expression)
+        {
+            case BsonString { Value: "$$now" }:
+                return _ => new BsonDateTime(now.ToUnixTimeMilliseconds());
+            case BsonString { Value: ['$', '.', .. var path] }:
+                string[] names = new FieldPath(path).Names;
+                return document => names.Aggregate((BsonValue?)document, DocumentUpdate.Child)?.DeepClone() ?? BsonNull.Value;
+            case BsonArray array:
+                var items = array.Select(item => Compile(item, depth + 1)).ToList();
+                return document => new BsonArray(items.Select(item => item(document)));
+            case BsonDocument call when call.Names.FirstOrDefault(name => name.StartsWith('$')) is { } name:
+                return call.ElementCount == 1 ? CompileCall(name, call[0], depth) : throw BucketException.Invalid($"{name} must stand alone");
+            case BsonDocument nested:
+                var fields = nested.Select(field => (field.Name, Value: Compile(field.Value, depth + 1))).ToList();
+                return document => new BsonDocument(fields.Select(field => new BsonElement(field.Name, field.Value(document))));
+            default:
+                return _ => expression;
+        }
+    }
+
+    private Func<BsonDocument, BsonValue> CompileCall(string name, BsonValue operand, int depth)
+    {
+        if (name == "$literal") return _ => operand.DeepClone();
+        var argument = Compile(operand, depth + 1);
+        if (name == "$isoDateTime") return document => ParseTime(argument(document));
+        Func<BsonArray, BsonValue> combine = name switch
+        {
+            "$plus" => values => values.Skip(1).DefaultIfEmpty(0).Aggregate(values[0], (a, b) => Add(a, b, 1)),
+            "$minus" => values => values.Skip(1).DefaultIfEmpty(0).Aggregate(values[0], (a, b) => Add(a, b, -1)),
+            "$concat" => Concat,
+            _ => throw BucketException.Invalid($"unknown expression {name}; expected $plus, $minus, $concat, $isoDateTime or $literal"),
+        };
+        if (operand is not BsonArray { Count: > 0 }) throw BucketException.Invalid($"{name} needs an array of operands");
+        return document => combine(argument(document).AsBsonArray);
+    }
+
+    private static BsonValue Concat(BsonArray values)
+    {
+        if (values.FirstOrDefault(value => !value.IsString && !value.IsBsonNull) is { } other)
+            throw BucketException.Invalid($"$concat needs strings, not {other.BsonType}");
+        RawBson.CheckSize(values.OfType<BsonString>().Sum(text => (long)text.Value.Length));
+        return string.Concat(values.OfType<BsonString>().Select(text => text.Value));
+    }
+
+    private static BsonValue Add(BsonValue a, BsonValue b, int sign)
+    {
+        (a, b) = (a.IsBsonNull ? 0 : a, b.IsBsonNull ? 0 : b);
+        try
+        {
+            checked
+            {
+                if (a is BsonDateTime time && b.IsNumeric) return new BsonDateTime(time.MillisecondsSinceEpoch + sign * (long)b.ToDouble());
+                if (a is BsonDateTime to && b is BsonDateTime from && sign < 0) return to.MillisecondsSinceEpoch - from.MillisecondsSinceEpoch;
+                if (!a.IsNumeric || !b.IsNumeric) throw BucketException.Invalid($"cannot add or subtract {a.BsonType} and {b.BsonType}");
+                if (a.IsDecimal128 || b.IsDecimal128) return new BsonDecimal128(a.ToDecimal() + sign * b.ToDecimal());
+                if (a.IsDouble || b.IsDouble) return a.ToDouble() + sign * b.ToDouble();
+                long sum = sign > 0 ? a.ToInt64() + b.ToInt64() : a.ToInt64() - b.ToInt64();
+                return a.IsInt32 && b.IsInt32 && sum is >= int.MinValue and <= int.MaxValue ? new BsonInt32((int)sum) : new BsonInt64(sum);
+            }
+        }
+        catch (OverflowException)
+        {
+            throw BucketException.Invalid($"{a} {(sign > 0 ? '+' : '-')} {b} overflows");
+        }
+    }
+
+    private static BsonDateTime ParseTime(BsonValue text) =>
+        text.IsString
+        && DateTimeOffset.TryParseExact(text.AsString, IsoFormats, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var time)
+            ? new BsonDateTime(time.ToUnixTimeMilliseconds())
+            : throw BucketException.Invalid("$isoDateTime needs a string such as 2026-01-31T12:00:00Z");
+}

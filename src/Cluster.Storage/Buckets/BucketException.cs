@@ -1,0 +1,51 @@
+namespace Cluster.Buckets;
+
+public enum BucketError
+{
+    /// <summary>A document, query, update or index definition is malformed or exceeds a limit.</summary>
+    InvalidInput,
+
+    /// <summary>A unique index already has the key.</summary>
+    DuplicateKey,
+
+    /// <summary>The file is open elsewhere, or another transaction did not end in time.</summary>
+    Busy,
+
+    /// <summary>The bucket is a replica, or was opened read-only.</summary>
+    ReadOnly,
+
+    /// <summary>The file is damaged, is no bucket, or has an unknown version.</summary>
+    Corrupt,
+
+    /// <summary>A sync has failed. The bucket takes no writes until it is reopened.</summary>
+    Failed,
+
+    /// <summary>A replication batch is damaged or has the wrong signature.</summary>
+    InvalidBatch,
+
+    /// <summary>A batch begins after the replica's cursor.</summary>
+    ReplicationGap,
+
+    /// <summary>A cursor or batch belongs to another bucket, or to a history that has diverged.</summary>
+    OtherGeneration,
+
+    /// <summary>A cursor is ahead of the bucket.</summary>
+    InvalidCursor,
+
+    /// <summary>The requested changes are no longer retained.</summary>
+    ChangeGap,
+}
+
+public sealed class BucketException(BucketError error, string message, Exception? inner = null) : Exception(message, inner)
+{
+    public BucketError Error { get; } = error;
+
+    /// <summary>With <see cref="BucketError.ReplicationGap"/>: where the replica can continue.</summary>
+    public ReplicationCursor? Cursor { get; init; }
+
+    internal static BucketException Invalid(string message) => new(BucketError.InvalidInput, message);
+
+    internal static BucketException Corrupt(string message) => new(BucketError.Corrupt, message);
+
+    internal static BucketException BadBatch(string reason) => new(BucketError.InvalidBatch, $"the batch was rejected: {reason}");
+}

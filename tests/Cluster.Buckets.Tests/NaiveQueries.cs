@@ -1,0 +1,67 @@
+namespace Cluster.Buckets.Tests;
+
+/// <summary>The documented meaning of filters and sorts, on decoded documents and without encoded keys.</summary>
+internal static class NaiveQueries
+{
+    public static readonly Comparer<BsonValue> Order = Comparer<BsonValue>.Create(Compare);
+
+    public static bool Matches(BsonDocument document, BsonValue filter) => filter.AsBsonDocument.All(part => part.Name switch
+    {
+        "$and" => part.Value.AsBsonArray.All(branch => Matches(document, branch)),
+        "$or" => part.Value.AsBsonArray.Any(branch => Matches(document, branch)),
+        "$nor" => !part.Value.AsBsonArray.Any(branch => Matches(document, branch)),
+        _ => part.Value.AsBsonDocument.All(test => Holds([.. At(document, part.Name.Split('.'))], test.Name, test.Value)),
+    });
+
+    public static int Compare(BsonDocument a, BsonDocument b, string sort) => sort.Split(',')
+        .Select(field => (field[0] == '-' ? -1 : 1) * Compare(SortValue(a, field), SortValue(b, field))).FirstOrDefault(order => order != 0);
+
+    private static BsonValue SortValue(BsonDocument document, string field)
+    {
+        var values = At(document, field.TrimStart('-').Split('.')).SelectMany(value => value as BsonArray ?? [value]);
+        return (field[0] == '-' ? values.Max(Order) : values.Min(Order)) ?? BsonNull.Value;
+    }
+
+    private static IEnumerable<BsonValue> At(BsonValue value, string[] path) => value switch
+    {
+        _ when path.Length == 0 => [value],
+        BsonDocument document when document.Contains(path[0]) => At(document[path[0]], path[1..]),
+        BsonArray array when int.TryParse(path[0], out int position) => position < array.Count ? At(array[position], path[1..]) : [],
+        BsonArray array => array.OfType<BsonDocument>().SelectMany(element => At(element, path)),
+        _ => [],
+    };
+
+    private static bool Holds(BsonValue[] values, string name, BsonValue operand) => name switch
+    {
+        "$exists" => values.Length > 0 == operand.AsBoolean,
+        "$notExists" => values.Length == 0 == operand.AsBoolean,
+        "$ne" => !Holds(values, "$eq", operand),
+        "$nin" => !Holds(values, "$in", operand),
+        _ => values.Concat(values.OfType<BsonArray>().SelectMany(array => array)).DefaultIfEmpty(BsonNull.Value)
+            .Any(value => Holds(value, name, operand)),
+    };
+
+    private static bool Holds(BsonValue value, string name, BsonValue operand) => name switch
+    {
+        "$in" => operand.AsBsonArray.Any(option => Compare(value, option) == 0),
+        "$between" => Holds(value, "$gt", operand[0]) && Holds(value, "$lt", operand[1]),
+        _ when Rank(value) != Rank(operand) => false,
+        "$startsWith" => value.AsString.StartsWith(operand.AsString, StringComparison.Ordinal),
+        "$endsWith" => value.AsString.EndsWith(operand.AsString, StringComparison.Ordinal),
+        _ => (name, Compare(value, operand)) is ("$eq", 0) or ("$lt", < 0) or ("$lte", <= 0) or ("$gt", > 0) or ("$gte", >= 0),
+    };
+
+    private static int Rank(BsonValue value) => Array.IndexOf(
+        [BsonType.Null, BsonType.Double, BsonType.String, BsonType.Document, BsonType.Array, BsonType.Boolean, BsonType.DateTime],
+        value.IsNumeric ? BsonType.Double : value.BsonType);
+
+    private static int Compare(BsonValue a, BsonValue b) => a switch
+    {
+        _ when Rank(a) != Rank(b) => Rank(a) - Rank(b),
+        { IsNumeric: true } => a.ToDecimal().CompareTo(b.ToDecimal()),
+        BsonString text => string.CompareOrdinal(text.Value, b.AsString),
+        BsonArray array => array.Zip(b.AsBsonArray, Compare).FirstOrDefault(order => order != 0, array.Count - b.AsBsonArray.Count),
+        BsonDocument => Compare(a["x"], b["x"]),
+        _ => a.CompareTo(b),
+    };
+}

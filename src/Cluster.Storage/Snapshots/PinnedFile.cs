@@ -51,7 +51,8 @@ internal sealed class PinnedBytes(SnapshotFileKind kind, string name, byte[] con
 }
 
 /// <summary>A prefix of a segment. Takes ownership of the caller's reference.</summary>
-internal sealed class PinnedSegment(Segment segment, Lsn last, long length)
+/// <param name="tail">Replaces the last bytes of the prefix.</param>
+internal sealed class PinnedSegment(Segment segment, Lsn last, long length, ReadOnlyMemory<byte> tail = default)
     : PinnedFile(new SnapshotFile(SnapshotFileKind.Segment, new SegmentName(segment.First, last).ToString(), length))
 {
     public override void Read(long offset, Span<byte> destination)
@@ -59,6 +60,10 @@ internal sealed class PinnedSegment(Segment segment, Lsn last, long length)
         var count = segment.File!.Read(offset, destination);
         if (count < destination.Length)
             throw new WalCorruptException(segment.Path, offset + count, segment.First, "the file has been truncated");
+        var inTail = offset + count - (File.Length - tail.Length);
+        var overlap = (int)Math.Clamp(inTail, 0, count);
+        if (overlap > 0)
+            tail.Span.Slice((int)inTail - overlap, overlap).CopyTo(destination[^overlap..]);
     }
 
     protected override void Release() => segment.Release();

@@ -25,6 +25,9 @@ public sealed class SnapshotStart : IDisposable
     private readonly LogPin _pin;
     private bool _over;
 
+    /// <summary>The committed part of the last batch, with a header of its own. Empty if the snapshot ends with a whole batch.</summary>
+    private ReadOnlyMemory<byte> _shortenedBatch;
+
     /// <summary>Store owner only. No disk access.</summary>
     internal SnapshotStart(ShardLogOptions log, ShardLog source, KeyState state, SnapshotOptions options)
     {
@@ -131,8 +134,9 @@ public sealed class SnapshotStart : IDisposable
         _dataFiles.Clear();
         for (var i = 0; i < _segments.Count; i++)
         {
-            var isLast = i == _segments.Count - 1;
-            files.Add(new PinnedSegment(_segments[i], isLast ? end : _segments[i].Last, isLast ? length : _segments[i].WrittenBytes));
+            files.Add(i == _segments.Count - 1
+                ? new PinnedSegment(_segments[i], end, length, _shortenedBatch)
+                : new PinnedSegment(_segments[i], _segments[i].Last, _segments[i].WrittenBytes));
         }
 
         _segments.Clear();
@@ -196,6 +200,8 @@ public sealed class SnapshotStart : IDisposable
             if (segment.File!.Read(length, bytes) < bytes.Length || !BatchHeader.TryRead(bytes, out var header)
                 || header.SegmentId != segment.Header.SegmentId || header.First != end.Next)
                 throw new WalCorruptException(segment.Path, length, end.Next, "invalid batch header");
+            if (header.Last > _horizon && end < _horizon && end < _merged?.RegardedCommit)
+                return EndInsideBatch(segment, header, ref digest, ref length);
             if (header.Last > _horizon)
                 break;
             start = length;
@@ -208,6 +214,23 @@ public sealed class SnapshotStart : IDisposable
             return null;
         CheckLastBatch(segment, start, length, end);
         return end;
+    }
+
+    /// <summary>
+    /// The merged files depend on records of a batch that is only partly committed. The snapshot cannot wait for the rest, because
+    /// that commit may need the very replica that waits for the snapshot.
+    /// </summary>
+    private Lsn EndInsideBatch(Segment segment, BatchHeader header, ref ulong digest, ref long length)
+    {
+        var batch = new byte[header.Length];
+        if (segment.File!.Read(length, batch) < batch.Length || !BatchHeader.HasValidChecksum(batch))
+            throw new WalCorruptException(segment.Path, length, header.First, "batch checksum mismatch");
+        header = header.ShortenedTo(_horizon, batch);
+        header.Digest = digest = SliceWalk.Digest(batch, BatchHeader.Bytes, header.Length, digest);
+        header.Write(batch);
+        _shortenedBatch = batch.AsMemory(0, header.Length);
+        length += header.Length;
+        return _horizon;
     }
 
     /// <summary>

@@ -88,7 +88,6 @@ public sealed class MergedSnapshotTests
     [Fact]
     public void A_snapshot_includes_all_records_that_its_data_files_depend_on()
     {
-        var refused = 0;
         for (var seed = 0; seed < 30; seed++)
         {
             using var source = ReplicaBench.Merged(seed, 100, out _, segmentBytes: 1500);
@@ -99,15 +98,9 @@ public sealed class MergedSnapshotTests
             {
                 source.Append(random, 12);
                 source.Store.AdvanceCommit(source.Store.LastLsn - random.Next(4));
-                source.Store.ReleaseBelow(source.Store.LastLsn);
+                source.Store.ReleaseBelow(source.Store.CommitLsn);
                 source.Idle();
-                using var lease = source.Store.BeginSnapshot().Complete();
-                if (lease is null)
-                {
-                    refused++;
-                    continue;
-                }
-
+                using var lease = source.Lease();
                 Assert.True(lease.Manifest.Last >= source.Store.Manifest!.RegardedCommit);
                 using var replica = ReplicaBench.Empty(seed).Restore(lease);
                 replica.Follow(source, source.Store.LastLsn);
@@ -115,8 +108,6 @@ public sealed class MergedSnapshotTests
                 Assert.Equal(source.State(), replica.State());
             }
         }
-
-        Assert.InRange(refused, 1, 150);
     }
 
     [Fact]

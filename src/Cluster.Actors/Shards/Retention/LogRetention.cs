@@ -31,7 +31,9 @@ internal sealed class LogRetention(ReplicaContext context, ReplicaRegistry regis
         _releasedAt = now;
         ReclaimMemory();
         var first = _store.FirstLsn;
-        _store.ReleaseBelow(Lsn.Max(registry.NeededFrom(context.Core.Configuration), _store.FirstWithin(keepBytes)));
+        var needed = Lsn.Max(registry.NeededFrom(context.Core.Configuration), _store.FirstWithin(keepBytes));
+        // A snapshot ends with a committed record in the log. Without one, a replica that the next commit needs could never resync.
+        _store.ReleaseBelow(Lsn.Min(needed, Lsn.Min(_store.CommitLsn, _store.FlushedLsn)));
         if (first > _knownFirst) context.Core.Released(first);
         _knownFirst = first;
         context.Cell.Storage = _store.MergeStatus;

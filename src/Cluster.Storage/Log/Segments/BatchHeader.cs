@@ -52,6 +52,15 @@ public struct BatchHeader
         BinaryPrimitives.WriteUInt32LittleEndian(batch[4..], Crc32C.Compute(batch[ChecksumStart..Length]));
     }
 
+    /// <summary>The header of this batch without the records after <paramref name="last"/>. The caller sets the digest.</summary>
+    internal readonly BatchHeader ShortenedTo(Lsn last, ReadOnlySpan<byte> batch)
+    {
+        var length = Bytes;
+        for (var lsn = First; lsn <= last; lsn = lsn.Next)
+            length += RecordView.LengthAt(batch[length..]);
+        return this with { Length = length, Count = (int)(last - First) + 1, Commit = Lsn.Min(Commit, last) };
+    }
+
     /// <summary>Parses the fields without verifying the checksum. Returns false if they are invalid.</summary>
     public static bool TryRead(ReadOnlySpan<byte> source, out BatchHeader header)
     {

@@ -183,18 +183,9 @@ internal sealed class LogTruncation(ShardLogOptions options, SegmentTable segmen
         var batch = new byte[header.Length];
         segment.File!.Read(offset, batch);
         Invariant.Check(BatchHeader.HasValidChecksum(batch), "the batch to truncate is valid");
-        var length = BatchHeader.Bytes;
-        for (var lsn = header.First; lsn <= keep; lsn = lsn.Next)
-            length += BinaryPrimitives.ReadInt32LittleEndian(batch.AsSpan(length));
-        var kept = header with
-        {
-            Length = length,
-            Count = (int)(keep - header.First) + 1,
-            Commit = Lsn.Min(header.Commit, keep),
-            Digest = digest,
-        };
+        var kept = header.ShortenedTo(keep, batch) with { Digest = digest };
         kept.Write(batch);
-        return whole with { Length = offset + length, HeaderOffset = offset, Header = batch[..BatchHeader.Bytes] };
+        return whole with { Length = offset + kept.Length, HeaderOffset = offset, Header = batch[..BatchHeader.Bytes] };
     }
 
     private void Adopt(Lsn keep, TruncationIntent intent)

@@ -36,7 +36,8 @@ internal sealed class ShardProxy(ShardServices services, LocalShard local)
     public void Receive(Guid from, ForwardReply reply, long now)
     {
         Sender.Receive(from, reply, now);
-        if (reply.Leader != Guid.Empty) LeaderIs(reply.Leader, reply.Term, now);
+        // A leader in a transfer names itself but accepts nothing. Following that hint would resend the batches in a busy loop.
+        if (reply.Leader != Guid.Empty && reply.Outcome != ForwardOutcome.Moving) LeaderIs(reply.Leader, reply.Term, now);
     }
 
     /// <summary>Only a node without a replica relies on such hints.</summary>

@@ -15,6 +15,12 @@ internal sealed class LargeRecords(int largeBytes)
 
     private readonly Queue<Entry> _entries = new();
 
+    /// <summary>
+    /// The newest record at the time when a replica had waited in vain. It was probably unreachable and lacks those values too, so it gets
+    /// each reference only once. Otherwise it would catch up by less than two records a second.
+    /// </summary>
+    private readonly Dictionary<Guid, Lsn> _missedThrough = [];
+
     private sealed record Entry(Lsn Lsn, SessionStamp Stamp, int Offset, int Length)
     {
         public List<Guid> SentTo { get; } = [];
@@ -38,7 +44,10 @@ internal sealed class LargeRecords(int largeBytes)
     {
         foreach (var entry in _entries)
         {
-            if (entry.Lsn != lsn || entry.SentTo.Count(node => node == replica) >= ReferencesMax) continue;
+            if (entry.Lsn != lsn) continue;
+            int sent = entry.SentTo.Count(node => node == replica);
+            if (sent == ReferencesMax) _missedThrough[replica] = _entries.Last().Lsn;
+            if (sent > 0 && lsn <= _missedThrough.GetValueOrDefault(replica)) return null;
             entry.SentTo.Add(replica);
             return new RecordByReference(record[..^entry.Length].ToArray(), entry.Stamp, entry.Offset, entry.Length);
         }
@@ -46,5 +55,9 @@ internal sealed class LargeRecords(int largeBytes)
         return null;
     }
 
-    public void Clear() => _entries.Clear();
+    public void Clear()
+    {
+        _entries.Clear();
+        _missedThrough.Clear();
+    }
 }

@@ -88,7 +88,10 @@ internal sealed class PlacementDriver(
                     context.Journal.Info($"removing the replica on {step.Node} to follow the placement");
                 break;
             case PlacementStepKind.HandOver:
-                transfer.Begin(transfer.ChooseTarget(now, CanRelieve), TransferReason.Requested, now);
+                // Without a target the core picks any voter. One that declines would transfer leadership straight back.
+                var target = transfer.ChooseTarget(now, CanRelieve);
+                if (target is null && _core.Configuration.Voters.Any(voter => registry.DeclinesLeadership(voter.Node))) parking.Unpark(now);
+                else transfer.Begin(target, TransferReason.Requested, now);
                 break;
             default:
                 Balance(_nodes[0], now);

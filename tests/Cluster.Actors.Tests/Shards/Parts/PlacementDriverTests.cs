@@ -1,3 +1,4 @@
+using Cluster.Actors.Shards;
 using Xunit;
 
 namespace Cluster.Actors.Tests.Shards;
@@ -29,6 +30,16 @@ public sealed class PlacementDriverTests : PartTestKit
     {
         Place(Self, Second);
         Assert.False(Core.Configuration.IsVoter(Third));
+    }
+
+    [Theory]
+    [InlineData(ShardState.Replicating, true)]
+    [InlineData(ShardState.Stopping, false)]
+    public void A_leader_outside_the_placement_transfers_only_to_a_node_that_stays(ShardState others, bool transfers)
+    {
+        foreach (var node in (Guid[])[Second, Third]) Parts.Registry.Receive(node, new ReplicaStatusMessage(others, 1, 1, 0, 0), Now);
+        Place(Second, Third);
+        Assert.Equal(transfers, Core.IsTransferring);
     }
 
     private void Place(params Guid[] nodes)

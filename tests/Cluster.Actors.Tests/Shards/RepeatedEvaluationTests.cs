@@ -88,6 +88,19 @@ public sealed class RepeatedEvaluationTests : IDisposable
     }
 
     [Fact]
+    public void A_held_read_from_a_closed_stream_does_not_see_a_write_of_the_next_stream()
+    {
+        var read = CommandBatch.Rent();
+        read.Add(CommandKind.Get, "a"u8);
+        read.Owner = new ForwardOrigin(Guid.NewGuid(), shard: 0, stream: 1, term: 1, Guid.NewGuid(), new Nowhere()) { IsOver = true };
+        Evaluate(Batch(commands: 1), 0);
+
+        Evaluate(read, 0);
+
+        Assert.StartsWith("TRYAGAIN ", System.Text.Encoding.ASCII.GetString(read.ReplyBytes(0)));
+    }
+
+    [Fact]
     public void An_attempt_that_was_not_overtaken_resumes_where_it_stopped()
     {
         var batch = Batch(commands: 1);

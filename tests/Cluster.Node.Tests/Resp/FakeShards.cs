@@ -48,7 +48,7 @@ internal sealed class FakeShards
     public int HeldBatches(int shard) => _held[shard].Count;
 
     /// <summary>The oldest batch of a held shard.</summary>
-    public CommandBatch Held(int shard) => _held[shard].TryPeek(out var batch) ? batch : throw new InvalidOperationException("nothing is held");
+    public CommandBatch Held(int shard, int index = 0) => _held[shard].ElementAt(index);
 
     public void AnswerOldest(int shard)
     {

@@ -38,6 +38,11 @@ public sealed partial class CommandBatch
     /// <summary>For an unstamped batch: the sequence of its connection's preceding write.</summary>
     private long _behind;
 
+    /// <summary>Its newest number from <see cref="DispatchOrder"/>, or 0.</summary>
+    private long _dispatch;
+    private bool _isRetry;
+    private bool _followsLaterWrite;
+
     /// <summary>
     /// The batch only reads, and a later write of its connection has completed. Evaluating it now would see that write (C3 of
     /// <see cref="ConnectionSession"/>).
@@ -85,6 +90,30 @@ public sealed partial class CommandBatch
         ClearReplies();
     }
 
+    /// <summary>The client's node sends the batch to a leader, or starts to evaluate it.</summary>
+    internal void NoteDispatch()
+    {
+        if (Session is not { } session) return;
+        _isRetry = _dispatch != 0;
+        _followsLaterWrite = _isRetry && HasStamp && session.AnsweredOf(Shard) > Stamp.Sequence;
+        _dispatch = session.Dispatches.Next();
+    }
+
+    /// <summary>
+    /// Rejects the reads that a retry has taken out of the connection's order. They could miss an earlier write, or go back in time.
+    /// The connection calls this for each completed batch, in submission order, before it returns the replies.
+    /// </summary>
+    public void RejectReorderedReads()
+    {
+        if (_dispatch == 0 || IsAdministrative) return;
+        if (!Session!.Dispatches.HasOvertaken(Shard, _dispatch, _isRetry) && !_followsLaterWrite) return;
+        for (int i = 0; i < Count; i++)
+        {
+            if (!_commands[i].IsWrite && ReplyTo(i).Kind is not (ReplyKind.Error or ReplyKind.Deferred))
+                SetError(i, ShardErrors.LeaderChanged);
+        }
+    }
+
     private void ResetSession()
     {
         Session = null;
@@ -94,6 +123,6 @@ public sealed partial class CommandBatch
         EarlierTerm = 0;
         RecordedThrough = -1;
         NewestRecord = Lsn.None;
-        _behind = 0;
+        _behind = _dispatch = 0;
     }
 }

@@ -75,13 +75,13 @@ internal sealed partial class CommandEvaluator
 
     /// <summary>
     /// Whether another attempt of the same write arrived while this batch waited for values, on a newer stream or another connection. If
-    /// so, this attempt appends nothing more.
+    /// so, this attempt appends nothing more. A read of an ended stream stops too, because it could see later writes of its connection.
     /// </summary>
     private bool IsOvertaken(CommandBatch batch, int from)
     {
         if (batch.Owner is ForwardOrigin { IsOver: true }) return true;
         // A batch that has not started is checked as a whole by Resume.
-        if (from == 0) return false;
+        if (from == 0 || !batch.HasStamp) return false;
         long highest = store.Sessions.HighestOf(batch.Stamp.Id);
         if (highest < batch.Stamp.Sequence) return !batch.NewestRecord.IsNone;
         return highest > batch.Stamp.Sequence

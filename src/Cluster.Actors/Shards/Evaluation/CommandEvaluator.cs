@@ -57,23 +57,20 @@ internal sealed partial class CommandEvaluator(ShardStore store, HybridClock clo
     /// <param name="fetched">Values read for this batch. Only those that are still current are used.</param>
     public int Evaluate(CommandBatch batch, int from, Term term, ValueFetch? fetched, ref ReplyDependency dependency)
     {
+        if (from == 0) batch.NoteDispatch();
         Cold.Clear();
         HasExpired = false;
         _term = term;
         _policy = batch.Policy.Or(defaultPolicy);
         _fetched = fetched;
         if (term != _watchedTerm) ForgetWatches(term);
-        if (batch.HasStamp)
+        if (IsOvertaken(batch, from))
         {
-            if (IsOvertaken(batch, from))
-            {
-                Abandon(batch, from);
-                return batch.Count;
-            }
-
-            if (from == 0) from = Resume(batch, ref dependency);
+            Abandon(batch, from);
+            return batch.Count;
         }
 
+        if (from == 0 && batch.HasStamp) from = Resume(batch, ref dependency);
         if (from == 0) Limiter.Begin(batch);
         if (Impossible is not null) RefuseImpossible(batch, from);
 

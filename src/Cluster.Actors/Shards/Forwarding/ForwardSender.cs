@@ -231,6 +231,7 @@ internal sealed class ForwardSender(int shard, Guid self, IShardPeers peers, Sha
 
             long number = _nextNumber++;
             _inFlight.PushBack(new InFlight(batch, number));
+            batch.NoteDispatch();
             batch.Retain();
             peers.Send(_leader, shard, new ForwardRequest(_stream, number, _term, batch, withoutArguments: batch.ArgumentsAt?.Remove(_leader) == true));
         }

@@ -29,6 +29,8 @@ public sealed class ConnectionSession
     /// <summary>The source of session ids.</summary>
     internal Random Random { get; init; } = Random.Shared;
 
+    internal DispatchOrder Dispatches { get; } = new();
+
     /// <summary>The next write towards a shard. Allocates at the first one only.</summary>
     internal SessionStamp Next(int shard, HybridClock clock)
     {

@@ -1,74 +1,94 @@
 using System.Diagnostics;
 using System.Globalization;
-using Cluster.Actors.Shards.Core;
-using Cluster.Simulation;
+using Cluster.Simulation.Bugs;
+using Cluster.Simulation.Runs;
 using Cluster.Simulation.World;
 
-// The long run, without a test host:
-//   dotnet run -c Release --project tests/Cluster.Simulation -- --seeds 200000 [--from 1000] [--parallel 2] [--minutes 120]
-//       [--failures 20] [--ledger FILE] [--report docs/reports/simulation.md] [--real yes|no] [--recovers yes|no]
-// With DOTNET_GCgen0size=0x4000000 in the environment a seed takes a fifth less: it collects garbage seldom.
-// With a ledger it goes on where an earlier run of the same commit was interrupted, and the report counts all that the ledger holds of that commit.
-// One seed with its trace:
-//   dotnet run -c Release --project tests/Cluster.Simulation -- --seed 7 [--bug NameOfAPlantedOne]
-// Which seed finds each planted bug first, with up to so many:
-//   dotnet run -c Release --project tests/Cluster.Simulation -- --planted 500 [--report docs/reports/planted-bugs.md]
-// It ends with 1 if a seed failed, 2 if the arguments make no sense.
+const string Usage = """
+    dotnet run -c Release --project tests/Cluster.Simulation -- ARGUMENTS
+
+    Many seeds. With a ledger, an interrupted run of the same commit continues:
+      --seeds N [--from 1000] [--parallel THREADS] [--minutes N] [--failures 20] [--ledger FILE] [--report FILE] [RUN OPTIONS]
+    One seed with its trace:
+      --seed N [--messages yes] [RUN OPTIONS]
+    The first seed that finds each planted bug:
+      --planted SEEDS [--bug NAME] [--report FILE]
+    Run options:
+      [--seconds 20] [--scenario AllFaults|LeaderDies|LostHeartbeats|Transfers|LossyLinks] [--recovers yes|no] [--bug NAME]
+
+    Exit code: 1 if a seed failed or a bug was not found, 2 for invalid arguments.
+    """;
+
 var arguments = new Dictionary<string, string>();
 for (int i = 0; i + 1 < args.Length; i += 2)
     arguments[args[i]] = args[i + 1];
-string? unknown = arguments.Keys.FirstOrDefault(name => name is not
-    ("--seeds" or "--from" or "--parallel" or "--minutes" or "--failures" or "--ledger" or "--report" or "--seed" or "--real" or "--recovers" or "--planted" or "--bug"));
-if (args.Length % 2 != 0 || unknown != null)
+try
 {
-    Console.Error.WriteLine($"unknown argument {unknown ?? args[^1]}; see Program.cs");
+    if (args.Length % 2 != 0 || !arguments.Keys.All(name => name.StartsWith('-') && Usage.Split(' ', '[').Contains(name)))
+        throw new FormatException("unknown or incomplete argument");
+    return (arguments.ContainsKey("--seed") ? RunOne() : arguments.ContainsKey("--planted") ? Hunt() : RunMany()) ? 0 : 1;
+}
+catch (Exception invalid) when (invalid is FormatException or ArgumentException)
+{
+    Console.Error.WriteLine($"{invalid.Message}\n{Usage}");
     return 2;
 }
-
-if (arguments.TryGetValue("--seed", out string? single))
+catch (SimulationFailedException failure)
 {
-    ulong seed = ulong.Parse(single, CultureInfo.InvariantCulture);
-    SimulationOptions options = arguments.TryGetValue("--bug", out string? bug) ? BugHunt.OptionsOf(bug, seed) : SimulationOptions.Of(seed);
-    using var world = new SimulatedWorld(options with { Trace = Console.WriteLine });
-    Console.WriteLine(world.Run());
-    return 0;
+    Console.WriteLine($"{failure.Message}\n{failure.InnerException}");
+    return 1;
 }
-
-if (arguments.TryGetValue("--planted", out string? seedsMax))
-    return PlantedReport.Write(int.Parse(seedsMax, CultureInfo.InvariantCulture), arguments.GetValueOrDefault("--report"));
 
 long Number(string name, long otherwise) =>
     arguments.TryGetValue(name, out string? text) ? long.Parse(text, CultureInfo.InvariantCulture) : otherwise;
 
-ulong next = (ulong)Number("--from", 1000);
-ulong end = next + (ulong)Number("--seeds", 1000);
-int failuresMax = (int)Number("--failures", 20);
-TimeSpan timeMax = arguments.ContainsKey("--minutes") ? TimeSpan.FromMinutes(Number("--minutes", 0)) : TimeSpan.MaxValue;
-var ledger = new SeedLedger(arguments.GetValueOrDefault("--ledger"));
-var watch = Stopwatch.StartNew();
-while (next < end && watch.Elapsed < timeMax && ledger.Failures.Count() < failuresMax)
+SimulationOptions OptionsOf(ulong seed)
 {
-    long free = ledger.FreeFrom(next, (long)Math.Min((ulong)SeedLedger.BlockSeeds, end - next));
-    if (free == 0)
+    var options = arguments.TryGetValue("--bug", out string? bug) ? BugHunt.OptionsOf(bug, seed) : new SimulationOptions { Seed = seed };
+    return options with
     {
-        next = ledger.Behind(next);
-        continue;
-    }
-
-    // A block is run to its end: what is in the ledger has no gaps.
-    var run = new SeedRun(next, free, (int)Number("--parallel", Environment.ProcessorCount), int.MaxValue)
-    {
-        Progress = line => Console.WriteLine($"{DateTime.UtcNow:HH:mm:ss} {line}"),
-        RealStorage = arguments.TryGetValue("--real", out string? real) ? real == "yes" : null,
-        Recovers = arguments.TryGetValue("--recovers", out string? recovers) ? recovers == "yes" : null,
+        FaultMicros = Number("--seconds", options.FaultMicros / 1_000_000) * 1_000_000,
+        Scenario = arguments.TryGetValue("--scenario", out string? name) ? Enum.Parse<Scenario>(name, ignoreCase: true) : options.Scenario,
+        Recovers = arguments.TryGetValue("--recovers", out string? recovers) ? recovers == "yes" : options.Recovers,
     };
-    run.Execute();
-    ledger.Add(run);
-    next += (ulong)free;
-    if (arguments.TryGetValue("--report", out string? path))
-        SeedReport.Write(path, ledger);
-    Console.WriteLine($"{DateTime.UtcNow:HH:mm:ss} {ledger.Seeds} seeds, {ledger.Failures.Count()} failed; {run.Summary()}");
 }
 
-Console.WriteLine(string.Join(", ", ledger.Totals().Select(static one => $"{one.Key} {one.Value}")));
-return ledger.Failures.Any() ? 1 : 0;
+bool RunOne()
+{
+    var options = OptionsOf((ulong)Number("--seed", 0));
+    bool tracesMessages = arguments.GetValueOrDefault("--messages") == "yes";
+    Console.WriteLine(SimulatedWorld.Run(options with { Trace = Console.WriteLine, TracesMessages = tracesMessages }));
+    return true;
+}
+
+bool Hunt()
+{
+    using var file = arguments.TryGetValue("--report", out string? path) ? File.CreateText(path) : null;
+    var bugs = arguments.TryGetValue("--bug", out string? bug) ? [bug] : BugHunt.Names;
+    return PlantedReport.Write(file ?? Console.Out, bugs, (int)Number("--planted", 0));
+}
+
+bool RunMany()
+{
+    ulong next = (ulong)Number("--from", 1000);
+    ulong end = next + (ulong)Number("--seeds", 1000);
+    var (ledger, watch) = (new SeedLedger(arguments.GetValueOrDefault("--ledger")), Stopwatch.StartNew());
+    while (next < end && watch.Elapsed.TotalMinutes < Number("--minutes", long.MaxValue) && ledger.Failures.Count() < Number("--failures", 20))
+    {
+        if (ledger.FreeFrom(next, Math.Min(SeedLedger.BlockSeeds, (long)(end - next))) is > 0 and var seeds)
+        {
+            var run = new SeedRun(OptionsOf(next), seeds, (int)Number("--parallel", Environment.ProcessorCount));
+            run.Execute();
+            ledger.Add(run);
+            run.Failures.ForEach(static failure => Console.WriteLine(failure.Message));
+            Console.WriteLine($"{DateTime.UtcNow:HH:mm:ss} {run}; in total {ledger.Seeds} seeds, {ledger.Failures.Count()} failed");
+        }
+
+        next = ledger.After(next);
+        if (arguments.TryGetValue("--report", out string? path))
+            SeedReport.Write(path, ledger);
+    }
+
+    Console.WriteLine(string.Join(", ", ledger.Totals().Select(static total => $"{total.Key} {total.Value}")));
+    return !ledger.Failures.Any();
+}

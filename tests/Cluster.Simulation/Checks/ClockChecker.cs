@@ -1,41 +1,41 @@
 using System.Collections.Immutable;
-using Cluster.Simulation.Replicas;
+using Cluster.Simulation.Nodes;
 using Cluster.Simulation.World;
 
 namespace Cluster.Simulation.Checks;
 
 /// <summary>
-/// Judges cluster time by the true time (docs/time.md). No wrong clock moves it, whether of a minority or of all nodes. The one exception
-/// is a start from wall clocks alone after a majority of them was wrong: nothing can know then how long the cluster was down.
+/// Compares cluster time with the true time (docs/time.md). Wrong wall clocks must not move it, even if all of them are wrong.
+/// The exception is a start from wall clocks alone after a majority was wrong: then the downtime cannot be known.
 /// </summary>
-public sealed class ClockChecker(SimulatedWorld world)
+internal sealed class ClockChecker(SimulatedWorld world)
 {
-    /// <summary>Simulated steady clocks drift by 2 % while wall clocks are wrong, and every leap may add the permitted skew.</summary>
+    public const long SkewMaxMicros = 500_000;
+
+    /// <summary>Monotonic clocks drift by 2 % while wall clocks are wrong, and each leap may add the permitted skew.</summary>
     public const long ToleranceMicros = 3_000_000;
 
     private ImmutableArray<Guid> _nodes = [];
     private bool _majorityWasWrong;
 
-    /// <summary>False after the exception.</summary>
+    /// <summary>False after the exception has occurred.</summary>
     public bool IsTimeKnowable { get; private set; } = true;
 
-    private long TrueTime => SimulatedWorld.EpochMicros + world.Loop.Now;
+    public long ErrorOf(NodeProcess process) => process.Clocks.Hybrid.Now - SimulatedWorld.EpochMicros - world.Loop.Now;
 
-    public long ErrorOf(SimulatedNode node) => node.Hybrid.Now - TrueTime;
-
-    /// <summary>A node starts, and counts the clocks of these nodes.</summary>
-    public void Counts(SimulatedNode node, ImmutableArray<Guid> nodes)
+    /// <summary>The node starts and will compare the clocks of these nodes.</summary>
+    public void Starts(SimulatedNode node, ImmutableArray<Guid> nodes)
     {
         if (node.IsCurrent)
             _nodes = nodes;
         Jumped();
     }
 
-    public void Jumped() =>
-        _majorityWasWrong |= _nodes.Count(id => world.Nodes[SimulatedWorld.IndexOf(id)].Clock.WasWrongLately) > _nodes.Length / 2
-            || world.Nodes.Count(static node => node.Clock.WasWrongLately) > world.Nodes.Length / 2;
+    public void Jumped() => _majorityWasWrong |=
+        _nodes.Count(id => world.NodeOf(id).Clock.WasWrongLately) > _nodes.Length / 2
+        || world.Nodes.Count(static node => node.Clock.WasWrongLately) > world.Nodes.Length / 2;
 
-    public void Founded()
+    public void StartedFromWallClocks()
     {
         world.Coverage.StartsFromWallClocks++;
         if (!_majorityWasWrong || !IsTimeKnowable)
@@ -44,29 +44,22 @@ public sealed class ClockChecker(SimulatedWorld world)
         world.Coverage.TimeUnknowable++;
     }
 
-    public void Accused(SimulatedNode node)
+    public void ReportedWrong(SimulatedNode node)
     {
-        world.Coverage.ClocksWrong++;
+        world.Coverage.ClocksReportedWrong++;
         if (!node.Clock.WasWrongLately && !_majorityWasWrong)
-            world.Fail($"node {node.Index}: its wall clock is right, and is called wrong");
+            world.Fail($"node {node.Index}: a correct wall clock is reported as wrong");
     }
 
-    /// <summary>A leader stamps a record.</summary>
-    public void Stamps(SimulatedNode node)
+    public void Check(NodeProcess process)
     {
-        if (!node.Clocks.IsAgreed)
-            world.Fail($"node {node.Index} stamps a record before it knows cluster time");
-    }
-
-    public void Check(SimulatedNode node)
-    {
-        if (!node.Clocks.IsAgreed)
+        if (!process.Clocks.IsAgreed)
             return;
-        long error = ErrorOf(node);
+        long error = ErrorOf(process);
         if (IsTimeKnowable && Math.Abs(error) > ToleranceMicros)
-            world.Fail($"node {node.Index}: cluster time is off by {error / 1e6:F3} s");
-        error += node.Hybrid.Leaps.Sum;
-        if (node.IsCurrent && world.Faults.QuietMicros > 5_000_000 && Math.Abs(error) > 2 * SimulatedNode.SkewMaxMicros)
-            world.Fail($"node {node.Index}: all clocks are right again, and the time of day is off by {error / 1e6:F3} s");
+            world.Fail($"node {process.Node.Index}: cluster time is off by {error / 1e6:F3} s");
+        error += process.Clocks.Hybrid.Leaps.Sum;
+        if (process.Node.IsCurrent && world.Faults.QuietMicros > 5_000_000 && Math.Abs(error) > 2 * SkewMaxMicros)
+            world.Fail($"node {process.Node.Index}: all clocks are correct again, but the time of day is off by {error / 1e6:F3} s");
     }
 }

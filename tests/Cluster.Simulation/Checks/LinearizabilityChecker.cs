@@ -3,14 +3,13 @@ using Cluster.Simulation.Clients;
 namespace Cluster.Simulation.Checks;
 
 /// <summary>
-/// Wing and Gong's search with Lowe's caching, for the operations on one key (linearizability is local: each key may be judged alone).
-/// Unknown operations stay open for ever: they may take effect at any time after their call, or never; as every state admits them
-/// with some result, "never" is the same as "at the end". Many of them make the search long: it ends undecided after
-/// <see cref="StatesMax"/>. Not thread-safe: its memory is reused from key to key.
+/// Wing and Gong's search with Lowe's cache, for one key. Linearizability is local, so keys are checked separately. An operation with an
+/// unknown outcome may take effect at any time after its call, or never. The search gives up after <see cref="StatesMax"/> states. Not
+/// thread-safe.
 /// </summary>
-public sealed class LinearizabilityChecker
+internal sealed class LinearizabilityChecker
 {
-    /// <summary>Bits of the cache's sets.</summary>
+    /// <summary>The width of the cache's bit sets.</summary>
     public const int OperationsMax = 128;
 
     public const int StatesMax = 200_000;
@@ -18,13 +17,16 @@ public sealed class LinearizabilityChecker
     private readonly HashSet<(UInt128 Done, long State)> _seen = [];
     private readonly Stack<(int Index, UInt128 Done, long State, int ToDo)> _path = new();
 
+    /// <summary>For each successful operation, the previous successful one of its connection, or -1.</summary>
+    private readonly int[] _before = new int[OperationsMax];
+
     /// <summary>Searches that were given up; they count as linearizable.</summary>
     public long Undecided { get; private set; }
 
-    /// <summary>The operations on one key in any order, without refused ones.</summary>
+    /// <summary>The operations may be in any order and must not include rejected ones.</summary>
     public bool IsLinearizable(IReadOnlyList<Operation> operations) => IsLinearizable(operations, long.MaxValue);
 
-    /// <summary>The shortest prefix of the history, in time, that is already impossible: its end.</summary>
+    /// <summary>The end of the shortest prefix that is not linearizable.</summary>
     public long FirstBadMoment(IReadOnlyList<Operation> operations)
     {
         long[] moments = operations.Where(o => o.Outcome == Outcome.Ok).Select(o => o.ReturnedAt).Order().ToArray();
@@ -41,10 +43,10 @@ public sealed class LinearizabilityChecker
         return moments[low];
     }
 
-    /// <summary>As if nothing had happened after that moment.</summary>
+    /// <summary>Ignores everything after that time.</summary>
     public bool IsLinearizable(IReadOnlyList<Operation> operations, long until)
     {
-        // Called in time order already, mostly; reads without an answer say nothing.
+        // A read without a reply constrains nothing.
         var all = new List<Operation>(operations.Count);
         bool sorted = true;
         foreach (Operation operation in operations)
@@ -67,8 +69,15 @@ public sealed class LinearizabilityChecker
     private bool Search(List<Operation> all, long until)
     {
         int toDo = 0;
-        foreach (Operation operation in all)
-            toDo += IsDone(operation, until) ? 1 : 0;
+        for (int i = 0; i < all.Count; i++)
+        {
+            toDo += IsDone(all[i], until) ? 1 : 0;
+            int before = IsDone(all[i], until) && all[i].Connection != 0 ? i - 1 : -1;
+            while (before >= 0 && !(all[before].Connection == all[i].Connection && IsDone(all[before], until)))
+                before--;
+            _before[i] = before;
+        }
+
         _seen.Clear();
         _path.Clear();
         UInt128 done = 0;
@@ -107,7 +116,7 @@ public sealed class LinearizabilityChecker
         return true;
     }
 
-    /// <summary>An operation that may come next: no other open one returned before it was called, and the state admits its result.</summary>
+    /// <summary>An operation may come next if no pending one returned before its call and the state permits its result.</summary>
     private int NextCandidate(List<Operation> all, long until, UInt128 done, long state, int from, int first, out long nextState)
     {
         long earliestReturn = long.MaxValue;
@@ -120,14 +129,15 @@ public sealed class LinearizabilityChecker
             bool known = IsDone(operation, until);
             if (!known && operation.Kind is OperationKind.Increment or OperationKind.Delete)
             {
-                // Open ones without a value of their own are alike: the first called may go first.
+                // These operations are interchangeable, so only the earliest is tried.
                 ref bool alike = ref operation.Kind == OperationKind.Increment ? ref openIncrement : ref openDelete;
                 if (alike)
                     continue;
                 alike = true;
             }
 
-            if (i >= from && Admits(operation, known, state, out nextState) && _seen.Add((done | (UInt128.One << i), nextState)))
+            bool isInTurn = _before[i] < 0 || (done & (UInt128.One << _before[i])) != 0;
+            if (i >= from && isInTurn && Admits(operation, known, state, out nextState) && _seen.Add((done | (UInt128.One << i), nextState)))
                 return i;
             if (known)
                 earliestReturn = Math.Min(earliestReturn, operation.ReturnedAt);
@@ -139,7 +149,7 @@ public sealed class LinearizabilityChecker
 
     private static bool Admits(Operation operation, bool known, long state, out long next)
     {
-        ValueModel.Apply(operation.Kind, operation.Value, operation.Expected, state, out next, out long result);
+        (next, long result) = ValueModel.Apply(operation, state);
         return !known || operation.Result == result;
     }
 }

@@ -1,62 +1,46 @@
-using Cluster.Simulation.Replicas;
+using Cluster.Simulation.Nodes;
+using Cluster.Simulation.World;
 using Cluster.Storage;
+using Cluster.Storage.Sessions;
 
 namespace Cluster.Simulation.Checks;
 
-/// <summary>R11: the sequences of a session are committed one after the other, each once, and no snapshot forgets one.</summary>
-public sealed class SessionChecker
+/// <summary>R11: the sequences of a session are committed in order, and no restart or snapshot forgets one.</summary>
+internal sealed class SessionChecker(SimulatedWorld world)
 {
-    private readonly List<(Lsn Lsn, SessionStamp Stamp)> _committed = [];
-    private readonly Dictionary<Guid, long> _highest = [];
+    private readonly Dictionary<Guid, List<SeenRecord>> _sessions = [];
+    private readonly Dictionary<Lsn, Guid> _openedBy = [];
 
-    /// <summary>Which session each committed record has opened.</summary>
-    private readonly Dictionary<Lsn, Guid> _opened = [];
-
-    public void Committed(Lsn lsn, SessionMark mark, Action<string> fail)
+    public void Committed(SeenRecord record)
     {
-        SessionStamp stamp = mark.Stamp;
-        if (mark.Opening.IsNone)
-            _opened[lsn] = stamp.Id;
-        else if (_opened.TryGetValue(mark.Opening, out Guid id))
-            stamp = stamp with { Id = id };
-        else
-            fail($"record {lsn} is of the session that record {mark.Opening} has opened, which opened none");
-        long highest = _highest.GetValueOrDefault(stamp.Id);
-        if (stamp.Sequence != highest + 1)
-            fail($"record {lsn} is number {stamp.Sequence} of a session that has committed {highest}");
-        _highest[stamp.Id] = stamp.Sequence;
-        _committed.Add((lsn, stamp));
-    }
-
-    public void CopyTo(SessionChecker next, Lsn through)
-    {
-        foreach ((Lsn lsn, SessionStamp stamp) in _committed)
-        {
-            if (lsn > through)
-                break;
-            next._committed.Add((lsn, stamp));
-            next._highest[stamp.Id] = stamp.Sequence;
-        }
-
-        foreach ((Lsn lsn, Guid id) in _opened)
-        {
-            if (lsn <= through)
-                next._opened.Add(lsn, id);
-        }
-    }
-
-    /// <summary>Runs are too short for sessions to be evicted, unless the cluster took wrong clocks for a long downtime.</summary>
-    public void CheckTable(ReplicaProcess process, Lsn through, Action<string> fail)
-    {
-        if (_committed.Count == 0)
+        if (record.Stamp is not { } stamp)
             return;
-        var seen = new HashSet<Guid>();
-        for (int i = _committed.Count - 1; i >= 0; i--)
+        var id = stamp.Id;
+        if (record.SessionOpening.IsNone)
+            _openedBy[record.Lsn] = id;
+        else if (!_openedBy.TryGetValue(record.SessionOpening, out id))
+            world.Fail($"record {record.Lsn} refers to record {record.SessionOpening}, which opened no session");
+        if (!_sessions.TryGetValue(id, out var records))
+            _sessions[id] = records = [];
+
+        // A connection's batch may write any number of records. A named write has exactly one.
+        long highest = records.Count == 0 ? 0 : records[^1].Stamp!.Value.Sequence;
+        if (world.Clients.NamedSessions.Contains(id) ? stamp.Sequence != highest + 1 : stamp.Sequence < highest)
+            world.Fail($"record {record.Lsn} has sequence {stamp.Sequence} of a session that has committed sequence {highest}");
+        records.Add(record);
+    }
+
+    public void CheckTable(SimulatedReplica replica, Lsn commit)
+    {
+        foreach (var (id, records) in _sessions)
         {
-            (Lsn lsn, SessionStamp stamp) = _committed[i];
-            if (lsn <= through && seen.Add(stamp.Id) && process.Store.HighestOf(stamp.Id) is var highest && highest != stamp.Sequence
-                && (highest != 0 || process.Node.IsTimeKnowable))
-                fail($"through {through} the table of sessions has {highest} as the highest of one that has committed {stamp.Sequence}");
+            if (records.FindLast(record => record.Lsn <= commit) is not { Stamp.Sequence: var expected } newest)
+                continue;
+            long highest = replica.Local.Store.Sessions.Committed.HighestOf(id);
+            bool mayBeEvicted = !world.Clocks.IsTimeKnowable
+                || world.Loop.Now - newest.AppendedAt > SessionLimits.IdleMicros - 2 * ClockChecker.ToleranceMicros;
+            if (highest != expected && !(highest == 0 && mayBeEvicted))
+                world.Fail($"{replica}: the session table at LSN {commit} has sequence {highest} where the log has {expected}");
         }
     }
 }

@@ -1,5 +1,4 @@
-using Cluster.Simulation.Clients;
-using Cluster.Simulation.Replicas;
+using Cluster.Simulation.Nodes;
 using Cluster.Simulation.World;
 using Cluster.Storage;
 using Cluster.Storage.Slots;
@@ -7,75 +6,78 @@ using Cluster.Storage.Slots;
 namespace Cluster.Simulation.Checks;
 
 /// <summary>
-/// DESIGN section 7, against the table that all committed records lead to: a creation is answered once it is committed; a slot moves only over what its holder has; no
-/// replica releases a record that a valid slot still needs.
+/// Checks replication slots against the committed slot table. A creation is confirmed only after its commit. A slot advances only over
+/// records that its holder has. No replica releases a record that a valid slot needs.
 /// </summary>
-public sealed class SlotChecker(SimulatedWorld world, ShardGroup shard)
+internal sealed class SlotChecker(SimulatedWorld world, ShardGroup shard)
 {
-    private readonly List<(Lsn Lsn, ReplicationSlotTable Table)> _history = [];
     private ReplicationSlotTable _table = ReplicationSlotTable.Empty;
 
-    /// <summary>Null: nobody outside wants a slot.</summary>
-    public SlotHolder? Holder { get; set; }
+    /// <summary>By the LSN that created an external slot: the last record that its holder has.</summary>
+    public Dictionary<Lsn, Lsn> Consumed { get; private set; } = [];
 
-    /// <summary>
-    /// Released by a record that the only replica left did not have on its disk yet, and that is lost: the slot that it moved or gave up needs those records again.
-    /// The keeper finds them gone, and gives it up.
-    /// </summary>
-    public Lsn ReleasedApart { get; private set; }
+    /// <summary>An unsafe recovery may lose the record that allowed a release. The log is then missing below this LSN.</summary>
+    private Lsn ReleasedBeforeRecovery { get; set; }
 
-    /// <summary>For a shard that goes on with the records through that one, of which the first are released: what the later ones said of its slots is lost with them.</summary>
-    public void CopyTo(SlotChecker next, Lsn released, Lsn through)
+    public void Inherit(SlotChecker before, Lsn survivorsLast) =>
+        (Consumed, ReleasedBeforeRecovery) = (
+            before.Consumed.Where(slot => slot.Key <= survivorsLast).ToDictionary(),
+            Lsn.Min(before._table.Floor, survivorsLast.Next));
+
+    public void Apply(SeenRecord record)
     {
-        next.ReleasedApart = released;
-        next._history.AddRange(_history.TakeWhile(at => at.Lsn <= through));
-        if (next._history.Count > 0)
-            next._table = next._history[^1].Table;
+        if (record.Kind == RecordKind.ReplicationSlots)
+            _table = _table.Apply(record.Lsn, record.Timestamp, record.Payload);
     }
 
-    /// <summary>The record with this payload is committed.</summary>
-    public void Committed(ReplicaProcess process, Lsn lsn, byte[] payload)
+    public void Committed(SimulatedReplica replica, SeenRecord record)
     {
-        ReplicationSlotTable before = _table;
-        _table = before.Apply(lsn, process.Store.TimestampAt(lsn), payload);
-        if (world.Recovers)
-            _history.Add((lsn, _table));
-        foreach (ReplicationSlot slot in _table.Slots)
+        var before = _table;
+        Apply(record);
+        if (before == _table)
+            return;
+        foreach (var slot in _table.Slots)
         {
             if (before.Find(slot.Name) is not { } old || old.Created != slot.Created)
                 world.Coverage.SlotsCreated++;
             else if (old.IsValid && !slot.IsValid)
                 world.Coverage.SlotsInvalidated++;
             else if (slot.Restart > old.Restart)
-                CheckMove(process, lsn, slot);
+                CheckAdvance(replica, record, slot);
         }
 
-        foreach (ReplicationSlot slot in before.Slots)
-            world.Coverage.SlotsDropped += _table.Find(slot.Name)?.Created != slot.Created ? 1 : 0;
+        world.Coverage.SlotsDropped += before.Slots.Count(slot => _table.Find(slot.Name)?.Created != slot.Created);
     }
 
-    public void Answered(ReplicaProcess process, ReplicationSlot slot)
+    public void CreationConfirmed(SimulatedReplica replica, ReplicationSlot slot)
     {
-        if (slot.Created > shard.Checker.Commit || (slot.Created > process.Store.Base && shard.Checker.IdentityOf(slot.Created) != process.Store.IdentityAt(slot.Created)))
-            Fail(process, $"answers that slot {slot.Name} is created by record {slot.Created}, which is not committed");
+        if (!shard.Checker.Committed.Contains(replica.Checker.Log[slot.Created]))
+            world.Fail($"{replica}: confirms slot {slot.Name} before its record {slot.Created} is committed");
     }
 
-    public void AfterStep(ReplicaProcess process)
+    public void CheckRetention(SimulatedReplica replica)
     {
-        if (process.Store.Base >= _table.Floor && process.Store.Base > ReleasedApart)
-            Fail(process, $"has released its log through {process.Store.Base}; a slot needs it from {_table.Floor} on");
+        var first = replica.Local.Store.FirstLsn;
+        if (first > _table.Floor && first > ReleasedBeforeRecovery)
+            world.Fail($"{replica}: its log starts at {first}, but a slot needs it from {_table.Floor}");
     }
 
-    private void CheckMove(ReplicaProcess process, Lsn lsn, ReplicationSlot slot)
+    /// <summary>The replica has replied that the record after the holder's position is released.</summary>
+    public void ReadFailed(SimulatedReplica replica, ReplicationSlot slot, Lsn after)
+    {
+        if (_table.Find(slot.Name) is { IsValid: true } now && now.Created == slot.Created
+            && after.Next >= Lsn.Max(now.Restart, ReleasedBeforeRecovery))
+            world.Fail($"{replica}: has released record {after.Next}, which slot {slot.Name} needs");
+    }
+
+    private void CheckAdvance(SimulatedReplica replica, SeenRecord record, ReplicationSlot slot)
     {
         world.Coverage.SlotsAdvanced++;
-        Lsn last = slot.Restart - 1;
-        bool has = slot.Kind == ReplicationSlotKind.Replica
-            ? world.Nodes[SimulatedWorld.IndexOf(slot.Node)].WasDurable(shard.Index, last, shard.Checker.IdentityOf(last)) // It may have a new incarnation by now.
-            : last <= Holder!.Through || Holder.Created != slot.Created;
-        if (!has)
-            Fail(process, $"record {lsn} moves slot {slot.Name} to {slot.Restart}, although its holder does not have record {last}");
+        var last = shard.Checker.Committed[slot.Restart - 1];
+        bool isHeld = slot.Kind == ReplicationSlotKind.Replica
+            ? (last.EverDurableOn & (1 << SimulatedWorld.IndexOf(slot.Node))) != 0
+            : last.Lsn <= Consumed.GetValueOrDefault(slot.Created);
+        if (!isHeld)
+            world.Fail($"{replica}: record {record.Lsn} advances a slot past record {last.Lsn}, which its holder lacks");
     }
-
-    private void Fail(ReplicaProcess process, string what) => world.Fail($"shard {shard.Index}, node {process.Node.Index}: {what}");
 }

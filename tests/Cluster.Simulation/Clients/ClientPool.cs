@@ -1,207 +1,275 @@
+using System.Text;
+using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
+using Cluster.Simulation.Bugs;
+using Cluster.Simulation.Checks;
+using Cluster.Simulation.Nodes;
 using Cluster.Simulation.World;
 
 namespace Cluster.Simulation.Clients;
 
 /// <summary>
-/// All clients. They come in bursts, mostly when something goes wrong: operations count where they meet faults. Few keys at a time, so
-/// that they meet each other; a key with many operations is retired, so that its history stays searchable.
+/// All clients and their history. Clients are busy around faults and share few keys, so operations meet faults and each other.
+/// A key with a long history is replaced by a new one.
 /// </summary>
-public sealed class ClientPool
+internal sealed class ClientPool
 {
-    private sealed class NoiseEvent(ClientPool pool) : SimulationEvent
-    {
-        public override void Run() => pool.Noise();
-    }
-
-    /// <summary>Answers that each client must get from each shard once faults have stopped.</summary>
-    public const int CalmOperations = 3;
-
+    private const int Clients = 4;
     private const int KeysPerShard = 3;
-    private const int NoiseKey = int.MaxValue;
-    private const long BurstMicros = 250_000;
-    private const long MeanBetweenRests = 6_000_000;
-    private const long MeanRest = 2_000_000;
 
     private readonly SimulatedWorld _world;
-    private readonly SimulatedClient[] _clients;
+    private readonly SimulationRandom _random;
+    private readonly SimulatedClient[] _clients = new SimulatedClient[Clients];
     private readonly HistoryKey[] _keys;
-    private readonly NoiseEvent _noise;
-    private readonly long _noiseMean;
-    private readonly long _busyThink;
+    private readonly HistoryKey[] _fillerKeys;
+    private readonly List<Operation> _operations = [];
     private readonly long[] _servedAt;
-    private int _lastKey;
-    private long _lastOperation;
+    private readonly long _busyThinkMicros;
     private long _busyUntil;
     private long _restsUntil;
 
-    public ClientPool(SimulatedWorld world, SimulationRandom random, int clients)
+    public ClientPool(SimulatedWorld world, SimulationRandom random)
     {
-        _world = world;
-        Random = random;
-        _noise = new NoiseEvent(this);
-        _noiseMean = random.Between(20_000, 400_000);
-        _busyThink = random.Between(4_000, 40_000);
-        _keys = new HistoryKey[world.Shards.Length * KeysPerShard];
-        for (int i = 0; i < _keys.Length; i++)
-            _keys[i] = NewKey(i / KeysPerShard);
-        _servedAt = new long[world.Shards.Length];
-        _clients = new SimulatedClient[clients];
-        for (int i = 0; i < clients; i++)
-            _clients[i] = new SimulatedClient(world, this, random.Fork());
+        (_world, _random) = (world, random);
+        SessionRandom = new Random((int)random.Next());
+        _busyThinkMicros = random.Between(10_000, 60_000);
+        _servedAt = new long[world.DataShards];
+        _keys = new HistoryKey[world.DataShards * KeysPerShard];
+        _fillerKeys = new HistoryKey[world.DataShards];
+        for (int i = 0; i < Clients; i++)
+            _clients[i] = new SimulatedClient(world, this, random.Fork(), namesWrites: random.Chance(0.3));
+        Restart();
     }
 
-    private readonly Dictionary<int, HistoryKey> _byKey = [];
+    public Random SessionRandom { get; }
 
-    public SimulationRandom Random { get; }
-
+    /// <summary>By key.</summary>
     public List<HistoryKey> History { get; } = [];
 
-    public bool Calm { get; private set; }
+    public int KeyCount => History.Count;
 
+    public HashSet<Guid> NamedSessions { get; } = [];
+
+    /// <summary>When the faults stopped.</summary>
     public long CalmSince { get; private set; } = long.MaxValue;
 
-    /// <summary>Longest time without any answer from any one shard, once there was one.</summary>
+    public bool IsCalm => CalmSince != long.MaxValue;
+
+    /// <summary>The longest time between two successful replies of one shard.</summary>
     public long LongestPause { get; private set; }
 
-    /// <summary>Without those that nobody waits for.</summary>
-    public long Operations { get; private set; }
+    public long ThinkMicros => _world.Options.Scenario switch
+    {
+        Scenario.LeaderDies => 100_000,
+        Scenario.LossyLinks => 5_000,
+        _ => IsCalm || _world.Loop.Now < _busyUntil ? _busyThinkMicros : 1_000_000,
+    };
 
-    /// <summary>Mean time of a client between two operations.</summary>
-    public long ThinkMicros =>
-        _world.Scenario == Scenario.LeaderDies ? 15_000 : Calm || _world.Loop.Now < _busyUntil ? _busyThink : 1_000_000;
+    /// <summary>All clients rest for this long, so shards can be parked.</summary>
+    public long RestMicros => IsCalm ? 0 : Math.Max(0, _restsUntil - _world.Loop.Now);
 
-    /// <summary>Until then nobody begins anything: shards have to be idle to be parked.</summary>
-    public long RestMicros => Calm ? 0 : Math.Max(0, _restsUntil - _world.Loop.Now);
+    /// <summary>Every shard has served every client since the faults stopped, and no batch lacks its reply.</summary>
+    public bool AllServed =>
+        _world.Coverage.Operations >= _world.Options.OperationsMin
+        && Array.TrueForAll(_clients, static client => client.IsServed)
+        && Array.TrueForAll(_world.Nodes, static node => node.Process is not { Unanswered.Count: > 0 });
 
     public void Start()
     {
-        foreach (SimulatedClient client in _clients)
-            client.Begin();
-        if (_world.ParkAfter > 0)
+        _restsUntil = _world.Options.Scenario == Scenario.Transfers ? 5_000_000 : 500_000;
+        Burst();
+        if (_world.Settings.Parks)
             PlanRest();
-        _world.Loop.After(Random.Around(_noiseMean), _noise);
+        if (_world.Options.Scenario == Scenario.AllFaults)
+            PlanBackground(_random.Between(150_000, 600_000));
+        else if (_world.Options.Scenario == Scenario.LossyLinks)
+            PlanBackground(20_000);
     }
-
-    private void PlanRest() => _world.Loop.After(Random.Around(MeanBetweenRests), () =>
-    {
-        _restsUntil = _world.Loop.Now + Random.Around(MeanRest);
-        PlanRest();
-    });
 
     public void Burst()
     {
-        _busyUntil = _world.Loop.Now + Random.Around(BurstMicros);
-        foreach (SimulatedClient client in _clients)
+        _busyUntil = _world.Loop.Now + _random.Around(80_000);
+        foreach (var client in _clients)
             client.Wake();
     }
 
-    /// <summary>Faults have stopped: every client does a few more operations on every shard and then rests.</summary>
     public void CalmDown()
     {
-        Calm = true;
         CalmSince = _world.Loop.Now;
-        foreach (SimulatedClient client in _clients)
+        foreach (var client in _clients)
             client.Wake();
     }
 
-    /// <summary>Every client was served by every shard since faults stopped, and there were operations enough.</summary>
-    public bool AllServed
+    /// <summary>Starts new keys and sessions.</summary>
+    public void Restart()
     {
-        get
-        {
-            if (Operations < _world.OperationsMin)
-                return false;
-            foreach (SimulatedClient client in _clients)
-            {
-                if (!client.Idle)
-                    return false;
-                for (int shard = 0; shard < _world.Shards.Length; shard++)
-                {
-                    if (!client.ServedSinceCalm(shard))
-                        return false;
-                }
-            }
-
-            return true;
-        }
-    }
-
-    /// <summary>Shards may have lost what they had committed: other keys, other sessions.</summary>
-    public void BeginAnew()
-    {
-        foreach (HistoryKey key in History)
-            key.JudgedUntil = Math.Min(key.JudgedUntil, _world.Loop.Now);
+        foreach (var key in History)
+            key.CheckedUntil = Math.Min(key.CheckedUntil, _world.Loop.Now);
         for (int i = 0; i < _keys.Length; i++)
-            _keys[i] = NewKey(i / KeysPerShard);
-        foreach (SimulatedClient client in _clients)
-            client.BeginAnew();
+            _keys[i] = NewKey(i / KeysPerShard, (KeyWorkload)(i % KeysPerShard));
+        for (int i = 0; i < _fillerKeys.Length; i++)
+            _fillerKeys[i] = NewKey(i, KeyWorkload.Register);
+        foreach (var client in _clients)
+            client.Restart();
     }
 
-    public void Expired(int key, long value, long since) => _byKey[key].Expired(value, since, _world.Loop.Now);
+    /// <summary>Null if the chosen node is down.</summary>
+    public Connection? Connect() =>
+        _random.Pick(_world.Nodes) is { IsCurrent: true, Process: { } process } ? new Connection(_world, process) : null;
 
-    public void NoteServed(int shard)
+    public Operation? Find(long id) => id >= 1 && id <= _operations.Count ? _operations[(int)id - 1] : null;
+
+    public Operation NewOperation(HistoryKey key, OperationKind kind)
     {
-        if (_servedAt[shard] > 0)
-            LongestPause = Math.Max(LongestPause, _world.Loop.Now - _servedAt[shard]);
-        _servedAt[shard] = _world.Loop.Now;
+        long id = ++_world.Coverage.Operations;
+        var operation = new Operation(id, kind, key, id, _world.Loop.Now);
+        if (key.Workload == KeyWorkload.Register)
+            operation.ValueBytes = (int)(_random.Chance(0.15) ? _random.Between(400, 3 * DrawnSettings.LargeBatchBytes) : _random.Between(8, 200));
+        _operations.Add(operation);
+        return operation;
     }
 
-    /// <summary>Null if faults have stopped and this client was served by all shards.</summary>
-    public Operation? NewOperation(SimulatedClient client, SimulationRandom random)
+    public Operation DrawOperation(int shard, KeyWorkload workload, bool isRead)
     {
-        int at = random.Below(_keys.Length);
-        if (Calm)
-        {
-            int shard = 0;
-            while (shard < _world.Shards.Length && client.ServedSinceCalm(shard))
-                shard++;
-            if (shard == _world.Shards.Length && Operations >= _world.OperationsMin)
-                return null;
-            if (shard < _world.Shards.Length)
-                at = shard * KeysPerShard + random.Below(KeysPerShard);
-        }
-
-        HistoryKey key = _keys[at];
-        Operations++;
-        long id = ++_lastOperation;
+        ref var key = ref _keys[shard * KeysPerShard + (int)workload];
         if (key.IsFull)
-            _keys[at] = key = NewKey(key.Shard);
-        return key.NewOperation(id, random, DrawPolicy(random), _world.Loop.Now);
-    }
-
-    /// <summary>
-    /// Writes that nobody waits for, to whoever believes that it leads: they give a leader that has lost its followers a tail of its own.
-    /// </summary>
-    private void Noise()
-    {
-        if (Calm)
-            return;
-        if (RestMicros > 0)
+            key = NewKey(shard, key.Workload);
+        var operation = NewOperation(key, isRead ? OperationKind.Get : key.DrawKind(_random));
+        if (key.Workload == KeyWorkload.Register && _random.Chance(0.3))
         {
-            _world.Loop.After(RestMicros + Random.Around(_noiseMean), _noise);
-            return;
+            if (operation.Kind == OperationKind.Get)
+                operation.Watch = WatchToken.Unknown;
+            else
+                operation.LivesFor = _random.Between(10_000, _random.Chance(0.5) ? 200_000 : 5_000_000);
         }
 
-        long id = ++_lastOperation;
-        _world.Nodes[Random.Below(_world.Nodes.Length)].Give(p => p.AppendNoise(NoiseKey, id));
-        _world.Loop.After(Random.Around(_noiseMean), _noise);
+        key.Add(operation);
+        return operation;
     }
 
-    private WritePolicy DrawPolicy(SimulationRandom random) => random.Below(_world.Scenario == Scenario.LeaderDies ? 9 : Calm ? 12 : 16) switch
+    public WritePolicy DrawPolicy() => _random.Below(_world.Options.Scenario != Scenario.AllFaults ? 1 : IsCalm ? 13 : 16) switch
     {
-        < 9 => WritePolicy.Quorum,
-        9 => WritePolicy.Local,
-        < 12 => WritePolicy.All,
-        < 14 => WritePolicy.AckN((int)random.Between(1, 2)),
-        _ => WritePolicy.Regions((int)random.Between(1, 3)),
+        < 11 => WritePolicy.Quorum,
+        11 => WritePolicy.Local,
+        12 => WritePolicy.All,
+        < 15 => WritePolicy.AckN((int)_random.Between(1, 2)),
+        _ => WritePolicy.Regions((int)_random.Between(1, 3)),
     };
 
-    private HistoryKey NewKey(int shard)
+    /// <summary>A write that a failover may lose under its policy counts as unknown.</summary>
+    public Outcome OutcomeOf(Operation operation, CommandBatch? replies, int index)
     {
-        var key = new HistoryKey(shard, ++_lastKey, (KeyWorkload)Random.Below(3));
-        History.Add(key);
-        _byKey.Add(key.Key, key);
-        return key;
+        if (replies is null)
+            return Outcome.Unknown;
+        if (replies.ReplyTo(index).Kind == ReplyKind.Error)
+            return OutcomeOfError(operation, Encoding.UTF8.GetString(replies.ReplyBytes(index)));
+        if (operation.Kind != OperationKind.Get && ShardChecker.MayLose(replies.Policy, _world.Shards[replies.Shard].Records.MostVoters))
+            return Outcome.Unknown;
+
+        // A transaction may abort although the value is unchanged, for example after a failover.
+        return operation.Kind == OperationKind.CompareAndSet && replies.ReplyTo(index).Kind == ReplyKind.Nil ? Outcome.Rejected : Outcome.Ok;
+    }
+
+    public void Complete(Operation operation, Outcome outcome, CommandBatch? replies, int index)
+    {
+        long now = _world.Loop.Now;
+        operation.Complete(outcome, outcome == Outcome.Ok ? ValueCodec.ResultOf(replies!, index, operation) : 0, now);
+        _world.Trace($"client: {operation}");
+        _world.Coverage.Count(operation);
+        if (outcome != Outcome.Ok)
+            return;
+        ref long servedAt = ref _servedAt[operation.History.Shard];
+        LongestPause = servedAt > 0 ? Math.Max(LongestPause, now - servedAt) : LongestPause;
+        servedAt = now;
+    }
+
+    /// <summary>Reads from every replica that still leads an older term. None of them may serve the read itself.</summary>
+    public void ProbeOldLeaders(SimulatedReplica elected)
+    {
+        foreach (var node in _world.Nodes)
+        {
+            if (elected.Shard.Id != ShardId.Meta && node != elected.Node && node.Find(elected.Shard) is { Core.IsLeading: true } old)
+                _world.Loop.After(10, () => Read(old.Process, elected.Shard.Id, fromReplica: false));
+        }
+    }
+
+    public void CheckHistory()
+    {
+        // An unsafe recovery may commit records that a later leader had discarded.
+        var rejected = _operations.Find(static o => o.Outcome == Outcome.Rejected && o.CommittedAt < o.History.CheckedUntil);
+        if (rejected is not null)
+            _world.Fail($"a rejected write is committed: {rejected}");
+        var checker = new LinearizabilityChecker();
+        foreach (var key in History)
+        {
+            key.Operations.RemoveAll(static operation => operation.Outcome == Outcome.Rejected);
+            if (checker.IsLinearizable(key.Operations, key.CheckedUntil))
+                continue;
+            long end = checker.FirstBadMoment(key.Operations);
+            string prefix = string.Join("\n  ", key.Operations.Where(operation => operation.InvokedAt <= end));
+            _world.Fail($"shard {key.Shard}: the history of key {key.Key} is not linearizable\n  through {end / 1e6:F6}:\n  {prefix}");
+        }
+
+        _world.Coverage.KeysUndecided = checker.Undecided;
+    }
+
+    private Outcome OutcomeOfError(Operation operation, string error)
+    {
+        _world.Trace($"client: #{operation.Id} gets {error}");
+        string code = error[..error.IndexOf(' ', StringComparison.Ordinal)];
+        if (_world.Options.Scenario == Scenario.Transfers
+            || code is not ("UNKNOWN" or "TRYAGAIN" or "CLUSTERDOWN" or "NOREPLICAS" or "MISCONF" or "SESSIONGAP"))
+            _world.Fail($"operation {operation.Id} gets an unexpected error: {error}");
+        _world.Coverage.SessionGaps += code == "SESSIONGAP" ? 1 : 0;
+        _world.Coverage.PoliciesImpossible += code == "NOREPLICAS" ? 1 : 0;
+        return code == "UNKNOWN" && _world.Options.SeamBug != SeamBug.RetryableErrorForAppended ? Outcome.Unknown : Outcome.Rejected;
+    }
+
+    private void PlanRest() => _world.Loop.After(_random.Around(5_000_000), () =>
+    {
+        _restsUntil = _world.Loop.Now + _random.Around(2_000_000);
+        PlanRest();
+    });
+
+    /// <summary>Background writes fill segments and give isolated leaders a log tail. They also go to excluded nodes.</summary>
+    private void PlanBackground(long meanMicros) => _world.Loop.After(RestMicros + _random.Around(meanMicros), () =>
+    {
+        if (IsCalm)
+            return;
+        PlanBackground(meanMicros);
+        if (_random.Pick(_world.Nodes).Process is not { } process)
+            return;
+        var operation = NewOperation(_random.Pick(_fillerKeys), OperationKind.Set);
+        operation.ValueBytes = (int)_random.Between(300, 1_300);
+        var (connection, batch) = (new Connection(_world, process), CommandBatch.Rent());
+        batch.Session = _random.Chance(0.3) ? connection.Session : null;
+        ValueCodec.Add(batch, operation);
+        _world.Trace(process.Node, $"client sends in the background: {operation}");
+        int shard = operation.History.Shard;
+        new ClientBatch(_world, connection, shard, batch, replies => Complete(operation, OutcomeOf(operation, replies, 0), replies, 0)).Send();
+        if (_random.Chance(0.2))
+            Read(process, shard, fromReplica: true);
+    });
+
+    /// <summary>Even a READONLY read returns only committed values.</summary>
+    private void Read(NodeProcess process, int shard, bool fromReplica)
+    {
+        var (batch, operation) = (CommandBatch.Rent(), NewOperation(_fillerKeys[shard], OperationKind.Get));
+        batch.ReadOnly = fromReplica;
+        ValueCodec.Add(batch, operation);
+        new ClientBatch(_world, new Connection(_world, process), shard, batch, replies =>
+        {
+            if (replies?.ReplyTo(0).Kind != ReplyKind.Bulk)
+                return;
+            _world.Coverage.ReplicaReads += fromReplica ? 1 : 0;
+            if (Find(ValueCodec.ResultOf(replies, 0, operation)) is not { CommittedAt: not null } writer || writer.Key != operation.Key)
+                _world.Fail($"shard {shard}, node {process.Node.Index}: returns a value that is not committed");
+        }).Send();
+    }
+
+    private HistoryKey NewKey(int shard, KeyWorkload workload)
+    {
+        History.Add(new HistoryKey(shard, History.Count, workload));
+        return History[^1];
     }
 }

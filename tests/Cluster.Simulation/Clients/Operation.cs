@@ -1,61 +1,66 @@
-using Cluster.Actors.Shards.Core;
-using Cluster.Storage;
+using Cluster.Actors.Shards;
 
 namespace Cluster.Simulation.Clients;
 
-public enum OperationKind : byte
+internal enum OperationKind : byte
 {
     Get,
     Set,
     Delete,
     SetIfAbsent,
+
+    /// <summary>A transaction that sets a key, under a WATCH taken with an earlier read.</summary>
     CompareAndSet,
     Increment,
     Append,
 
-    /// <summary>A key's end by a record of the leader: a compare-and-delete that no client asked for.</summary>
+    /// <summary>A compare-and-delete by the leader. No client issues it.</summary>
     Expire,
 }
 
-public enum Outcome : byte
+internal enum Outcome : byte
 {
-    /// <summary>No answer (yet): it may have happened, may happen later, or never.</summary>
+    /// <summary>It may take effect at any time after its call, or never.</summary>
     Unknown,
     Ok,
 
-    /// <summary>Definitely did not happen.</summary>
-    Refused,
+    /// <summary>It definitely has no effect.</summary>
+    Rejected,
 }
 
-/// <summary>
-/// One operation of a client. Values are unique over a run; see <see cref="ValueModel"/> for what results mean.
-/// </summary>
-public sealed class Operation(long id, OperationKind kind, HistoryKey history, long value, long expected, WritePolicy policy, long invokedAt)
+/// <summary>One command of a client. Written values are unique within a run. <see cref="ValueModel"/> defines the results.</summary>
+internal sealed class Operation(long id, OperationKind kind, HistoryKey history, long value, long invokedAt)
 {
-    public long Id { get; } = id;
+    public long Id => id;
 
-    public OperationKind Kind { get; } = kind;
+    public OperationKind Kind => kind;
 
-    public WritePolicy Policy => policy;
-
-    public int Shard => history.Shard;
+    public HistoryKey History => history;
 
     public int Key => history.Key;
 
-    public long Value { get; } = value;
+    public long Value => value;
 
-    /// <summary>Of CompareAndSet.</summary>
-    public long Expected { get; } = expected;
+    public long InvokedAt => invokedAt;
 
-    /// <summary>The value that it writes ends after so long, µs; 0: never.</summary>
-    public long LivesFor { get; init; }
+    /// <summary>The value that CompareAndSet and Expire require.</summary>
+    public long Expected { get; set; }
 
-    /// <summary>With it the operation may be sent again whatever became of it before.</summary>
-    public SessionStamp Stamp { get; set; }
+    /// <summary>The time to live of the written value, µs. 0: none.</summary>
+    public long LivesFor { get; set; }
 
-    public long InvokedAt { get; } = invokedAt;
+    public int ValueBytes { get; set; }
 
-    /// <summary>MaxValue unless the outcome is Ok: an operation without an answer stays open for ever.</summary>
+    /// <summary>A Get is preceded by a WATCH and receives its token here. A CompareAndSet sends the token.</summary>
+    public WatchToken? Watch { get; set; }
+
+    /// <summary>Successful operations of one connection take effect in the order of their calls. 0: no such order.</summary>
+    public long Connection { get; set; }
+
+    /// <summary>When a record with its value was first committed. Known only for registers.</summary>
+    public long? CommittedAt { get; set; }
+
+    /// <summary>The maximum unless the outcome is Ok.</summary>
     public long ReturnedAt { get; private set; } = long.MaxValue;
 
     public Outcome Outcome { get; private set; }
@@ -64,28 +69,17 @@ public sealed class Operation(long id, OperationKind kind, HistoryKey history, l
 
     public void Complete(Outcome outcome, long result, long now)
     {
-        Outcome = outcome;
-        Result = result;
+        (Outcome, Result) = (outcome, result);
         if (outcome == Outcome.Ok)
             ReturnedAt = now;
-        else if (outcome == Outcome.Unknown)
-            history.Open++;
+        if (outcome != Outcome.Unknown)
+            history.Open--;
     }
 
     public override string ToString()
     {
-        string call = Kind switch
-        {
-            OperationKind.Get => $"get k{Key}",
-            OperationKind.Set => $"set k{Key} {Value}",
-            OperationKind.Delete => $"del k{Key}",
-            OperationKind.SetIfAbsent => $"setnx k{Key} {Value}",
-            OperationKind.CompareAndSet => $"cas k{Key} {Expected} {Value}",
-            OperationKind.Increment => $"incr k{Key}",
-            OperationKind.Expire => $"expire k{Key} {Expected}",
-            _ => $"append k{Key} {Value}",
-        };
-        string answer = Outcome == Outcome.Ok ? $"{Result} at {ReturnedAt / 1e6:F6}" : Outcome.ToString().ToLowerInvariant();
-        return $"#{Id} {InvokedAt / 1e6:F6} {call} ({policy.Kind} {policy.Count}) -> {answer}";
+        string condition = kind is OperationKind.CompareAndSet or OperationKind.Expire ? $" if {Expected}" : "";
+        string reply = Outcome == Outcome.Ok ? $"{Result} at {ReturnedAt / 1e6:F6}" : $"{Outcome}";
+        return $"#{id} {invokedAt / 1e6:F6} c{Connection} {kind} k{Key}{condition} -> {reply}";
     }
 }

@@ -1,209 +1,181 @@
+using Cluster.Actors.Shards;
+using Cluster.Actors.Shards.Core;
 using Cluster.Simulation.World;
-using Cluster.Storage;
 using Cluster.Storage.Sessions;
 
 namespace Cluster.Simulation.Clients;
 
-/// <summary>One operation at a time. A definite refusal is retried, anything else is not: it may have happened.</summary>
-public sealed class SimulatedClient(SimulatedWorld world, ClientPool pool, SimulationRandom random)
+/// <summary>
+/// A client that connects to any node. It either pipelines batches and never retries, or names each write with a session of its own
+/// and retries it on other nodes.
+/// </summary>
+internal sealed class SimulatedClient(SimulatedWorld world, ClientPool pool, SimulationRandom random, bool namesWrites)
 {
-    private sealed class NextOperation(SimulatedClient client, int version) : SimulationEvent
-    {
-        public override void Run()
-        {
-            if (version == client._thinking)
-                client.Next();
-        }
-    }
+    private const long RetryForMicros = 3_000_000;
+    private const int CalmRepliesMin = 2;
 
-    private sealed class Retry(SimulatedClient client, Operation operation, long attempt) : SimulationEvent
-    {
-        public override void Run()
-        {
-            if (client.IsCurrent(operation, attempt))
-                client.Send();
-        }
-    }
+    private readonly NamedWrite[] _sessions = new NamedWrite[world.DataShards];
+    private readonly int[] _calmReplies = new int[world.DataShards];
+    private readonly int _depth = namesWrites ? 1 : (int)random.Between(1, 4);
+    private readonly bool _readsMostly = !namesWrites && random.Chance(0.3);
+    private Connection? _connection;
+    private int _inFlight;
+    private int _wakeUp;
+    private KeyWorkload _workload;
 
-    private sealed class Impatience(SimulatedClient client, Operation operation, long attempt) : SimulationEvent
-    {
-        public override void Run()
-        {
-            if (client.IsCurrent(operation, attempt))
-                client.GiveUp();
-        }
-    }
+    /// <summary>A successful read with a WATCH. The next write to its shard is a transaction on it.</summary>
+    private Operation? _watched;
 
-    private const long AnswerTimeout = 1_500_000;
-    private const long ImpatientTimeout = 150_000;
-    private const long RetryFor = 3_000_000;
+    /// <summary>A named write that is sent again until its outcome is known.</summary>
+    private (Operation Operation, WritePolicy Policy)? _retry;
 
-    /// <summary>Where it believes each shard's leader to be; -1: no idea.</summary>
-    private readonly int[] _targets = NoTargets(world.Shards.Length);
+    /// <summary>Every shard has served it since the faults stopped.</summary>
+    public bool IsServed => Array.TrueForAll(_calmReplies, static replies => replies >= CalmRepliesMin);
 
-    private readonly int[] _calmAnswers = new int[world.Shards.Length];
-    private long _attempt;
-    private int _thinking;
-    private bool _mayHaveHappened;
-    private readonly bool _hasSessions = world.HasSessions && random.Chance(0.6);
-    private readonly SessionStamp[] _sessions = new SessionStamp[world.Shards.Length];
-
-    public Operation? Current { get; private set; }
-
-    public bool Idle => Current == null;
-
-    /// <summary>Operations on every shard were answered since faults stopped.</summary>
-    public bool ServedSinceCalm(int shard) => _calmAnswers[shard] >= ClientPool.CalmOperations;
-
-    public void Begin() => ThinkFor(random.Around(50_000));
-
-    /// <summary>Something is going on: do not wait as long as planned.</summary>
     public void Wake()
     {
-        if (Idle)
-            ThinkFor(random.Around(10_000));
+        if (_inFlight < _depth)
+            StepAfter(random.Around(10_000));
     }
 
-    /// <summary>A write that may be lost stays open for ever: it was seen by nobody if it is.</summary>
-    public void Answered(ClientRequest request, long result, bool mayBeLost)
+    public void Restart()
     {
-        if (!IsCurrent(request.Operation, request.Attempt))
-            return;
-        request.Operation.Complete(mayBeLost ? Outcome.Unknown : Outcome.Ok, result, world.Loop.Now);
-        // If it is lost, the next sequence would leave a gap.
-        if (mayBeLost)
-            _sessions[request.Operation.Shard] = SessionStamp.None;
-        pool.NoteServed(request.Operation.Shard);
-        if (request.Operation.InvokedAt >= pool.CalmSince)
-            _calmAnswers[request.Operation.Shard]++;
-        Finish();
-    }
-
-    public void Refused(ClientRequest request, Guid? leader)
-    {
-        Operation operation = request.Operation;
-        if (!IsCurrent(operation, request.Attempt))
-            return;
-        world.Trace($"client: {operation} refused by {_targets[operation.Shard]}, hint {SimulatedWorld.NameOf(leader)}");
-        _attempt++;
-        _targets[operation.Shard] = leader is { } hint ? SimulatedWorld.IndexOf(hint) : -1;
-        if (world.Loop.Now - operation.InvokedAt < RetryFor)
-        {
-            world.Loop.After(random.Around(15_000), new Retry(this, operation, _attempt));
-            return;
-        }
-
-        if (_mayHaveHappened)
-        {
-            LeaveOpen();
-            return;
-        }
-
-        operation.Complete(Outcome.Refused, 0, world.Loop.Now);
-        world.Coverage.Refused++;
-        // What was never appended leaves its sequence to the next.
-        if (operation.Stamp.IsPresent)
-            _sessions[operation.Shard] = operation.Stamp with { Sequence = operation.Stamp.Sequence - 1 };
-        Finish();
-    }
-
-    public void NeverKnown(ClientRequest request)
-    {
-        if (IsCurrent(request.Operation, request.Attempt))
-            LeaveOpen();
-    }
-
-    public void Uncertain(ClientRequest request)
-    {
-        if (IsCurrent(request.Operation, request.Attempt))
-            TryAgain();
-    }
-
-    public void BeginAnew()
-    {
-        if (!Idle)
-            LeaveOpen();
+        (_retry, _watched) = (null, null);
         Array.Clear(_sessions);
-        Array.Fill(_targets, -1);
     }
 
-    private bool IsCurrent(Operation operation, long attempt) => Current == operation && attempt == _attempt;
-
-    private void GiveUp()
+    private void StepAfter(long micros)
     {
-        _targets[Current!.Shard] = -1;
-        TryAgain();
-    }
-
-    /// <summary>It may have happened: only who has a session may ask again.</summary>
-    private void TryAgain()
-    {
-        _mayHaveHappened = true;
-        if (!Current!.Stamp.IsPresent || world.Loop.Now - Current.InvokedAt >= RetryFor)
+        int wakeUp = ++_wakeUp;
+        world.Loop.After(micros + pool.RestMicros, () =>
         {
-            LeaveOpen();
+            if (wakeUp == _wakeUp)
+                Step();
+        });
+    }
+
+    private void Step()
+    {
+        if (IsServed && world.Coverage.Operations >= world.Options.OperationsMin)
+            return;
+
+        // With a full pipeline this step is a timeout.
+        if (_inFlight == _depth || _connection is not { Process.IsAlive: true } || random.Chance(0.05))
+            (_connection, _inFlight) = (pool.Connect(), 0);
+        if (_connection is not { } connection)
+        {
+            StepAfter(random.Around(100_000));
             return;
         }
 
-        world.Coverage.SessionRetries++;
-        _attempt++;
-        world.Loop.After(random.Around(15_000), new Retry(this, Current, _attempt));
+        _inFlight++;
+        StepAfter(_inFlight < _depth ? random.Around(random.Chance(0.5) ? 200 : pool.ThinkMicros) : random.Chance(0.3) ? 150_000 : 1_500_000);
+        int shard = pool.IsCalm && !IsServed ? Array.IndexOf(_calmReplies, _calmReplies.Min()) : random.Below(world.DataShards);
+        if (namesWrites)
+            SendNamed(connection, shard);
+        else
+            SendPipelined(connection, shard);
     }
 
-    private void LeaveOpen()
+    private void SendPipelined(Connection connection, int shard)
     {
-        Current!.Complete(Outcome.Unknown, 0, world.Loop.Now);
-        world.Coverage.Unknown++;
-        // Whether its sequence was used nobody knows: the next one is the first of a new session.
-        _sessions[Current.Shard] = SessionStamp.None;
-        Finish();
+        var operations = new Operation[random.Chance(0.6) ? 1 : random.Between(2, 4)];
+        for (int i = 0; i < operations.Length; i++)
+        {
+            operations[i] = NextOperation(shard);
+            operations[i].Connection = connection.Id;
+        }
+
+        var batch = CommandBatch.Rent();
+        (batch.Session, batch.Policy) = (connection.Session, pool.DrawPolicy());
+        int[] indexes = Array.ConvertAll(operations, operation => ValueCodec.Add(batch, operation));
+        world.Trace(connection.Process.Node, $"client sends under {batch.Policy}: {string.Join<Operation>("; ", operations)}");
+        new ClientBatch(world, connection, shard, batch, replies =>
+        {
+            for (int i = 0; i < operations.Length; i++)
+                Complete(operations[i], pool.OutcomeOf(operations[i], replies, indexes[i]), replies, indexes[i]);
+            Returned(connection);
+        }).Send();
     }
 
-    private void Next()
+    private void SendNamed(Connection connection, int shard)
     {
-        if (pool.NewOperation(this, random) is not { } operation)
-            return; // Its work is done.
-        Current = operation;
-        _mayHaveHappened = false;
-        if (_hasSessions && operation.Kind != OperationKind.Get)
-            operation.Stamp = NextStamp(operation.Shard);
-        Send();
+        if (_retry is { Operation: var abandoned } && world.Loop.Now - abandoned.InvokedAt > RetryForMicros)
+            (_sessions[abandoned.History.Shard], _retry) = (default, null);
+        bool isRetry = _retry is not null;
+        world.Coverage.SessionRetries += isRetry ? 1 : 0;
+        var (operation, policy) = _retry ?? (NextOperation(shard), pool.DrawPolicy());
+        shard = operation.History.Shard;
+
+        var batch = CommandBatch.Rent();
+        (batch.Session, batch.Policy) = (connection.Session, policy);
+        int index = ValueCodec.Add(batch, operation);
+        if (batch.HasWrite)
+        {
+            _retry = (operation, policy);
+            batch.NameWrite(isRetry ? _sessions[shard] : _sessions[shard] = NextName(_sessions[shard], connection));
+        }
+
+        world.Trace(connection.Process.Node, $"client sends {_sessions[shard]} under {policy}: {operation}");
+        new ClientBatch(world, connection, shard, batch, replies =>
+        {
+            if (connection == _connection)
+                NamedReturned(operation, isRetry, replies, index);
+            Returned(connection);
+        }).Send();
     }
 
-    private SessionStamp NextStamp(int shard)
+    private void NamedReturned(Operation operation, bool isRetry, CommandBatch? replies, int index)
     {
-        ref SessionStamp session = ref _sessions[shard];
-        if (!session.IsPresent)
-            session = new SessionStamp(SessionId.Create(SimulatedWorld.EpochMicros + world.Loop.Now, random.Next()), 0);
-        return session = session with { Sequence = session.Sequence + 1 };
+        var outcome = pool.OutcomeOf(operation, replies, index);
+        bool isError = replies is null || replies.ReplyTo(index).Kind == ReplyKind.Error;
+
+        // The rejection of a retry says nothing about an earlier attempt that is still in transit.
+        if (isError && _retry is not null && (isRetry || outcome == Outcome.Unknown) && !pool.IsCalm)
+            return;
+        if (_retry is not null && outcome != Outcome.Ok)
+            _sessions[operation.History.Shard] = default;
+        _retry = null;
+        Complete(operation, isError && isRetry ? Outcome.Unknown : outcome, replies, index);
     }
 
-    private void Finish()
+    /// <summary>Sometimes skips a sequence, which the shard must reject.</summary>
+    private NamedWrite NextName(NamedWrite last, Connection connection)
     {
-        world.Trace($"client: {Current}");
-        _attempt++;
-        Current = null;
-        ThinkFor(random.Around(pool.ThinkMicros));
+        if (last.IsPresent)
+            return last with { Sequence = last.Sequence + (world.Faults.Sometimes(0.02) ? 2 : 1) };
+        var id = SessionId.Create(connection.Process.Clocks.Hybrid.NextBirth(), random.Next());
+        pool.NamedSessions.Add(id);
+        return new NamedWrite(id, 1);
     }
 
-    private void ThinkFor(long micros) => world.Loop.After(micros + pool.RestMicros, new NextOperation(this, ++_thinking));
-
-    private void Send()
+    private Operation NextOperation(int shard)
     {
-        Operation operation = Current!;
-        ref int target = ref _targets[operation.Shard];
-        if (target < 0 || random.Chance(0.02))
-            target = random.Below(world.Nodes.Length);
-        // A read goes astray at times: to whom it should find no answer, or to a leader of the past.
-        int asked = operation.Kind == OperationKind.Get && random.Chance(0.25) ? random.Below(world.Nodes.Length) : target;
-        world.Loop.After(50 + random.Around(150), new ClientRequest(world, this, operation, _attempt, asked));
-        world.Loop.After(random.Chance(0.4) ? ImpatientTimeout : AnswerTimeout, new Impatience(this, operation, _attempt));
+        // Only consecutive operations on the same key show whether their order is kept.
+        if (random.Chance(0.5))
+            _workload = random.Pick([KeyWorkload.Register, KeyWorkload.Register, KeyWorkload.Counter, KeyWorkload.List]);
+        if (_watched is not { History.IsFull: false } read || read.History.Shard != shard)
+            return pool.DrawOperation(shard, _workload, _readsMostly && random.Chance(0.9));
+        _watched = null;
+        var operation = pool.NewOperation(read.History, OperationKind.CompareAndSet);
+        (operation.Expected, operation.Watch) = (read.Result, read.Watch);
+        read.History.Add(operation);
+        return operation;
     }
 
-    private static int[] NoTargets(int shards)
+    private void Complete(Operation operation, Outcome outcome, CommandBatch? replies, int index)
     {
-        int[] targets = new int[shards];
-        Array.Fill(targets, -1);
-        return targets;
+        pool.Complete(operation, outcome, replies, index);
+        if (outcome != Outcome.Ok)
+            return;
+        _calmReplies[operation.History.Shard] += operation.InvokedAt >= pool.CalmSince ? 1 : 0;
+        if (operation is { Kind: OperationKind.Get, Watch: not null } && replies!.ReplyTo(index - 1).Kind == ReplyKind.Bulk)
+            (operation.Watch, _watched) = (WatchToken.Read(replies.ReplyBytes(index - 1)), operation);
+    }
+
+    private void Returned(Connection connection)
+    {
+        if (connection == _connection && _inFlight-- == _depth)
+            StepAfter(100 + random.Around(_retry is null ? pool.ThinkMicros : 100_000));
     }
 }

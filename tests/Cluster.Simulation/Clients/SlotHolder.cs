@@ -1,64 +1,80 @@
-using Cluster.Simulation.Replicas;
+using Cluster.Actors.Slots;
+using Cluster.Simulation.Nodes;
 using Cluster.Simulation.World;
 using Cluster.Storage;
+using Cluster.Storage.Checksums;
 using Cluster.Storage.Slots;
 
 namespace Cluster.Simulation.Clients;
 
 /// <summary>
-/// An archiver of a shard: gets itself a replication slot and reads the log behind it, of whoever leads. At times it is away for so long that its slot is given up, at
-/// times it wants none any more; then it begins anew.
+/// A consumer of one shard's log, such as the archiver. It creates a replication slot, reads records and advances the slot.
+/// Sometimes it stays away until the slot is invalidated, or drops the slot. Then it starts again.
 /// </summary>
-public sealed class SlotHolder(SimulatedWorld world, SimulationRandom random, ShardGroup shard)
+internal sealed class SlotHolder(SimulatedWorld world, SimulationRandom random, ShardGroup shard)
 {
-    private const long StepMicros = 250_000;
-    private const int RecordsMax = 60;
+    public const string Name = "archive";
 
-    private long _awayUntil;
+    private ReplicationSlot? _slot;
 
-    public string Name => "archive";
-
-    /// <summary>The record that created its slot, as it was told; none: it has none.</summary>
-    public Lsn Created { get; private set; }
-
-    /// <summary>It has everything up to here.</summary>
-    public Lsn Through { get; private set; }
-
-    /// <summary>Its slot may go.</summary>
-    public bool IsDone { get; private set; }
-
-    /// <summary>How often it has given up a slot: what it is told about one that it asked for before that counts for nothing.</summary>
-    public int SlotsGivenUp { get; private set; }
-
-    public void Begin() => world.Loop.After(random.Around(StepMicros), Step);
-
-    public void Has(ReplicationSlot slot, int slotsGivenUp)
-    {
-        if (!Created.IsNone || slotsGivenUp != SlotsGivenUp)
-            return;
-        Created = slot.Created;
-        Through = slot.Restart - 1;
-    }
-
-    public void Takes(Lsn commit) => Through = Lsn.Max(Through, Lsn.Min(commit, Through + random.Between(0, RecordsMax)));
-
-    public void GiveUp()
-    {
-        SlotsGivenUp++;
-        Created = Lsn.None;
-        IsDone = false;
-    }
+    public void Start() => world.Loop.After(random.Chance(0.03) ? random.Between(1_000_000, 8_000_000) : random.Around(400_000), Step);
 
     private void Step()
     {
-        Begin();
-        if (world.Loop.Now < _awayUntil)
+        Start();
+        if ((random.Chance(0.8) ? shard.Leader : random.Pick(world.Nodes).Find(shard)) is not { } replica)
             return;
-        if (random.Chance(0.03))
-            _awayUntil = world.Loop.Now + random.Between(1_000_000, 8_000_000);
-        IsDone |= random.Chance(0.02);
-        ReplicaProcess? asked = random.Chance(0.8) ? world.LeaderOf(shard) : world.Nodes[random.Below(world.Nodes.Length)].FindOwn(shard.Index);
-        if (asked?.Shard == shard)
-            asked.Node.Take(new ReplicaCallback(asked, p => p.Serve(this)));
+        if (_slot is not { } slot)
+            replica.Ask(new CreateSlot(Name, ReplicationSlotKind.Archiver, Lsn.None), reply => Created(replica, (SlotAnswer)reply));
+        else if (random.Chance(0.03))
+            Drop(replica);
+        else
+            replica.Ask(new ReadRecords(shard.Slots.Consumed[slot.Created], 4096), reply => Consume(replica, slot, (CommittedRecords)reply));
+    }
+
+    private void Drop(SimulatedReplica replica)
+    {
+        _slot = null;
+        replica.Ask(new DropSlot(Name));
+    }
+
+    private void Created(SimulatedReplica replica, SlotAnswer answer)
+    {
+        if (answer.Verdict == SlotVerdict.Invalidated)
+            Drop(replica);
+        if (answer is not { Verdict: SlotVerdict.Done, Slot: { } slot })
+            return;
+        shard.Slots.CreationConfirmed(replica, slot);
+        shard.Slots.Consumed.TryAdd(slot.Created, slot.Restart - 1);
+        _slot = slot;
+    }
+
+    private void Consume(SimulatedReplica replica, ReplicationSlot slot, CommittedRecords records)
+    {
+        using (records)
+        {
+            if (records.Verdict == ReadVerdict.Released)
+                shard.Slots.ReadFailed(replica, slot, records.After);
+            else if (records.Last > records.After)
+                CheckCommitted(replica, records);
+        }
+
+        var through = shard.Slots.Consumed[slot.Created] = Lsn.Max(shard.Slots.Consumed[slot.Created], records.Last);
+        replica.Ask(new AdvanceSlot(Name, through, slot.Created), reply =>
+        {
+            if (reply is SlotAnswer { Verdict: SlotVerdict.Invalidated or SlotVerdict.NoSuchSlot })
+                _slot = null;
+        });
+    }
+
+    private void CheckCommitted(SimulatedReplica replica, CommittedRecords records)
+    {
+        world.Coverage.SlotReads++;
+        var committed = shard.Checker.Committed;
+        ulong digest = committed[records.After].Digest;
+        for (var rest = records.Bytes.Span; RecordView.TryParse(rest, out var record); rest = rest[record.Length..])
+            digest = XxHash64.Compute(record.Bytes, digest);
+        if (records.Last > committed.Last.Lsn || digest != committed[records.Last].Digest)
+            world.Fail($"{replica}: gives a consumer records after {records.After} that are not the committed ones");
     }
 }

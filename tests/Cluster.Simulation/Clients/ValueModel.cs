@@ -1,60 +1,29 @@
 namespace Cluster.Simulation.Clients;
 
-/// <summary>What a keyed operation does to a value. Values are 64 bits; 0 stands for an absent key.</summary>
-public static class ValueModel
+/// <summary>The sequential specification of one key. A state is a number, and 0 means that the key is absent.</summary>
+internal static class ValueModel
 {
     private const int CountBits = 16;
 
-    /// <summary>True if the operation writes <paramref name="next"/>; 0 there is a delete.</summary>
-    /// <param name="result">
-    /// Of Get the value, of Increment the new number, of Append the new count of parts, of the others 1 if they did something, else 0.
-    /// </param>
-    public static bool Apply(OperationKind kind, long value, long expected, long state, out long next, out long result)
+    /// <summary>Get returns the state, Increment the new number and Append the number of parts. Other writes return 1 if applied.</summary>
+    public static (long State, long Result) Apply(Operation operation, long state) => operation.Kind switch
     {
-        next = state;
-        switch (kind)
-        {
-            case OperationKind.Get:
-                result = state;
-                return false;
-            case OperationKind.Set:
-                next = value;
-                result = 1;
-                return true;
-            case OperationKind.Delete:
-                next = 0;
-                result = state != 0 ? 1 : 0;
-                return state != 0;
-            case OperationKind.SetIfAbsent:
-                result = state == 0 ? 1 : 0;
-                if (state == 0)
-                    next = value;
-                return state == 0;
-            case OperationKind.CompareAndSet:
-                result = state == expected ? 1 : 0;
-                if (state == expected)
-                    next = value;
-                return state == expected;
-            case OperationKind.Expire:
-                // Whether it did something nobody was told.
-                result = 0;
-                if (state == expected)
-                    next = 0;
-                return state == expected;
-            case OperationKind.Increment:
-                next = result = state + 1;
-                return true;
-            default:
-                result = (state & ((1L << CountBits) - 1)) + 1;
-                next = (Chain(state >> CountBits, value) << CountBits) | result;
-                return true;
-        }
+        OperationKind.Get => (state, state),
+        OperationKind.Set => (operation.Value, 1),
+        OperationKind.Delete => (0, state != 0 ? 1 : 0),
+        OperationKind.SetIfAbsent => state == 0 ? (operation.Value, 1) : (state, 0),
+        OperationKind.CompareAndSet => state == operation.Expected ? (operation.Value, 1) : (state, 0),
+        OperationKind.Expire => (state == operation.Expected ? 0 : state, 0),
+        OperationKind.Increment => (state + 1, state + 1),
+        _ => (Append(state, operation.Value), CountOf(state) + 1),
+    };
+
+    /// <summary>The state of a list is a hash of its parts in order, and their count.</summary>
+    public static long Append(long list, long part)
+    {
+        ulong hash = ((ulong)(list >> CountBits) * 0x9E3779B97F4A7C15) ^ ((ulong)part * 0xBF58476D1CE4E5B9);
+        return ((long)(hash ^ (hash >> 29)) << CountBits) | (CountOf(list) + 1);
     }
 
-    /// <summary>A list of parts is known by a hash of all of them in order, and their count.</summary>
-    private static long Chain(long parts, long part)
-    {
-        ulong hash = ((ulong)parts * 0x9E3779B97F4A7C15) ^ ((ulong)part * 0xBF58476D1CE4E5B9);
-        return (long)(hash ^ (hash >> 29));
-    }
+    private static long CountOf(long list) => list & ((1L << CountBits) - 1);
 }

@@ -4,10 +4,7 @@ using Xunit;
 
 namespace Cluster.Simulation.CoreTests;
 
-/// <summary>
-/// What the stores that this one learned from get wrong when they elect and when they count copies (docs/weak-points.md). Every test is named after the
-/// failure that it would show.
-/// </summary>
+/// <summary>Elections and acknowledgements in cases that replicated stores commonly get wrong.</summary>
 public sealed class AcknowledgementWeakPointTests
 {
     private static readonly Guid One = TestReplica.Id(1);
@@ -16,9 +13,9 @@ public sealed class AcknowledgementWeakPointTests
 
     private static readonly WritePolicy[] Waiting = [WritePolicy.Quorum, WritePolicy.AckN(1), WritePolicy.AckN(2), WritePolicy.All, WritePolicy.Regions(2)];
 
-    /// <summary>The commit LSN that a voter knows is old; what it holds may be committed by it and one that is dead now.</summary>
+    /// <summary>A voter's commit LSN may be outdated: its copy may have committed later records.</summary>
     [Fact]
-    public void A_voter_that_has_not_heard_of_a_commit_elects_one_who_lacks_it()
+    public void A_voter_rejects_a_shorter_log_even_beyond_its_known_commit_LSN()
     {
         var voter = new TestReplica(TestReplica.Voters(3), 1, TestReplica.Timeline((1, 1)), new Lsn(10), commit: new Lsn(4));
         voter.Now += TestReplica.ElectionTimeout;
@@ -31,13 +28,13 @@ public sealed class AcknowledgementWeakPointTests
     }
 
     [Fact]
-    public void A_leader_hands_on_and_counts_what_its_own_disk_has_refused()
+    public void A_leader_whose_disk_has_failed_sends_and_commits_nothing_more()
     {
         TestReplica leader = Regional(new TestReplica(TestReplica.Voters(3), 0)).Lead().Append(1);
         leader.Do(core => core.Receive(One, leader.Pull(1, 1), leader.Now));
         PullAnswer read = leader.Last(EffectKind.AnswerWithRecords).PullAnswer;
         leader.Do(core => core.StorageFailed(leader.Now));
-        // Not even what was being read from memory when the disk failed.
+        // This includes a read that began before the disk failed.
         Assert.False(leader.Core.TryCompleteAnswer(ref read, new Lsn(2)));
         leader.Do(core => core.Receive(Two, leader.Pull(1, 1), leader.Now));
         Assert.Empty(leader.Of(EffectKind.AnswerWithRecords));
@@ -52,7 +49,7 @@ public sealed class AcknowledgementWeakPointTests
     [InlineData("of an older term")]
     [InlineData("of a record of another term")]
     [InlineData("above the head")]
-    public void An_acknowledgement_that_proves_nothing_answers_a_waiting_write(string which)
+    public void An_invalid_acknowledgement_releases_no_write(string which)
     {
         TestReplica leader = Regional(new TestReplica(TestReplica.Voters(3), 0, TestReplica.Timeline((1, 1)), new Lsn(3))).Lead().Append(1);
         leader.Do(core => core.FlushedThrough(core.Last, leader.Now));
@@ -70,16 +67,16 @@ public sealed class AcknowledgementWeakPointTests
         foreach (Guid sender in senders)
             leader.Do(core => core.Receive(sender, ack, leader.Now));
         Assert.All(Waiting, policy => Assert.Equal(before, leader.Core.ReachedBy(policy)));
-        // Nobody who was never registered is kept in mind, or the log for it.
+        // The leader tracks no unregistered node.
         Assert.Equal(2, leader.Core.MemberCount);
-        Assert.Equal(before.Next, leader.Core.PinnedFrom);
+        Assert.Equal((before, before), (leader.Core.MemberAt(0).Durable, leader.Core.MemberAt(1).Durable));
         foreach (Guid sender in (Guid[])[One, Two])
             leader.Do(core => core.Receive(sender, proper, leader.Now));
         Assert.All(Waiting, policy => Assert.Equal(leader.Core.Last, leader.Core.ReachedBy(policy)));
     }
 
     [Fact]
-    public void What_a_replica_has_received_and_shows_is_taken_for_durable()
+    public void Records_that_a_replica_has_only_applied_do_not_count_as_durable()
     {
         TestReplica leader = Regional(new TestReplica(TestReplica.Voters(3), 0)).Lead().Append(4);
         leader.Do(core => core.FlushedThrough(core.Last, leader.Now));
@@ -89,7 +86,7 @@ public sealed class AcknowledgementWeakPointTests
     }
 
     [Fact]
-    public void A_newcomer_counts_for_a_policy_before_it_holds_the_record()
+    public void A_new_learner_counts_for_no_policy()
     {
         TestReplica leader = new TestReplica(TestReplica.Voters(2), 0).LeadHeard();
         leader.Core.RegionsChanged(new Dictionary<Guid, int> { [leader.Node] = 0, [One] = 0, [Two] = 1 });
@@ -99,7 +96,7 @@ public sealed class AcknowledgementWeakPointTests
         Lsn record = leader.Core.Last;
         Assert.Equal(record, leader.Core.Commit);
         Assert.Equal((Lsn.None, Lsn.None), (leader.Core.ReachedBy(WritePolicy.Regions(2)), leader.Core.ReachedBy(WritePolicy.AckN(2))));
-        Assert.True(leader.Core.PinnedFrom <= Lsn.First, "its first record may be released before it was there");
+        Assert.Equal(Lsn.None, leader.Core.MemberAt(1).Durable);
         // As a learner it counts for nothing, however much it holds.
         Member newcomer = Assert.Single(leader.Core.Configuration.Learners);
         leader.Do(core => core.Receive(Two, leader.Ack(1, incarnation: newcomer.Incarnation), leader.Now));
@@ -108,7 +105,7 @@ public sealed class AcknowledgementWeakPointTests
     }
 
     [Fact]
-    public void A_new_leader_takes_for_granted_that_the_others_hold_what_it_holds()
+    public void A_new_leader_counts_only_copies_acknowledged_in_its_term()
     {
         TestReplica leader = Regional(new TestReplica(TestReplica.Voters(3), 0, TestReplica.Timeline((1, 1)), new Lsn(50), commit: new Lsn(20))).Elect();
         leader.Do(core => core.FlushedThrough(core.Last, leader.Now));
@@ -127,7 +124,7 @@ public sealed class AcknowledgementWeakPointTests
         return replica;
     }
 
-    /// <summary>A voter that has to save a new term first says nothing; asked again it does.</summary>
+    /// <summary>Asks again if the voter had to save a new term first.</summary>
     private static VoteReply Asked(TestReplica voter, VoteRequest request)
     {
         voter.Do(core => core.Receive(Two, request, voter.Now));

@@ -9,7 +9,7 @@ public sealed class ClockTests
     private static readonly Guid One = TestReplica.Id(1);
 
     [Fact]
-    public void A_leader_whose_wall_clock_is_wrong_hands_over()
+    public void A_leader_with_a_wrong_clock_transfers_leadership()
     {
         TestReplica leader = new TestReplica(TestReplica.Voters(3), 0).LeadHeard();
         leader.Do(core => core.ClockJudged(wrong: false, leader.Now));
@@ -20,7 +20,7 @@ public sealed class ClockTests
     }
 
     [Fact]
-    public void A_leader_whose_wall_clock_is_wrong_goes_on_if_nobody_takes_over_and_asks_again_later()
+    public void A_leader_with_a_wrong_clock_continues_after_a_failed_transfer_and_retries()
     {
         TestReplica leader = new TestReplica(TestReplica.Voters(3), 0).LeadHeard();
         leader.Do(core => core.ClockJudged(wrong: true, leader.Now));

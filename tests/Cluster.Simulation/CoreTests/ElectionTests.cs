@@ -93,7 +93,7 @@ public sealed class ElectionTests
     }
 
     [Fact]
-    public void A_leader_that_says_good_bye_is_not_waited_for()
+    public void A_leader_that_resigns_is_not_waited_for()
     {
         TestReplica voter = Rested(new TestReplica(Three, 1));
         voter.Do(core => core.Receive(TestReplica.Id(0), new LeaderNotice { Term = new Term(1), SentAt = 1 }, voter.Now));
@@ -117,7 +117,7 @@ public sealed class ElectionTests
     }
 
     [Fact]
-    public void A_question_changes_no_term()
+    public void A_pre_vote_changes_no_term()
     {
         TestReplica candidate = Rested(new TestReplica(Three, 0));
         candidate.TickAfter(TestReplica.ElectionTimeout);
@@ -173,7 +173,7 @@ public sealed class ElectionTests
     }
 
     [Fact]
-    public void A_forgotten_candidate_with_a_higher_term_ends_the_disagreement()
+    public void A_replica_with_a_higher_term_notifies_the_leader_of_an_older_term()
     {
         TestReplica stuck = Rested(new TestReplica(Three, 2, state: new ReplicaState(new Term(7), TestReplica.Id(2), 1)));
         stuck.Do(core => core.Receive(TestReplica.Id(0), new LeaderNotice { Term = new Term(6), SentAt = 1 }, stuck.Now));

@@ -4,34 +4,31 @@ using Xunit;
 
 namespace Cluster.Simulation.CoreTests;
 
-/// <summary>
-/// What the stores that this one learned from get wrong on the side that receives (docs/weak-points.md). Every test is named after the failure that it
-/// would show.
-/// </summary>
+/// <summary>Following a leader in cases that replicated stores commonly get wrong.</summary>
 public sealed class FollowerWeakPointTests
 {
     private static readonly Configuration Three = TestReplica.Voters(3);
     private static readonly Guid Leader = TestReplica.Id(0);
     private static readonly Guid Next = TestReplica.Id(2);
 
-    /// <summary>A position that is kept beside the data is behind it (records come twice) or, worse, ahead of it (a hole) after a crash.</summary>
+    /// <summary>A position stored apart from the data could cause duplicates or a gap after a crash.</summary>
     [Theory]
     [InlineData(0)]
     [InlineData(3)]
     [InlineData(1007)]
-    public void After_a_restart_records_are_asked_for_from_elsewhere_than_the_end_of_the_log(long last)
+    public void A_restarted_replica_pulls_from_the_end_of_its_log(long last)
     {
         TestReplica replica = Following(1, last);
         Pull pull = replica.Last(EffectKind.SendPull).Pull;
         Assert.Equal((new Lsn(last), new Lsn(last)), (pull.After, pull.Durable));
-        // Records that it holds come again, for whatever reason: not one is appended twice.
+        // Records that arrive again are not appended twice.
         if (last > 0)
             replica.Do(core => core.Receive(Leader, Records(pull with { After = new Lsn(last - 1) }, last + 5), replica.Now));
         Assert.Equal(new Lsn(last), replica.Core.Last);
     }
 
     [Fact]
-    public void The_last_records_before_a_pause_are_never_acknowledged()
+    public void Records_are_acknowledged_as_soon_as_they_are_flushed()
     {
         TestReplica replica = Following(1, 0);
         Pull pull = replica.Last(EffectKind.SendPull).Pull;
@@ -41,7 +38,7 @@ public sealed class FollowerWeakPointTests
     }
 
     [Fact]
-    public void A_leader_that_was_replaced_goes_on_writing_into_the_log()
+    public void Records_from_a_deposed_leader_are_ignored()
     {
         TestReplica replica = Following(5, 3);
         Pull old = replica.Last(EffectKind.SendPull).Pull;
@@ -51,7 +48,7 @@ public sealed class FollowerWeakPointTests
         replica.Do(core => core.Receive(Leader, Records(pull with { Term = old.Term }, 4), replica.Now));
         replica.Do(core => core.Receive(Leader, TestMessages.Notice(5, sentAt: 100), replica.Now));
         Assert.Equal((new Lsn(3), Next, new Term(6)), (replica.Core.Last, replica.Core.Leader, replica.Core.Term));
-        // It is told that there is a newer term, so that it does not go on for ever.
+        // The old leader is notified of the newer term.
         Assert.Equal(new Term(6), replica.Last(EffectKind.SendAck).Ack.Term);
         replica.Do(core => core.Receive(Next, Records(pull, 4), replica.Now));
         Assert.Equal(new Lsn(4), replica.Core.Last);
@@ -60,7 +57,7 @@ public sealed class FollowerWeakPointTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void A_replica_whose_leader_ended_in_good_order_follows_nobody_any_more(bool sameNode)
+    public void A_replica_follows_the_next_leader_after_a_resignation(bool sameNode)
     {
         TestReplica replica = Following(1, 3);
         replica.Do(core => core.Receive(Leader, TestMessages.Notice(1, sentAt: 2) with { Resigned = true }, replica.Now));
@@ -73,7 +70,7 @@ public sealed class FollowerWeakPointTests
     }
 
     [Fact]
-    public void Nobody_looks_for_another_leader_when_one_has_ended_in_good_order()
+    public void A_resignation_starts_an_election_without_a_full_timeout()
     {
         TestReplica replica = Following(1, 3);
         replica.Do(core => core.Receive(Leader, TestMessages.Notice(1, sentAt: 2) with { Resigned = true }, replica.Now));
@@ -83,7 +80,7 @@ public sealed class FollowerWeakPointTests
 
     /// <summary>The highest position ever seen says nothing of what lies before it.</summary>
     [Fact]
-    public void Records_behind_a_hole_are_taken_and_the_hole_is_never_filled()
+    public void Records_after_a_gap_are_ignored_and_the_gap_is_pulled_again()
     {
         TestReplica replica = Following(1, 3);
         Pull pull = replica.Last(EffectKind.SendPull).Pull;
@@ -94,7 +91,7 @@ public sealed class FollowerWeakPointTests
     }
 
     [Fact]
-    public void A_connection_that_fell_silent_is_read_from_for_ever()
+    public void An_unanswered_pull_is_repeated_and_then_an_election_starts()
     {
         TestReplica replica = Following(1, 3);
         long number = replica.Last(EffectKind.SendPull).Pull.Number;
@@ -104,9 +101,9 @@ public sealed class FollowerWeakPointTests
         Assert.NotEmpty(replica.Of(EffectKind.SendVoteRequest));
     }
 
-    /// <summary>A failed apply that is only counted leaves a record out.</summary>
+    /// <summary>Skipping a failed append would leave a gap.</summary>
     [Fact]
-    public void A_record_that_could_not_be_applied_is_left_out()
+    public void A_record_that_could_not_be_appended_is_pulled_again()
     {
         TestReplica replica = Following(1, 3);
         replica.RefuseRecords = true;

@@ -16,7 +16,7 @@ public sealed class IncarnationTests
         TestReplica doubtful = Doubtful();
         Assert.Equal(-1, doubtful.Last(EffectKind.PersistState).State.Incarnation);
         Assert.Equal(ReplicaRole.Learner, doubtful.Core.Role);
-        // A second start finds it saved: the doubt is not forgotten with a clean close.
+        // The doubt is saved, so it survives a clean restart.
         TestReplica again = new TestReplica(Three, 1, TestReplica.Timeline((1, 1)), new Lsn(5), state: new ReplicaState(new Term(1), null, -1));
         Assert.Equal(ReplicaRole.Learner, again.Core.Role);
     }
@@ -114,7 +114,7 @@ public sealed class IncarnationTests
     }
 
     [Fact]
-    public void That_no_majority_without_doubt_is_left_is_said_once()
+    public void A_majority_in_doubt_is_reported_once()
     {
         TestReplica doubtful = Doubtful();
         doubtful.TickAfter(3 * TestReplica.ElectionTimeout);
@@ -142,8 +142,8 @@ public sealed class IncarnationTests
     }
 
     /// <summary>
-    /// The limit of R9, which the simulator's accidents keep to: node 1 removed node 2 in a record that nobody else has, and node 0, the only
-    /// other voter of that configuration, has lost its folder. The record may have been committed with it, so nobody may lead without it.
+    /// The limit of R9. Only node 1 has the record that removes node 2. Node 0, the other remaining voter, has lost its folder. The record
+    /// may have been committed, so no replica may lead without it.
     /// </summary>
     [Fact]
     public void A_folder_lost_during_a_change_of_voters_is_not_made_up_for_by_the_voter_that_was_removed()
@@ -156,7 +156,7 @@ public sealed class IncarnationTests
         var empty = new VoteReply { PreVote = true, Term = new Term(4), Incarnation = -1, Round = question.Round, Doubtful = true };
         holder.Do(core => core.Receive(Two, granted, holder.Now));
         holder.Do(core => core.Receive(TestReplica.Id(0), empty, holder.Now));
-        Assert.Single(holder.Of(EffectKind.MajorityDoubtful)); // It stands still, but not in silence.
+        Assert.Single(holder.Of(EffectKind.MajorityDoubtful)); // The shard is blocked and reports it.
         Assert.Equal(ReplicaRole.PreCandidate, holder.Core.Role);
         holder.Do(core => core.Receive(Two, TestMessages.VoteRequest(5, 11, 1, preVote: true), holder.Now));
         Assert.False(holder.Last(EffectKind.SendVoteReply).VoteReply.Granted);

@@ -71,7 +71,7 @@ public sealed class LeaderTests
     }
 
     [Fact]
-    public void A_member_that_has_said_nothing_holds_nothing()
+    public void A_member_that_has_not_responded_counts_as_empty()
     {
         TestReplica leader = Flushed(new TestReplica(Three, 0).Elect());
         Assert.Equal(Lsn.None, leader.Core.Commit);
@@ -85,9 +85,9 @@ public sealed class LeaderTests
         Assert.Equal(PullOutcome.NotRegistered, leader.Last(EffectKind.SendPullAnswer).PullAnswer.Outcome);
     }
 
-    /// <summary>Whoever asks takes only the answer that names its pull: a refusal that does not would be heard by replicas with an empty log alone.</summary>
+    /// <summary>A replica accepts only a reply that matches its pull's position.</summary>
     [Fact]
-    public void A_refusal_is_lost_on_a_replica_that_has_records()
+    public void A_rejection_repeats_the_position_of_its_pull()
     {
         TestReplica leader = new TestReplica(Three, 0).Elect();
         Pull pull = Pull(leader, 1, 5, 1);
@@ -97,7 +97,7 @@ public sealed class LeaderTests
     }
 
     [Fact]
-    public void A_pull_of_a_released_position_is_told_so()
+    public void A_pull_of_released_records_gets_PositionGone()
     {
         TestReplica leader = new TestReplica(Three, 0, TestReplica.Timeline((1, 9)), new Lsn(20), commit: new Lsn(20), first: new Lsn(10)).Elect();
         leader.Do(core => core.Receive(One, Pull(leader, 1, 8, 1), leader.Now));
@@ -215,7 +215,7 @@ public sealed class LeaderTests
         }
 
         Assert.Equal(core.Last, core.Commit);
-        // Less than a byte per round: what the runtime itself allocates while it compiles hot methods anew.
+        // Allows less than a byte per round, for the JIT compiler.
         Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, 999);
     }
 

@@ -4,7 +4,6 @@ using Xunit;
 
 namespace Cluster.Simulation.CoreTests;
 
-/// <summary>A checker that never complains is worth nothing.</summary>
 public sealed class LinearizabilityCheckerTests
 {
     private readonly HistoryKey _key = new(0, 1, KeyWorkload.Register);
@@ -52,9 +51,19 @@ public sealed class LinearizabilityCheckerTests
         Assert.Equal(50, new LinearizabilityChecker().FirstBadMoment(history));
     }
 
+    [Fact]
+    public void Pipelined_operations_of_one_connection_must_take_effect_in_order()
+    {
+        Operation write = Done(OperationKind.Set, 1, 0, 30, 1), read = Done(OperationKind.Get, 0, 10, 30, 0);
+        Assert.True(Judge(write, read));
+
+        write.Connection = read.Connection = 1;
+        Assert.False(Judge(write, read));
+    }
+
     private static bool Judge(params Operation[] operations) => new LinearizabilityChecker().IsLinearizable(operations);
 
-    private Operation Open(OperationKind kind, long value, long invokedAt) => new(++_id, kind, _key, value, 0, Cluster.Actors.Shards.Core.WritePolicy.Quorum, invokedAt);
+    private Operation Open(OperationKind kind, long value, long invokedAt) => new(++_id, kind, _key, value, invokedAt);
 
     private Operation Done(OperationKind kind, long value, long invokedAt, long returnedAt, long result)
     {

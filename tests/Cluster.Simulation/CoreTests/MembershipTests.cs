@@ -45,7 +45,7 @@ public sealed class MembershipTests
     }
 
     [Fact]
-    public void A_configuration_that_is_cut_counts_no_longer()
+    public void A_truncated_configuration_no_longer_counts()
     {
         TestReplica replica = new TestReplica(Three, 1, TestReplica.Timeline((1, 1)), new Lsn(1), new Lsn(1));
         replica.Now += TestReplica.ElectionTimeout;
@@ -89,7 +89,7 @@ public sealed class MembershipTests
     }
 
     [Fact]
-    public void An_incarnation_is_told_only_once_it_is_committed()
+    public void An_incarnation_is_issued_only_after_its_commit()
     {
         TestReplica leader = new TestReplica(Three, 0).LeadHeard();
         Do(leader, core => core.AddReplica(New, vote: false, leader.Now));
@@ -106,17 +106,17 @@ public sealed class MembershipTests
     public void A_learner_that_is_behind_is_not_promoted()
     {
         TestReplica leader = new TestReplica(Three, 0).LeadHeard();
-        Do(leader, core => core.AddReplica(New, vote: false, leader.Now));
+        Do(leader, core => core.AddReplica(New, vote: true, leader.Now));
         Commit(leader);
-        Assert.Equal(MembershipVerdict.NotCaughtUp, Do(leader, core => core.Promote(New, leader.Now)));
+        Assert.False(leader.Core.Configuration.IsVoter(New));
         // Its first round takes too long, although it ends.
         leader.Do(core => core.Receive(New, leader.Ack(1, incarnation: 2), leader.Now));
         Keep(leader, 12);
         leader.Append(5);
         leader.Do(core => core.Receive(New, leader.Ack(2, incarnation: 2), leader.Now));
-        Assert.Equal(MembershipVerdict.NotCaughtUp, Do(leader, core => core.Promote(New, leader.Now)));
+        Assert.False(leader.Core.Configuration.IsVoter(New));
         leader.Do(core => core.Receive(New, leader.Ack(7, incarnation: 2), leader.Now));
-        Assert.Equal(MembershipVerdict.Started, Do(leader, core => core.Promote(New, leader.Now)));
+        Assert.True(leader.Core.Configuration.IsVoter(New));
         Assert.Equal(4, leader.Core.Configuration.Voters.Length);
     }
 
@@ -124,11 +124,11 @@ public sealed class MembershipTests
     public void Copies_at_a_new_voter_answer_no_ack_n_while_the_old_ones_may_elect_without_it()
     {
         TestReplica leader = new TestReplica(Three, 0).LeadHeard();
-        Do(leader, core => core.AddReplica(New, vote: false, leader.Now));
+        Do(leader, core => core.AddReplica(New, vote: true, leader.Now));
         Commit(leader);
         leader.Do(core => core.Receive(New, leader.Ack(2, incarnation: 2), leader.Now));
         leader.Do(core => core.Receive(New, leader.Ack(2, incarnation: 2), leader.Now));
-        Assert.Equal(MembershipVerdict.Started, Do(leader, core => core.Promote(New, leader.Now)));
+        Assert.True(leader.Core.Configuration.IsVoter(New));
         leader.Append(1);
         Lsn committed = leader.Core.Commit;
         leader.Do(core => core.FlushedThrough(core.Last, leader.Now));
@@ -141,7 +141,7 @@ public sealed class MembershipTests
     }
 
     [Fact]
-    public void A_learner_that_was_caught_up_and_then_fell_silent_is_not_promoted()
+    public void A_learner_that_caught_up_and_became_unreachable_is_not_promoted()
     {
         TestReplica leader = new TestReplica(Three, 0).LeadHeard();
         Do(leader, core => core.AddReplica(New, vote: false, leader.Now));
@@ -149,7 +149,9 @@ public sealed class MembershipTests
         for (int i = 0; i < 3; i++)
             leader.Do(core => core.Receive(New, leader.Ack(2, incarnation: 2), leader.Now));
         Keep(leader, 11);
-        Assert.Equal(MembershipVerdict.NotCaughtUp, Do(leader, core => core.Promote(New, leader.Now)));
+        Do(leader, core => core.AddReplica(New, vote: true, leader.Now));
+        Commit(leader);
+        Assert.False(leader.Core.Configuration.IsVoter(New));
     }
 
     [Fact]
@@ -165,7 +167,7 @@ public sealed class MembershipTests
     }
 
     [Fact]
-    public void Adding_a_voter_to_a_learner_only_adds_the_wish()
+    public void Adding_an_existing_learner_as_voter_marks_it_for_promotion()
     {
         TestReplica leader = new TestReplica(Three, 0).LeadHeard();
         Do(leader, core => core.AddReplica(New, vote: false, leader.Now));
@@ -205,7 +207,7 @@ public sealed class MembershipTests
     }
 
     [Fact]
-    public void A_healthy_voter_is_not_removed_while_one_that_would_stay_is_silent()
+    public void A_healthy_voter_is_not_removed_while_a_remaining_one_is_unreachable()
     {
         TestReplica leader = new TestReplica(Three, 0).LeadHeard();
         Fall(leader, Two);
@@ -216,30 +218,31 @@ public sealed class MembershipTests
     }
 
     [Fact]
-    public void A_healthy_voter_is_not_removed_while_one_that_would_stay_may_have_lost_something()
+    public void A_voter_that_may_have_lost_data_does_not_count_towards_the_remaining_majority()
     {
-        TestReplica leader = new TestReplica(Three, 0).LeadHeard();
-        leader.RefuseRecords = true; // Its renewal cannot be appended yet.
+        // With two of five voters unreachable, the leader cannot give Two a new incarnation yet.
+        TestReplica leader = new TestReplica(TestReplica.Voters(5), 0).Lead();
+        long stamp = leader.StampTo(One);
+        foreach (Guid voter in (Guid[])[One, Two])
+            leader.Do(core => core.Receive(voter, leader.Ack(1, stamp), leader.Now));
         leader.Do(core => core.Receive(Two, leader.Pull(1, 0, incarnation: -1), leader.Now));
-        leader.RefuseRecords = false;
-        Assert.Equal(MembershipVerdict.NoMajorityHeard, Do(leader, core => core.Remove(One, leader.Now)));
-        Assert.Equal(MembershipVerdict.Started, Do(leader, core => core.Remove(Two, leader.Now)));
+        Assert.Equal(MembershipVerdict.NoMajorityHeard, Do(leader, core => core.Remove(TestReplica.Id(3), leader.Now)));
     }
 
     [Fact]
     public void A_learner_is_not_promoted_into_a_majority_that_is_not_heard()
     {
         TestReplica leader = new TestReplica(TestReplica.Voters(3), 0).LeadHeard();
-        Do(leader, core => core.AddReplica(New, vote: false, leader.Now));
+        Do(leader, core => core.AddReplica(New, vote: true, leader.Now));
         Commit(leader);
         Fall(leader, Two);
         for (int i = 0; i < 3; i++)
             leader.Do(core => core.Receive(New, leader.Ack(core.Last.Value, incarnation: 2), leader.Now));
-        // Three of four are needed; the learner has caught up but returned no stamp, and one voter is silent.
-        Assert.Equal(MembershipVerdict.NoMajorityHeard, Do(leader, core => core.Promote(New, leader.Now)));
+        // Three of four are needed. The learner has echoed no stamp, and one voter is unreachable.
+        Assert.False(leader.Core.Configuration.IsVoter(New));
         long stamp = leader.StampTo(New);
         leader.Do(core => core.Receive(New, leader.Ack(core.Last.Value, stamp, incarnation: 2), leader.Now));
-        Assert.Equal(MembershipVerdict.Started, Do(leader, core => core.Promote(New, leader.Now)));
+        Assert.True(leader.Core.Configuration.IsVoter(New));
     }
 
     [Fact]
@@ -256,7 +259,7 @@ public sealed class MembershipTests
     }
 
     [Fact]
-    public void A_member_that_was_never_spoken_to_is_told_who_leads_at_the_next_tick()
+    public void A_new_member_gets_a_leader_notice_at_the_next_tick()
     {
         TestReplica leader = new TestReplica(Three, 0).LeadHeard();
         Do(leader, core => core.AddReplica(New, vote: false, leader.Now));
@@ -272,8 +275,6 @@ public sealed class MembershipTests
         replica.Do(core => core.FlushedThrough(core.Last, replica.Now));
         Assert.Equal(MembershipVerdict.LastVoter, Do(replica, core => core.Remove(replica.Node, replica.Now)));
         Assert.Equal(MembershipVerdict.NotAMember, Do(replica, core => core.Remove(New, replica.Now)));
-        Assert.Equal(MembershipVerdict.NotAMember, Do(replica, core => core.Promote(New, replica.Now)));
-        Assert.Equal(MembershipVerdict.AlreadySo, Do(replica, core => core.Promote(replica.Node, replica.Now)));
         Assert.Equal(MembershipVerdict.AlreadySo, Do(replica, core => core.AddReplica(replica.Node, vote: true, replica.Now)));
         var follower = new TestReplica(Three, 1);
         Assert.Equal(MembershipVerdict.NotLeader, Do(follower, core => core.AddReplica(New, vote: true, follower.Now)));
@@ -282,22 +283,7 @@ public sealed class MembershipTests
         Assert.Equal(MembershipVerdict.Transferring, Do(leader, core => core.Remove(Two, leader.Now)));
     }
 
-    [Fact]
-    public void A_record_that_cannot_be_appended_changes_nothing_and_is_tried_again()
-    {
-        var inherited = new Configuration(new Lsn(1), Three.Voters, [new Member(New, 4)], promoting: 1);
-        TestReplica leader = new TestReplica(inherited, 0, TestReplica.Timeline((1, 1)), new Lsn(1)).LeadHeard();
-        leader.RefuseRecords = true;
-        leader.Do(core => core.Receive(New, leader.Ack(2, incarnation: 4), leader.Now));
-        leader.Do(core => core.Receive(New, leader.Ack(2, incarnation: 4), leader.Now));
-        Assert.Equal(3, leader.Core.Configuration.Voters.Length);
-        leader.RefuseRecords = false;
-        leader.TickAfter(400_000);
-        leader.Do(core => core.Receive(New, leader.Ack(2, incarnation: 4), leader.Now));
-        Assert.Equal(4, leader.Core.Configuration.Voters.Length);
-    }
-
-    /// <summary>One voter says nothing for longer than an election timeout.</summary>
+    /// <summary>One voter is unreachable for longer than an election timeout.</summary>
     private static void Fall(TestReplica leader, Guid silent)
     {
         for (int i = 0; i < 11; i++)

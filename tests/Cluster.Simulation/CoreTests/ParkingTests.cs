@@ -62,7 +62,7 @@ public sealed class ParkingTests
     }
 
     [Fact]
-    public void A_leaders_node_that_fell_silent_is_replaced_without_a_further_wait()
+    public void An_unreachable_parked_leader_is_replaced_without_a_further_timeout()
     {
         TestReplica follower = ParkedFollower();
         follower.Now += 100 * TestReplica.ElectionTimeout;

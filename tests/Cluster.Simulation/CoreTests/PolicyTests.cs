@@ -1,5 +1,6 @@
 using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
+using Cluster.Simulation.Checks;
 using Cluster.Simulation.World;
 using Cluster.Storage;
 using Xunit;
@@ -93,7 +94,7 @@ public sealed class PolicyTests
         queue.Advance(leader.Core);
         Assert.True(queue.TryTakeImpossible(out int item, out PolicyShortage shortage));
         Assert.Equal((1, new PolicyShortage(CommitPolicy.AckN, 2, 1), 0), (item, shortage, queue.Count));
-        // Possible again, and nobody had asked meanwhile.
+        // The policy is possible again, with no Advance in between.
         leader.Do(core => core.FlushedThrough(core.Last, leader.Now)).AckAll();
         leader.Do(core => core.AddReplica(Two, vote: true, leader.Now));
         leader.Do(core => core.FlushedThrough(core.Last, leader.Now));
@@ -113,9 +114,9 @@ public sealed class PolicyTests
     [InlineData(2, 1, true)]
     public void Ack_n_survives_a_failover_only_if_its_copies_meet_every_majority(int voters, int others, bool survives)
     {
-        Assert.Equal(survives, WritePolicy.AckN(others).SurvivesFailover(voters));
-        Assert.False(WritePolicy.Local.SurvivesFailover(voters));
-        Assert.True(WritePolicy.All.SurvivesFailover(voters) && WritePolicy.Quorum.SurvivesFailover(voters) && WritePolicy.Regions(1).SurvivesFailover(voters));
+        Assert.Equal(survives, !ShardChecker.MayLose(WritePolicy.AckN(others), voters));
+        Assert.Equal(voters > 2, ShardChecker.MayLose(WritePolicy.Local, voters));
+        Assert.All([WritePolicy.All, WritePolicy.Quorum, WritePolicy.Regions(1)], safe => Assert.False(ShardChecker.MayLose(safe, voters)));
     }
 
     [Fact]
@@ -123,11 +124,11 @@ public sealed class PolicyTests
     {
         var queue = new ReleaseQueue<int>();
         queue.Add(1, ReplyDependency.Write(new Lsn(8), new Lsn(5), WritePolicy.AckN(1)));
-        queue.LevelReached(WritePolicy.AckN(1), new Lsn(8));
+        queue.Advance(DurableEverywhere(8));
         Assert.False(queue.WantsTicket);
         queue.CommitAdvanced(new Lsn(5));
         Assert.False(queue.WantsTicket);
-        queue.LevelReached(WritePolicy.AckN(1), new Lsn(8));
+        queue.Advance(DurableEverywhere(8));
         Assert.True(queue.WantsTicket);
         queue.TicketTaken(3);
         Assert.False(queue.TryTakeReleased(out _));
@@ -141,13 +142,13 @@ public sealed class PolicyTests
         var queue = new ReleaseQueue<int>();
         queue.Add(1, ReplyDependency.BlindWrite(new Lsn(8), WritePolicy.AckN(1)));
         queue.Add(2, ReplyDependency.Write(new Lsn(8), new Lsn(7), WritePolicy.All));
-        queue.LevelReached(WritePolicy.AckN(1), new Lsn(8));
+        queue.Advance(DurableEverywhere(8));
         Assert.True(queue.TryTakeReleased(out int first));
         Assert.Equal(1, first);
-        queue.LevelReached(WritePolicy.All, new Lsn(8));
+        queue.Advance(DurableEverywhere(8));
         Assert.False(queue.TryTakeReleased(out _));
         queue.CommitAdvanced(new Lsn(8));
-        queue.LevelReached(WritePolicy.All, new Lsn(8));
+        queue.Advance(DurableEverywhere(8));
         Assert.True(queue.TryTakeReleased(out int second));
         Assert.Equal(2, second);
         Assert.False(queue.WantsTicket);
@@ -157,6 +158,7 @@ public sealed class PolicyTests
     public void Waiters_of_a_policy_leave_in_LSN_order_and_the_steady_path_allocates_nothing()
     {
         var waiters = new PolicyWaiters<long>();
+        ReplicaCore core = DurableEverywhere(1_000);
         var random = new SimulationRandom(3);
         long before = 0;
         for (int round = 0; round < 40; round++)
@@ -166,20 +168,16 @@ public sealed class PolicyTests
             for (int i = 0; i < 500; i++)
             {
                 long lsn = 1 + random.Below(1_000);
-                waiters.Add(WritePolicy.AckN(1 + i % 3), new Lsn(lsn), lsn);
+                waiters.Add(WritePolicy.AckN(1 + round % 2), new Lsn(lsn), lsn);
             }
 
             long last = 0;
-            for (int n = 1; n <= 3; n++)
+            waiters.Advance(core);
+            while (waiters.TryTakeReached(out long lsn))
             {
-                waiters.Reached(WritePolicy.AckN(n), new Lsn(1_000));
-                last = 0;
-                while (waiters.TryTakeReached(out long lsn))
-                {
-                    if (lsn < last)
-                        Assert.Fail($"{lsn} after {last}");
-                    last = lsn;
-                }
+                if (lsn < last)
+                    Assert.Fail($"{lsn} after {last}");
+                last = lsn;
             }
         }
 
@@ -192,7 +190,7 @@ public sealed class PolicyTests
     {
         var queue = new ReleaseQueue<int>();
         queue.Add(1, ReplyDependency.BlindWrite(new Lsn(8), WritePolicy.AckN(1)));
-        queue.LevelReached(WritePolicy.AckN(1), new Lsn(7));
+        queue.Advance(DurableEverywhere(7));
         Assert.True(queue.TryTakeAny(out int item));
         Assert.Equal(1, item);
         Assert.False(queue.TryTakeAny(out _));
@@ -209,4 +207,10 @@ public sealed class PolicyTests
         "ack2" => WritePolicy.AckN(2),
         _ => throw new ArgumentException(text),
     };
+
+    private static ReplicaCore DurableEverywhere(int last)
+    {
+        TestReplica leader = new TestReplica(TestReplica.Voters(3), 0).Lead().Append(last - 1);
+        return leader.Do(core => core.FlushedThrough(core.Last, leader.Now)).AckAll().Core;
+    }
 }

@@ -97,16 +97,16 @@ public sealed class ReleaseQueueTests
             given.Add(item);
         Assert.Equal([1, 2, 3, 4], given.Order());
         Assert.Equal(0, _queue.Count);
-        // LSNs that were cut come again, and are not committed yet.
+        // Truncated LSNs are reused and are not committed yet.
         _queue.Add(5, ReplyDependency.BlindWrite(new Lsn(5), CommitPolicy.Quorum));
         Assert.Empty(Released());
     }
 
     [Fact]
-    public void What_was_flushed_before_a_cut_releases_nothing_after_it()
+    public void A_flush_from_before_a_truncation_releases_nothing_after_it()
     {
         _queue.FlushedThrough(new Lsn(20));
-        // Cut after 10, then elected.
+        // Truncated after 10, then elected.
         _queue.FlushedThrough(new Lsn(10));
         _queue.Add(1, ReplyDependency.BlindWrite(new Lsn(11), CommitPolicy.Local));
         Assert.Empty(Released());

@@ -46,14 +46,14 @@ public sealed class ReplicaTests
     }
 
     [Fact]
-    public void A_replica_that_is_told_to_cut_below_its_commit_LSN_stops()
+    public void A_replica_stops_rather_than_truncate_committed_records()
     {
         TestReplica replica = Following(5, TestReplica.Timeline((1, 1), (2, 4)), new Lsn(6), commit: new Lsn(5));
         Pull pull = replica.Last(EffectKind.SendPull).Pull;
         replica.Do(core => core.Receive(Leader, Diverged(pull, 12, (1, 1), (3, 4), (5, 6)), replica.Now));
         Assert.Empty(replica.Of(EffectKind.CutAfter));
         Assert.Equal(new Lsn(3), replica.Last(EffectKind.Diverged).Lsn);
-        Assert.True(replica.Core.Stopped);
+        Assert.Equal(long.MaxValue, replica.Core.NextTickAt);
         replica.TickAfter(100 * TestReplica.ElectionTimeout);
         Assert.Empty(replica.Effects);
     }
@@ -69,7 +69,7 @@ public sealed class ReplicaTests
     }
 
     [Fact]
-    public void Nothing_is_acknowledged_or_voted_while_a_cut_runs()
+    public void Nothing_is_acknowledged_or_voted_during_a_truncation()
     {
         TestReplica replica = Following(5, TestReplica.Timeline((1, 1), (2, 4)), new Lsn(6), flushed: new Lsn(3));
         replica.HoldCuts = true;
@@ -137,7 +137,7 @@ public sealed class ReplicaTests
         Assert.Single(replica.Of(EffectKind.StorePart));
         pull = replica.Last(EffectKind.SendPull).Pull;
         Assert.Equal(40, pull.PartOffset);
-        // A part that does not fit is not used, and the record is begun anew.
+        // A part that does not fit is ignored, and the record restarts.
         replica.Do(core => core.Receive(Leader, Part(pull, offset: 50, length: 50, total: 100), replica.Now));
         Assert.Empty(replica.Of(EffectKind.AppendRecords));
         replica.TickAfter(TestReplica.ElectionTimeout / 8);
@@ -154,7 +154,7 @@ public sealed class ReplicaTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void All_parts_of_a_large_record_are_pulled_again_because_the_log_was_full(bool kept)
+    public void Only_the_last_part_of_a_large_record_is_pulled_again_after_the_log_was_full(bool kept)
     {
         TestReplica replica = Following(1, new TermTable(), Lsn.None);
         replica.RefuseRecords = true;
@@ -173,9 +173,9 @@ public sealed class ReplicaTests
         Assert.Equal(new Lsn(1), replica.Core.Last);
     }
 
-    /// <summary>The answer to its pull stands behind a large record; the leader would give up for want of a majority.</summary>
+    /// <summary>The pull's reply is queued behind a large record. Without an echo the leader would lose its majority.</summary>
     [Fact]
-    public void A_replica_whose_pull_is_under_way_does_not_say_that_it_hears_the_leader()
+    public void A_replica_echoes_a_leader_notice_while_its_pull_is_outstanding()
     {
         TestReplica replica = Following(1, new TermTable(), Lsn.None);
         Assert.Single(replica.Of(EffectKind.SendPull));
@@ -196,7 +196,7 @@ public sealed class ReplicaTests
     }
 
     [Fact]
-    public void A_position_that_is_gone_asks_for_a_new_copy_and_not_again()
+    public void A_released_position_requests_one_resync_per_leader()
     {
         TestReplica replica = Following(1, new TermTable(), Lsn.None);
         Pull pull = replica.Last(EffectKind.SendPull).Pull;
@@ -208,7 +208,7 @@ public sealed class ReplicaTests
     }
 
     [Fact]
-    public void A_configuration_holds_from_its_append_and_is_undone_by_a_cut()
+    public void A_configuration_holds_from_its_append_and_is_undone_by_a_truncation()
     {
         TestReplica replica = Following(5, TestReplica.Timeline((1, 1), (2, 4)), new Lsn(6));
         Assert.Equal(ReplicaRole.Follower, replica.Core.Role);

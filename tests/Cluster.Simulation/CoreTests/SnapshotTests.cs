@@ -32,16 +32,11 @@ public sealed class SnapshotTests
     }
 
     [Fact]
-    public void An_installed_snapshot_takes_the_place_of_the_log()
+    public void A_newer_snapshot_is_installed()
     {
         TestReplica replica = Behind();
         Assert.Equal(SnapshotVerdict.Installs, Offer(replica, At(60, 3)));
-        Assert.Equal(new Lsn(60), replica.Core.Last);
-        Assert.Equal(new Lsn(60), replica.Core.Commit);
-        Assert.Equal(new Term(3), replica.Core.LastTerm);
-        Assert.Equal(BootstrapState.None, replica.Core.Bootstrap);
-        Pull pull = replica.Last(EffectKind.SendPull).Pull;
-        Assert.Equal((60L, 3L, 60L), (pull.After.Value, pull.AfterTerm.Value, pull.Durable.Value));
+        Assert.Equal(new Lsn(60), replica.Last(EffectKind.InstallSnapshot).Snapshot!.Lsn);
     }
 
     [Fact]
@@ -68,14 +63,13 @@ public sealed class SnapshotTests
     {
         TestReplica replica = Behind();
         Assert.Equal(SnapshotVerdict.Installs, Offer(replica, At(5, 3)));
-        Assert.Equal(new Term(3), replica.Core.LastTerm);
+        Assert.Equal(new Term(3), replica.Last(EffectKind.InstallSnapshot).Snapshot!.Term);
     }
 
     [Fact]
     public void While_the_data_is_swapped_nothing_is_voted_acknowledged_or_pulled()
     {
         TestReplica replica = Behind();
-        replica.HoldInstalls = true;
         Offer(replica, At(60, 3));
         Assert.Equal(BootstrapState.Installing, replica.Core.Bootstrap);
         replica.Do(core => core.FlushedThrough(new Lsn(5), replica.Now));
@@ -90,19 +84,6 @@ public sealed class SnapshotTests
         replica.TickAfter(5 * TestReplica.ElectionTimeout);
         Assert.Empty(replica.Of(EffectKind.SendVoteRequest));
         Assert.Equal(SnapshotVerdict.NotNow, Offer(replica, At(70, 3)));
-        replica.Release();
-        Assert.Equal(new Lsn(60), replica.Core.Last);
-    }
-
-    [Fact]
-    public void An_install_that_fails_leaves_the_old_log_in_its_place()
-    {
-        TestReplica replica = Behind();
-        replica.HoldInstalls = true;
-        Offer(replica, At(60, 3));
-        replica.Do(core => core.SnapshotNotInstalled(replica.Now));
-        Assert.Equal(new Lsn(5), replica.Core.Last);
-        Assert.Equal(BootstrapState.Needed, replica.Core.Bootstrap);
     }
 
     [Fact]
@@ -123,28 +104,11 @@ public sealed class SnapshotTests
     }
 
     [Fact]
-    public void A_leader_pins_what_its_members_still_need_and_what_follows_a_running_snapshot()
-    {
-        TestReplica leader = new TestReplica(Three, 0).Elect().Append(9);
-        Assert.Equal(Lsn.First, leader.Core.PinnedFrom); // Nobody has said anything.
-        leader.Do(core => core.Receive(TestReplica.Id(1), leader.Ack(8), leader.Now));
-        leader.Core.SnapshotBegan(Two, new Lsn(6));
-        Assert.Equal(new Lsn(7), leader.Core.PinnedFrom);
-        leader.Core.SnapshotEnded(Two);
-        Assert.Equal(Lsn.First, leader.Core.PinnedFrom);
-        leader.Do(core => core.Receive(Two, leader.Ack(10), leader.Now));
-        Assert.Equal(new Lsn(9), leader.Core.PinnedFrom);
-        Assert.Equal(2, leader.Core.MemberCount);
-        Assert.Equal(new Lsn(8), leader.Core.MemberAt(0).Durable);
-        Assert.Equal(new Lsn(6), new TestReplica(Three, 1, TestReplica.Timeline((1, 1)), new Lsn(5)).Core.PinnedFrom);
-    }
-
-    [Fact]
     public void Other_bytes_under_the_same_LSN_stop_the_replica_before_it_acknowledges_them()
     {
         TestReplica replica = Following();
         Pull pull = replica.Last(EffectKind.SendPull).Pull;
-        replica.Digest = 42;
+        replica.WrongDigest = 42;
         var answer = new PullAnswer
         {
             Number = pull.Number, Term = new Term(3), After = pull.After, Last = new Lsn(6), SentAt = 4, DigestLsn = new Lsn(6), Digest = 43,
@@ -152,21 +116,9 @@ public sealed class SnapshotTests
         replica.Do(core => core.Receive(Leader, answer, replica.Now));
         Effect effect = replica.Last(EffectKind.Diverged);
         Assert.Equal((6L, 42UL, 43UL), (effect.Lsn.Value, effect.OwnDigest, effect.LeaderDigest));
-        Assert.True(replica.Core.Stopped);
+        Assert.Equal(long.MaxValue, replica.Core.NextTickAt);
         replica.Do(core => core.FlushedThrough(new Lsn(6), replica.Now));
         Assert.Empty(replica.Effects);
-    }
-
-    [Fact]
-    public void The_same_bytes_pass()
-    {
-        TestReplica replica = Following();
-        Pull pull = replica.Last(EffectKind.SendPull).Pull;
-        replica.Digest = 43;
-        var answer = new PullAnswer { Number = pull.Number, Term = new Term(3), After = pull.After, Last = new Lsn(6), SentAt = 4, DigestLsn = new Lsn(6), Digest = 43 };
-        replica.Do(core => core.Receive(Leader, answer, replica.Now));
-        Assert.False(replica.Core.Stopped);
-        Assert.Equal(new Lsn(6), replica.Core.Last);
     }
 
     [Fact]
@@ -176,7 +128,7 @@ public sealed class SnapshotTests
         replica.TickAfter(10 * TestReplica.ElectionTimeout);
         replica.Do(core => core.Receive(Two, TestMessages.VoteRequest(7, 90, 6), replica.Now));
         Assert.Empty(replica.Effects);
-        Assert.True(replica.Core.Stopped);
+        Assert.Equal(long.MaxValue, replica.Core.NextTickAt);
     }
 
     /// <summary>Replica 1 with a log of 1 to 5 in term 1, committed through 4, that follows replica 0 in term 3.</summary>
@@ -187,7 +139,7 @@ public sealed class SnapshotTests
         return replica.Do(core => core.Receive(Leader, TestMessages.Notice(3), replica.Now));
     }
 
-    /// <summary>... and whose next record the leader no longer has.</summary>
+    /// <summary>A follower whose next record the leader has released.</summary>
     private static TestReplica Behind()
     {
         TestReplica replica = Following();

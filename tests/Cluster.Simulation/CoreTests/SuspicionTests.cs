@@ -61,7 +61,7 @@ public sealed class SuspicionTests
     }
 
     [Fact]
-    public void Of_two_that_ask_at_the_same_time_one_lets_its_round_go()
+    public void One_of_two_simultaneous_pre_candidates_yields()
     {
         TestReplica lower = Asking(1), higher = Asking(2);
         VoteRequest ofLower = lower.Last(EffectKind.SendVoteRequest).VoteRequest, ofHigher = higher.Last(EffectKind.SendVoteRequest).VoteRequest;

@@ -3,7 +3,7 @@ using Cluster.Storage;
 
 namespace Cluster.Simulation.CoreTests;
 
-/// <summary>What the other replicas would say to a replica under test, in its own term.</summary>
+/// <summary>Messages from the other replicas, in the term of the replica under test.</summary>
 internal static class TestMessages
 {
     public static Ack Ack(this TestReplica to, long durable, long echo = 0, long incarnation = 1) => new()

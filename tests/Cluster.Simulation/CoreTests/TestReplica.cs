@@ -3,10 +3,7 @@ using Cluster.Storage;
 
 namespace Cluster.Simulation.CoreTests;
 
-/// <summary>
-/// One core with a log that is only a timeline. Effects are carried out when they are taken; what a test wants to decide itself (saves,
-/// flushes, cuts) it switches off.
-/// </summary>
+/// <summary>A core without a real log. Effects complete at once, unless the test holds them.</summary>
 internal sealed class TestReplica
 {
     public const long ElectionTimeout = 1_000_000;
@@ -61,16 +58,14 @@ internal sealed class TestReplica
 
     public bool HoldCuts { get; set; }
 
-    public bool HoldInstalls { get; set; }
-
-    /// <summary>The log's digest after the next records.</summary>
-    public ulong? Digest { get; set; }
+    /// <summary>The local digest, if the store is to find that it differs from the leader's.</summary>
+    public ulong? WrongDigest { get; set; }
 
     public bool RefuseRecords { get; set; }
 
     public bool KeepsParts { get; set; }
 
-    /// <summary>What the next records hold besides being there.</summary>
+    /// <summary>Runs during the next append, to report configuration records.</summary>
     public Action<ReplicaCore>? OnAppend { get; set; }
 
     public static Guid Id(int index) => new(index + 1, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0);
@@ -153,7 +148,7 @@ internal sealed class TestReplica
         while (Core.TryTakeEffect(out Effect effect))
         {
             Effects.Add(effect);
-            if ((effect.Kind == EffectKind.PersistState && HoldSaves) || (effect.Kind == EffectKind.CutAfter && HoldCuts) || (effect.Kind == EffectKind.InstallSnapshot && HoldInstalls))
+            if ((effect.Kind == EffectKind.PersistState && HoldSaves) || (effect.Kind == EffectKind.CutAfter && HoldCuts))
                 _held.Enqueue(effect);
             else
                 Complete(effect);
@@ -170,14 +165,8 @@ internal sealed class TestReplica
             case EffectKind.CutAfter:
                 Core.CutDone(effect.Lsn, Now);
                 break;
-            case EffectKind.InstallSnapshot:
-                Core.SnapshotInstalled(Now);
-                break;
             case EffectKind.AppendNoOp:
                 Core.NoOpAppended(Core.Last.Next, Now);
-                break;
-            case EffectKind.AppendConfiguration when RefuseRecords:
-                Core.ConfigurationRefused(Now);
                 break;
             case EffectKind.AppendConfiguration:
                 Core.ConfigurationAppended(effect.Configuration!.At(Core.Last.Next));
@@ -186,10 +175,13 @@ internal sealed class TestReplica
             case EffectKind.AppendRecords when RefuseRecords:
                 Core.RecordsRefused(Now, KeepsParts);
                 break;
+            case EffectKind.AppendRecords when WrongDigest is { } digest:
+                Core.DigestDiffers(effect.PullAnswer.Last, digest, effect.PullAnswer.Digest);
+                break;
             case EffectKind.AppendRecords:
                 OnAppend?.Invoke(Core);
                 OnAppend = null;
-                Core.RecordsAppended(effect.PullAnswer.Last, Now, Digest);
+                Core.RecordsAppended(effect.PullAnswer.Last, Now);
                 break;
         }
     }

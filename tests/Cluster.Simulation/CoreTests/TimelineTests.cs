@@ -26,7 +26,7 @@ public sealed class TimelineTests
     }
 
     [Fact]
-    public void A_shortened_timeline_never_leads_to_a_cut_of_common_records()
+    public void A_shortened_timeline_never_truncates_common_records()
     {
         var random = new SimulationRandom(2);
         for (int i = 0; i < 20_000; i++)
@@ -46,7 +46,7 @@ public sealed class TimelineTests
     }
 
     [Fact]
-    public void Term_starts_that_cannot_be_are_refused()
+    public void Impossible_term_starts_are_rejected()
     {
         Assert.True(Timeline.IsContinuation([], new Lsn(3), new Term(2), new Lsn(5), new Term(4)));
         Assert.True(Timeline.IsContinuation([Start(3, 4), Start(4, 5)], new Lsn(3), new Term(2), new Lsn(5), new Term(4)));

@@ -25,7 +25,7 @@ public sealed class TransferTests
     }
 
     [Fact]
-    public void Nothing_of_a_client_is_appended_while_leadership_is_handed_over()
+    public void No_client_record_is_appended_during_a_transfer()
     {
         TestReplica leader = Heard();
         Transfer(leader, One);
@@ -75,7 +75,7 @@ public sealed class TransferTests
     }
 
     [Fact]
-    public void Without_a_wish_the_most_caught_up_voter_is_chosen()
+    public void Without_a_target_the_most_up_to_date_voter_is_chosen()
     {
         TestReplica leader = Heard().Append(2);
         leader.Do(core => core.Receive(Two, leader.Ack(3), leader.Now));
@@ -145,7 +145,7 @@ public sealed class TransferTests
     }
 
     [Fact]
-    public void The_receiver_campaigns_at_once_without_a_question_and_marks_its_requests()
+    public void The_target_skips_the_pre_vote_and_marks_its_vote_requests()
     {
         TestReplica target = Following();
         target.Do(core => core.Receive(TestReplica.Id(0), new TimeoutNow { Term = new Term(3) }, target.Now));
@@ -179,7 +179,7 @@ public sealed class TransferTests
     }
 
     [Fact]
-    public void A_learner_that_is_told_to_campaign_does_not()
+    public void A_learner_ignores_TimeoutNow()
     {
         var configuration = new Configuration(Lsn.None, [new Member(TestReplica.Id(0), 1)], [new Member(One, 1)]);
         var learner = new TestReplica(configuration, 1);
@@ -190,7 +190,7 @@ public sealed class TransferTests
     }
 
     [Fact]
-    public void A_marked_request_is_honoured_only_while_the_voter_is_in_the_term_that_was_handed_over()
+    public void A_marked_vote_request_is_honoured_only_in_the_transferred_term()
     {
         TestReplica voter = Following();
         voter.Do(core => core.Receive(Two, TestMessages.VoteRequest(4, transferFrom: 2), voter.Now));
@@ -199,13 +199,13 @@ public sealed class TransferTests
         Assert.Empty(voter.Effects);
         voter.Do(core => core.Receive(Two, TestMessages.VoteRequest(4, transferFrom: 3), voter.Now));
         Assert.True(voter.Last(EffectKind.SendVoteReply).VoteReply.Granted);
-        // Now its term is 4: the mark of 3 buys nothing any more.
+        // In term 4 the mark of term 3 is void.
         voter.Do(core => core.Receive(TestReplica.Id(0), TestMessages.VoteRequest(5, transferFrom: 3), voter.Now));
         Assert.Equal(new Term(4), voter.Core.Term);
     }
 
     [Fact]
-    public void A_leader_that_handed_over_to_nobody_ignores_the_mark()
+    public void A_leader_that_started_no_transfer_ignores_the_mark()
     {
         TestReplica leader = Heard();
         long term = leader.Core.Term.Value;
@@ -214,7 +214,7 @@ public sealed class TransferTests
     }
 
     [Fact]
-    public void A_marked_question_is_treated_like_any_other()
+    public void The_mark_has_no_effect_on_a_pre_vote()
     {
         TestReplica voter = Following();
         voter.Do(core => core.Receive(Two, TestMessages.VoteRequest(3, preVote: true, transferFrom: 3), voter.Now));
@@ -222,17 +222,17 @@ public sealed class TransferTests
     }
 
     [Fact]
-    public void A_poisoned_leader_tells_the_best_voter_to_take_over()
+    public void A_leader_whose_storage_fails_sends_TimeoutNow_to_the_best_voter()
     {
         TestReplica leader = Heard().Append(1);
         leader.Do(core => core.Receive(Two, leader.Ack(2), leader.Now));
         leader.Do(core => core.StorageFailed(leader.Now));
         Assert.Equal(Two, leader.Last(EffectKind.SendTimeoutNow).To);
-        Assert.True(leader.Core.Stopped);
+        Assert.Equal(long.MaxValue, leader.Core.NextTickAt);
     }
 
     [Fact]
-    public void A_leader_whose_disk_holds_back_too_many_committed_bytes_hands_over()
+    public void A_leader_whose_disk_lags_by_too_many_bytes_transfers_leadership()
     {
         TestReplica leader = Heard().Append(1);
         leader.Do(core => core.FlushLag(257L << 20, leader.Now));

@@ -1,138 +1,127 @@
+using System.Reflection;
+using Cluster.Actors.Shards;
+using Cluster.Actors.Shards.Core;
+using Cluster.Simulation.Clients;
+using Cluster.Simulation.Nodes;
+
 namespace Cluster.Simulation.World;
 
-/// <summary>How often the rare paths were taken: a simulation that never takes one proves nothing about it.</summary>
-public sealed class Coverage
+/// <summary>How often each path was taken. A run says nothing about a path that it never takes.</summary>
+internal sealed class Coverage
 {
-    public long VirtualSeconds;
+    public long VirtualSeconds, Events, RecordsCommitted;
 
-    /// <summary>Seeds over the real storage.</summary>
-    public long RealStorages;
+    // Clients.
+    public long Operations, Succeeded, Rejected, Unknown, Transactions, Expiries, ReplicaReads, ReadRounds, LeaseReads;
+    public long AcknowledgedQuorum, AcknowledgedLocal, AcknowledgedAckN, AcknowledgedAll, AcknowledgedRegions, PoliciesImpossible;
+    public long SessionRetries, SessionRepeats, SessionGaps;
 
-    public long Events;
-    public long Operations;
-    public long Acknowledged;
-    public long Refused;
-    public long Unknown;
-    public long Faults;
-    public long Elections;
-    public long QuorumsLost;
-    public long OwnDiskBehind;
-    public long Deposed;
-    public long Cuts;
-    public long Parts;
+    // Forwarding, held batches and large values.
+    public long Forwards, ForwardsRetried, ForwardsRejected, ForwardsStale, ForwardsDrained;
+    public long HeldBatchFetches, ReadsFromDisk, LogReadsFromDisk;
+    public long ArgumentsSentAhead, ForwardsWithoutArguments, RecordsByReference, Parts, PartsKept, AppendsRejected;
 
-    /// <summary>Of a record that the log had no room for.</summary>
-    public long PartsKept;
+    // Faults.
+    public long Faults, MessagesLost, MessagesDuplicated, Partitions, OneWayPartitions, Splits;
+    public long Crashes, CrashesOfAll, CrashesInFileOperations, Pauses, Suspensions, LateTicks, ActorRestarts, NodesLeft;
+    public long SlowDisks, HungDisks, SyncFailures, WorkersBusy, FoldersLost;
 
-    public long AnswersDelayed;
+    // Leadership and membership.
+    public long Elections, QuorumsLost, OwnDiskBehind, Deposed, Resignations, Truncations, Transfers, TransfersFailed, TransfersIsolated;
+    public long ConfigurationChanges, ConfigurationsCommitted, ReplicasDeleted, StrangersRejected, Parkings, ParkedShardsDoubted;
+    public long TopologiesCommitted, PlacementMoves, NodesDrained, StaleEpochsRejected;
 
-    /// <summary>Leaders that had stood still for a while.</summary>
-    public long HeldUp;
+    // Retention and snapshots.
+    public long Merges, LogsReleased, PositionsGone, SnapshotsBegun, SnapshotChunks, SnapshotsRestarted, SnapshotsInstalled;
+    public long SlotsCreated, SlotsAdvanced, SlotsInvalidated, SlotsDropped, SlotReads;
 
-    public long ReadRounds;
-    public long MessagesLost;
-    public long MessagesRepeated;
-    public long Crashes;
-    public long CrashesOfAll;
-    public long Pauses;
-    public long Partitions;
-    public long OneWayPartitions;
-    public long HalvesParted;
-    public long SlowDisks;
-    public long HungDisks;
-    public long SyncFailures;
-    public long ClockJumps;
-    public long Resignations;
-    public long Transfers;
-    public long TransfersFailed;
-    public long LeaseReads;
-    public long NodesLeft;
-    public long Suspensions;
-    public long TransfersParted;
-    public long ConfigurationChanges;
-    public long ConfigurationsCommitted;
-    public long ReplicasCreated;
-    public long ReplicasDeleted;
-    public long FoldersLost;
-    public long StrangersRefused;
-    public long AcknowledgedLocal;
-    public long AcknowledgedAckN;
-    public long AcknowledgedAll;
-    public long AcknowledgedRegions;
-    public long PoliciesBecameImpossible;
-    public long LogsReleased;
-    public long PositionsGone;
-    public long SnapshotsInstalled;
-    public long SnapshotsUseless;
-    public long SnapshotsBegun;
-    public long SnapshotPieces;
+    // Clocks.
+    public long SeedsWithClockFaults, ClockJumps, ClocksReportedWrong, LeapsOfAllClocks, LeapsFollowed, ClockRecords;
+    public long StartsFromWallClocks, TimeUnknowable;
 
-    /// <summary>A receiver came back for a snapshot that its leader does not serve any more. Rare.</summary>
-    public long SnapshotsRestarted;
+    // Unsafe recoveries. "Apart" counts what the excluded nodes do among themselves.
+    public long Recoveries, ElectionsApart, CommitsApart, TopologiesApart;
+    public long ExcludedNodesReturned, ExcludedNodesRetired, OldGenerationsRejected;
 
-    public long Merges;
-    public long Expiries;
-    public long ClocksWrong;
-    public long SeedsWithClockFaults;
-    public long LeapsOfAllClocks;
-    public long LeapsFollowed;
-    public long StartsFromWallClocks;
-    public long TimeUnknowable;
-    public long SessionRetries;
-    public long SessionRepeats;
-    public long SessionGaps;
-
-    public long Parkings;
-
-    /// <summary>Parked replicas that had to go on by themselves: their peer's node was not heard, or did not vouch.</summary>
-    public long ParkedDoubted;
-
-    public long TopologiesCommitted;
-    public long PlacementSteps;
-    public long NodesDrained;
-    public long StaleEpochsRefused;
-
-    /// <summary>Unsafe ones: one node goes on without a quorum.</summary>
-    public long Recoveries;
-
-    /// <summary>By those that it has given up, among themselves.</summary>
-    public long ElectionsApart;
-
-    public long CommitsApart;
-    public long TopologiesApart;
-    public long GivenUpReturned;
-    public long GivenUpRetired;
-    public long OldGenerationsRefused;
-    public long SlotsCreated;
-    public long SlotsAdvanced;
-    public long SlotsInvalidated;
-    public long SlotsDropped;
-
-    /// <summary>By holders that are no replicas.</summary>
-    public long SlotReads;
-
-    /// <summary>Histories that could not be judged in time. May be 0, and should be.</summary>
+    /// <summary>Histories whose search was abandoned. Should be 0.</summary>
     public long KeysUndecided;
 
-    private static readonly System.Reflection.FieldInfo[] Fields =
-        typeof(Coverage).GetFields(System.Reflection.BindingFlags.Instance | System.Reflection.BindingFlags.Public);
-
-    /// <summary>What the product cannot do yet and so no run can show.</summary>
-    public static IReadOnlyList<string> NotBuilt { get; } =
-    [
-    ];
+    private static readonly FieldInfo[] Fields = typeof(Coverage).GetFields(BindingFlags.Instance | BindingFlags.Public);
 
     public void Add(Coverage other)
     {
-        foreach (System.Reflection.FieldInfo field in Fields)
+        foreach (var field in Fields)
             field.SetValue(this, (long)field.GetValue(this)! + (long)field.GetValue(other)!);
     }
 
-    /// <summary>What must have happened and has not.</summary>
-    public IEnumerable<string> Missing() => All().Where(one => one.Count == 0 && one.Name is not (nameof(KeysUndecided) or nameof(SnapshotsRestarted))).Select(one => one.Name);
-
     public IEnumerable<(string Name, long Count)> All() => Fields.Select(field => (field.Name, (long)field.GetValue(this)!));
 
-    public override string ToString() =>
-        string.Join(", ", All().Select(one => $"{one.Name} {one.Count}")) + (NotBuilt.Count > 0 ? $"; not built: {string.Join(", ", NotBuilt)}" : "");
+    /// <summary>The paths that a few hundred seeds should have taken and have not.</summary>
+    public IEnumerable<string> Missing() =>
+        All().Where(static path => path is (not (nameof(KeysUndecided) or nameof(SnapshotsRestarted)), 0)).Select(static path => path.Name);
+
+    public override string ToString() => string.Join(", ", All().Select(static path => $"{path.Name} {path.Count}"));
+
+    /// <summary>Counts a message that a replica receives.</summary>
+    public void Count(object message) => _ = message switch
+    {
+        ShardInbound inbound => inbound.Message switch
+        {
+            ForwardRequest { WithoutArguments: true } => ForwardsWithoutArguments++,
+            ForwardRequest { Batch: { MayBeAppended: true, IsExplicit: false } } => ForwardsRetried++,
+            ForwardRequest { IsCheck: false } => Forwards++,
+            ForwardReply { Outcome: ForwardOutcome.Refused, Stream: not 0 } => ForwardsRejected++,
+            ForwardReply { Outcome: ForwardOutcome.Stale } => ForwardsStale++,
+            ForwardReply { Outcome: ForwardOutcome.Moving } => ForwardsDrained++,
+            ArgumentsAhead => ArgumentsSentAhead++,
+            PullAnswerMessage { Bytes: RecordByReference } => RecordsByReference++,
+            SnapshotAnswer { Outcome: SnapshotOutcome.Chunk } => SnapshotChunks++,
+            SnapshotAnswer { Outcome: SnapshotOutcome.Gone } => SnapshotsRestarted++,
+            _ => 0,
+        },
+        ValueFetch => HeldBatchFetches++,
+        BatchRead => ReadsFromDisk++,
+        LogRead => LogReadsFromDisk++,
+        LateTick => LateTicks++,
+        ShardDoubted => ParkedShardsDoubted++,
+        SnapshotReady => SnapshotsBegun++,
+        _ => 0,
+    };
+
+    public void Count(in Effect effect, SimulatedReplica replica) => _ = effect.Kind switch
+    {
+        EffectKind.CutAfter => Truncations++,
+        EffectKind.StorePart => Parts++,
+        EffectKind.TransferFailed => TransfersFailed++,
+        EffectKind.AppendConfiguration => ConfigurationChanges++,
+        EffectKind.NeedsBootstrap => effect.Cause == BootstrapCause.PositionGone ? PositionsGone++ : StrangersRejected++,
+        EffectKind.ReadsConfirmed => replica is { Current: Wake or EndBurst, Core.Configuration.Majority: > 1 } ? LeaseReads++ : ReadRounds++,
+        EffectKind.RoleChanged => effect.Loss switch
+        {
+            LeadershipLoss.QuorumLost => QuorumsLost++,
+            LeadershipLoss.OwnDiskBehind => OwnDiskBehind++,
+            LeadershipLoss.Transferred => Transfers++,
+            LeadershipLoss.HigherTerm => Deposed++,
+            LeadershipLoss.Resigned => Resignations++,
+            _ => 0,
+        },
+        _ => 0,
+    };
+
+    /// <summary>Counts an acknowledged batch.</summary>
+    public void Count(WritePolicy policy) => _ = policy.Kind switch
+    {
+        CommitPolicy.Local => AcknowledgedLocal++,
+        CommitPolicy.AckN => AcknowledgedAckN++,
+        CommitPolicy.All => AcknowledgedAll++,
+        CommitPolicy.Regions => AcknowledgedRegions++,
+        _ => AcknowledgedQuorum++,
+    };
+
+    public void Count(Operation operation) => _ = operation.Outcome switch
+    {
+        Outcome.Ok => operation.Kind == OperationKind.CompareAndSet ? Transactions++ : Succeeded++,
+        Outcome.Rejected => Rejected++,
+        _ => Unknown++,
+    };
 }

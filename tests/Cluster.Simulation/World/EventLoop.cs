@@ -1,23 +1,23 @@
 namespace Cluster.Simulation.World;
 
 /// <summary>Something that happens at a moment of virtual time.</summary>
-public abstract class SimulationEvent
+internal abstract class SimulationEvent
 {
     public abstract void Run();
 }
 
 /// <summary>
-/// Virtual time: events in order of their time, and of their planning where times are equal. A heap of four children per node, whose entries are two
-/// numbers: one comparison orders two of them, four of them are one line of the cache, and moving them tells the garbage collector nothing.
+/// Runs events in order of virtual time, and in order of scheduling at equal times. The queue is a 4-ary heap of plain numbers, so an
+/// entry needs one comparison and no write barrier.
 /// </summary>
-public sealed class EventLoop
+internal sealed class EventLoop
 {
     private struct Entry
     {
-        /// <summary>The time, and below it the <see cref="OrderBits"/> of the planning's number.</summary>
+        /// <summary>The time, with the scheduling order in the low <see cref="OrderBits"/>.</summary>
         public long Key;
 
-        /// <summary>Of the event.</summary>
+        /// <summary>The index of the event.</summary>
         public int Slot;
     }
 
@@ -28,7 +28,7 @@ public sealed class EventLoop
 
     private const long EventsMax = 5_000_000;
 
-    /// <summary>Enough for three times as many plannings as there may be events; the rest is time enough for a week.</summary>
+    /// <summary>Holds three times EventsMax. The remaining bits hold six days.</summary>
     private const int OrderBits = 24;
 
     private Entry[] _heap = new Entry[1024];
@@ -48,7 +48,7 @@ public sealed class EventLoop
             Grow();
         if (_order >> OrderBits != 0)
             throw new InvalidOperationException($"more than {_order} events were planned: something goes round in circles");
-        // Slots are as many as entries: who finds none free takes the next that was never used.
+        // Without a free slot, exactly the first _count slots are in use.
         int slot = _freeCount > 0 ? _freeSlots[--_freeCount] : _count;
         _events[slot] = what;
         long key = (Now + Math.Max(0, delay)) << OrderBits | _order++;
@@ -66,7 +66,6 @@ public sealed class EventLoop
         heap[at] = new Entry { Key = key, Slot = slot };
     }
 
-    /// <summary>For what happens seldom.</summary>
     public void After(long delay, Action action) => After(delay, new Callback(action));
 
     public bool RunNext(long until)

@@ -3,135 +3,105 @@ using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
 using Cluster.Actors.Topology;
 using Cluster.Actors.Topology.Placement;
-using Cluster.Simulation.Replicas;
+using Cluster.Simulation.Nodes;
+using Cluster.Storage;
 
 namespace Cluster.Simulation.World;
 
 /// <summary>
-/// The first shard as the meta shard (M5): its leader plans with the product's own planner and records each new topology; nodes learn of it by its log or by word of
-/// others, late and out of order; leaders of shards follow it step by step. Invariants: committed epochs count up by one, and no node goes back to an older one. After an
-/// unsafe recovery each side has one of its own.
+/// Replaces the topology actor (M5). The leader of the meta shard runs the product's planner and proposes the result. Nodes learn a
+/// topology from their meta replica or from peers, late and out of order. Each side of an unsafe recovery has its own instance.
 /// </summary>
-public sealed class MetaPlacement
+/// <param name="first">Agreed outside the log, at bootstrap or by an unsafe recovery.</param>
+/// <param name="proposed">Every topology ever proposed. A topology record holds an index into this list.</param>
+internal sealed class MetaPlacement(SimulatedWorld world, ShardGroup[] shards, TopologyContent first, List<TopologyContent> proposed)
 {
-    public const int Shard = 0;
-
-    /// <summary>Whose value in the meta shard is the number of the newest content.</summary>
-    public const int Key = int.MaxValue - 1;
-
     private const int MovesPerNode = 2;
+    private const long ReplaceAfterMicros = 1_500_000;
 
-    /// <summary>A node that is down for longer is replaced, µs.</summary>
-    private const long ReplaceAfter = 1_500_000;
+    private readonly long[] _drainedUntil = new long[world.Nodes.Length];
+    private TopologyContent? _committed;
 
-    private readonly SimulatedWorld _world;
-    private readonly SimulationRandom _random;
-    private readonly ShardGroup[] _shards;
-
-    /// <summary>Agreed upon outside of the log: at the birth of the cluster, or by an unsafe recovery.</summary>
-    private readonly TopologyContent _first;
-
-    /// <summary>All that were ever proposed, by either side; their numbers count from 1.</summary>
-    private readonly List<TopologyContent> _contents;
-    private readonly long[] _drainedUntil;
-    private TopologyContent _committed;
-
-    public MetaPlacement(SimulatedWorld world, SimulationRandom random)
-        : this(world, random, world.Shards, FirstOf(world), [])
+    public static MetaPlacement First(SimulatedWorld world)
     {
-        foreach (SimulatedNode node in world.Nodes)
-            node.PlacedBy(this, _first);
+        var nodes = world.Nodes.Select(static node =>
+            new NodeEntry(node.Id, SimulatedWorld.NameOf(node.Id), "", "", "", $"r{SimulatedWorld.RegionOf(node.Index)}"));
+        var voters = Array.ConvertAll(world.Shards, static shard => NodesOf(shard.FirstConfiguration.Voters));
+        var first = new TopologyContent(SimulatedWorld.FirstLineage.ClusterId, 1, world.Replicas, [.. nodes], voters[^1], [.. voters[..^1]]);
+        var placement = new MetaPlacement(world, world.Shards, first, []);
+        foreach (var node in world.Nodes)
+            (node.Placement, node.Topology) = (placement, first);
+        return placement;
     }
 
-    private MetaPlacement(SimulatedWorld world, SimulationRandom random, ShardGroup[] shards, TopologyContent first, List<TopologyContent> contents)
-    {
-        _world = world;
-        _random = random;
-        _shards = shards;
-        _contents = contents;
-        _drainedUntil = new long[world.Nodes.Length];
-        _committed = _first = first;
-    }
+    public static ImmutableArray<Guid> NodesOf(ImmutableArray<Member> members) => [.. members.Select(static member => member.Node)];
 
-    /// <summary>For those that go on with these shards; the other side keeps this one.</summary>
-    public MetaPlacement Recovered(ShardGroup[] shards, TopologyContent content) => new(_world, _random.Fork(), shards, content, _contents);
+    public MetaPlacement Recovered(ShardGroup[] recovered, TopologyContent content) => new(world, recovered, content, proposed);
 
-    public TopologyContent ContentOf(long number) => number == 0 ? _first : _contents[(int)number - 1];
+    /// <summary>Two voters cannot survive a lost folder, so a run never combines the two.</summary>
+    public bool MayLeaveTwoVoters(ShardGroup shard) => proposed.Append(first).Any(content => content.PlacementOf(shard.Id).Length < 3);
 
-    public static ImmutableArray<Guid> DesiredOf(TopologyContent content, int shard) => shard == Shard ? content.MetaVoters : content.Placements[shard - 1];
-
-    /// <summary>An operator wants a node to be empty, and changes his mind after a while.</summary>
+    /// <summary>An operator drains the node and cancels that after a while.</summary>
     public void Drain(SimulatedNode node)
     {
-        _world.Coverage.NodesDrained++;
-        _world.Trace(node, $"is to be empty");
-        _drainedUntil[node.Index] = _world.Loop.Now + _random.Between(1_000_000, 8_000_000);
+        world.Coverage.NodesDrained++;
+        world.Trace(node, $"is drained");
+        _drainedUntil[node.Index] = world.Loop.Now + world.Random.Between(1_000_000, 8_000_000);
     }
 
-    /// <summary>The number of the content that is to follow that one; 0: nothing is to change.</summary>
-    public long Plan(TopologyContent current)
+    public void Tick(SimulatedReplica meta)
     {
-        if (current.Lineage != _first.Lineage)
-        {
-            // The log's newest is of before the recovery: what was agreed upon then is recorded first.
-            _contents.Add(_first);
-            return _contents.Count;
-        }
-
-        PlannedShard[] shards = new PlannedShard[_shards.Length];
-        for (int i = 0; i < shards.Length; i++)
-        {
-            ReplicaProcess? leader = _world.LeaderOf(_shards[i]);
-            Configuration configuration = leader?.Core.Configuration ?? _shards[i].Committed;
-            shards[i] = new PlannedShard(
-                i == Shard ? ShardId.Meta : i - 1, DesiredOf(current, i), NodesOf(configuration.Voters), NodesOf(configuration.Learners), leader?.Node.Id);
-        }
-
-        PlannedNode[] nodes = [.. current.Nodes.Select(n => new PlannedNode(n.Id, n.Region, StandingOf(_world.Nodes[SimulatedWorld.IndexOf(n.Id)])))];
-        ImmutableArray<PlacementMove> moves = PlacementPlanner.Plan(new PlannerInput([.. nodes], [.. shards], _world.Replicas, MovesPerNode));
-        if (moves.IsEmpty)
-            return 0;
-        TopologyContent next = current with { Epoch = current.Epoch + 1 };
-        foreach (PlacementMove move in moves)
-            next = move.Shard == ShardId.Meta ? next with { MetaVoters = move.Desired } : next with { Placements = next.Placements.SetItem(move.Shard, move.Desired) };
-        _contents.Add(next);
-        return _contents.Count;
-    }
-
-    public void Committed(long number)
-    {
-        TopologyContent content = ContentOf(number);
-        _world.Coverage.TopologiesCommitted++;
-        if (content.Lineage != _first.Lineage || ReferenceEquals(content, _first))
-        {
-            // Left over in the log of the one that went on, or recorded so that the log has it.
-            if (_committed != _first)
-                _world.Fail($"the meta shard goes back from the topology of epoch {_committed.Epoch} to that of epoch {content.Epoch} of before a recovery");
+        if (meta.Core is not { } core)
             return;
-        }
-
-        if (content.Epoch != _committed.Epoch + 1)
-            _world.Fail($"the meta shard commits a topology of epoch {content.Epoch} behind one of epoch {_committed.Epoch}");
-        _committed = content;
-        _world.Coverage.TopologiesApart += _world.Placement == this ? 0 : 1;
+        var record = meta.Local.Store.CommittedTopology;
+        var current = record is { } newest ? proposed[BitConverter.ToInt32(newest.Payload.Span)] : first;
+        meta.Node.Learn(current);
+        if (!core.IsLeading || !world.Faults.IsActive || (current.Lineage == first.Lineage ? Plan(current) : first) is not { } next)
+            return;
+        if (shards.Any(shard => next.PlacementOf(shard.Id).Length < 3 && !world.Faults.AreVotersIntact(shard, shard.CommittedConfiguration)))
+            return;
+        proposed.Add(next);
+        meta.Ask(new ProposeTopology(record?.Lsn ?? Lsn.None, BitConverter.GetBytes(proposed.Count - 1), next));
     }
+
+    /// <summary>Checks that committed epochs increase by one.</summary>
+    public void Committed(byte[] payload)
+    {
+        var content = proposed[BitConverter.ToInt32(payload)];
+        world.Coverage.TopologiesCommitted++;
+
+        // After a recovery the log may still commit older topologies, and then the recovered one.
+        if (_committed is null && (content.Lineage != first.Lineage || ReferenceEquals(content, first)))
+            return;
+        long before = (_committed ?? first).Epoch;
+        if (content.Lineage != first.Lineage || content.Epoch != before + 1)
+            world.Fail($"the meta shard commits the topology of epoch {content.Epoch} after that of epoch {before}");
+        _committed = content;
+        world.Coverage.TopologiesApart += world.Placement == this ? 0 : 1;
+    }
+
+    private TopologyContent? Plan(TopologyContent current)
+    {
+        var planned = shards.OrderBy(static shard => shard.Id).Select(shard =>
+        {
+            var leader = shard.Leader;
+            var members = leader?.Core!.Configuration ?? shard.CommittedConfiguration;
+            return new PlannedShard(shard.Id, current.PlacementOf(shard.Id), NodesOf(members.Voters), NodesOf(members.Learners), leader?.Node.Id);
+        });
+        var nodes = current.Nodes.Select(node => new PlannedNode(node.Id, node.Region, StandingOf(world.NodeOf(node.Id))));
+        var moves = PlacementPlanner.Plan(new PlannerInput([.. nodes], [.. planned], world.Replicas, MovesPerNode));
+        world.Coverage.PlacementMoves += moves.Length;
+        return moves.IsEmpty ? null : moves.Aggregate(current with { Epoch = current.Epoch + 1 }, Apply);
+    }
+
+    private static TopologyContent Apply(TopologyContent content, PlacementMove move) => move.Shard == ShardId.Meta
+        ? content with { MetaVoters = move.Desired }
+        : content with { Placements = content.Placements.SetItem(move.Shard, move.Desired) };
 
     private NodeStanding StandingOf(SimulatedNode node) =>
         node.Placement != this ? NodeStanding.Gone
-        : _drainedUntil[node.Index] > _world.Loop.Now ? NodeStanding.Draining
+        : _drainedUntil[node.Index] > world.Loop.Now ? NodeStanding.Draining
         : node.IsUp ? NodeStanding.Serving
-        : _world.Loop.Now - node.DownSince < ReplaceAfter ? NodeStanding.Away : NodeStanding.Gone;
-
-    private static TopologyContent FirstOf(SimulatedWorld world)
-    {
-        ImmutableArray<NodeEntry> nodes = [.. world.Nodes.Select(static n => new NodeEntry(n.Id, NameOf(n), "", "", "", RegionOf(n)))];
-        ImmutableArray<ImmutableArray<Guid>> placements = [.. world.Shards.Select(static s => ImmutableArray.Create([.. s.FirstConfiguration.Voters.Select(static v => v.Node)]))];
-        return new TopologyContent(SimulatedWorld.FirstLineage.ClusterId, 1, world.Replicas, nodes, placements[Shard], placements.RemoveAt(Shard));
-    }
-
-    public static string NameOf(SimulatedNode node) => $"n{node.Index}";
-
-    private static ImmutableArray<Guid> NodesOf(ImmutableArray<Member> members) => [.. members.Select(static m => m.Node)];
-
-    private static string RegionOf(SimulatedNode node) => $"r{SimulatedWorld.RegionOf(node.Index)}";
+        : world.Loop.Now - node.DownSince < ReplaceAfterMicros ? NodeStanding.Away
+        : NodeStanding.Gone;
 }

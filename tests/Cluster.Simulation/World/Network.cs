@@ -1,38 +1,40 @@
-using Cluster.Simulation.Replicas;
+using Cluster.Actors.Wire;
+using Cluster.Simulation.Nodes;
 
 namespace Cluster.Simulation.World;
 
-/// <summary>Between nodes: late, lost, twice, out of order, or not at all in one direction.</summary>
-public sealed class Network(SimulatedWorld world, SimulationRandom random, int nodes)
+/// <summary>Delays, loses, duplicates and reorders packets, and blocks links in either direction.</summary>
+internal sealed class Network(SimulatedWorld world, SimulationRandom random, int nodes) : IDisposable
 {
-    private readonly bool[,] _cut = new bool[nodes, nodes];
-
-    /// <summary>On the side that an unsafe recovery has given up, as long as that does not know it.</summary>
+    private readonly bool[,] _blocked = new bool[nodes, nodes];
+    private readonly long[,] _lastArrival = new long[nodes, nodes];
     private readonly bool[] _apart = new bool[nodes];
-    private readonly Stack<Message> _free = new();
+
+    /// <summary>The buffer in which all nodes encode their messages.</summary>
+    public WireWriter Writer { get; } = new();
 
     public double Loss { get; set; }
 
     public double Duplication { get; set; }
 
-    /// <summary>Probability of a message being held up for long, and so overtaken by later ones.</summary>
+    /// <summary>The probability that later packets may overtake one. All others keep their order.</summary>
     public double Stragglers { get; set; }
 
-    /// <summary>Mean of what a message takes besides the least, µs.</summary>
+    /// <summary>µs on top of the minimum delay.</summary>
     public long MeanDelay { get; set; } = 200;
 
-    public void Cut(int from, int to) => _cut[from, to] = true;
+    public void Block(int from, int to) => _blocked[from, to] = true;
 
-    public void Heal(int from, int to) => _cut[from, to] = false;
+    public void Heal(int from, int to) => _blocked[from, to] = false;
 
-    public bool IsCut(int from, int to) => _cut[from, to] || _apart[from] != _apart[to];
+    public bool IsBlocked(SimulatedNode from, SimulatedNode to) => _blocked[from.Index, to.Index] || _apart[from.Index] != _apart[to.Index];
 
-    /// <summary>Whatever else is cut and healed, these reach each other and nobody else, until <see cref="Meet"/>.</summary>
+    /// <summary>Nodes that are set apart reach only each other until <see cref="Meet"/>.</summary>
     public void SetApart(int node) => _apart[node] = true;
 
     public void Meet() => Array.Clear(_apart);
 
-    public void HealLinks() => Array.Clear(_cut);
+    public void HealLinks() => Array.Clear(_blocked);
 
     public void HealAll()
     {
@@ -42,51 +44,34 @@ public sealed class Network(SimulatedWorld world, SimulationRandom random, int n
         MeanDelay = 200;
     }
 
-    /// <summary>An empty message; it comes back by itself once it was delivered or lost.</summary>
-    public Message Rent()
+    public void Send(Packet packet)
     {
-        if (!_free.TryPop(out Message? message))
-            message = new Message(world);
-        return message;
-    }
-
-    public void Return(Message message)
-    {
-        message.Records = null;
-        message.Snapshot = null;
-        message.Heartbeat = null;
-        message.Topology = null;
-        message.IsDelayed = false;
-        _free.Push(message);
-    }
-
-    public void Send(Message message)
-    {
-        message.Lineage = world.Nodes[message.From].Lineage;
-        bool lostAlone = message.Kind == MessageKind.NodeHeartbeat && world.Scenario == Scenario.NothingHappens && random.Chance(0.2);
-        if (lostAlone || IsCut(message.From, message.To) || random.Chance(Loss))
+        double loss = packet.Heartbeat is not null && world.Options.Scenario == Scenario.LostHeartbeats ? 0.2 : Loss;
+        if (IsBlocked(packet.From, packet.To) || random.Chance(loss))
         {
             world.Coverage.MessagesLost++;
-            Return(message);
             return;
         }
 
         if (random.Chance(Duplication))
         {
-            world.Coverage.MessagesRepeated++;
-            Message copy = Rent();
-            copy.CopyFrom(message);
-            DeliverLater(copy);
+            world.Coverage.MessagesDuplicated++;
+            DeliverLater(packet);
         }
 
-        DeliverLater(message);
+        DeliverLater(packet);
     }
 
-    private void DeliverLater(Message message)
+    public void Dispose() => Writer.Dispose();
+
+    private void DeliverLater(Packet packet)
     {
-        long delay = 100 + random.Around(MeanDelay);
+        long arrival = world.Loop.Now + 100 + random.Around(MeanDelay);
+        ref long last = ref _lastArrival[packet.From.Index, packet.To.Index];
         if (random.Chance(Stragglers))
-            delay += random.Around(300_000);
-        world.Loop.After(delay, message);
+            arrival += random.Around(random.Chance(0.5) ? 300_000 : 5_000);
+        else
+            last = arrival = Math.Max(arrival, last);
+        world.Loop.After(arrival - world.Loop.Now, packet);
     }
 }

@@ -1,63 +1,74 @@
+using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
 using Cluster.Simulation.Checks;
-using Cluster.Simulation.Replicas;
+using Cluster.Simulation.Nodes;
 
 namespace Cluster.Simulation.World;
 
-/// <summary>One shard: who replicated it first, and who judges it.</summary>
-public sealed class ShardGroup
+/// <summary>One shard across all nodes, with its checks. An unsafe recovery replaces it.</summary>
+internal sealed class ShardGroup
 {
     private readonly SimulatedWorld _world;
 
-    public ShardGroup(SimulatedWorld world, int index, Configuration first)
+    public ShardGroup(SimulatedWorld world, int index, Configuration first, RecordTree records)
     {
-        _world = world;
-        Index = index;
-        Committed = first;
-        FirstConfiguration = first;
+        (_world, Index, FirstConfiguration, Records) = (world, index, first, records);
+        Id = index == world.DataShards ? ShardId.Meta : index;
         Checker = new ShardChecker(world, this);
-        Expiries = new ExpiryChecker(world, index);
         Slots = new SlotChecker(world, this);
+        Replicas = Array.ConvertAll(world.Nodes, node => new ReplicaChecker(world, this, node));
     }
 
+    /// <summary>The position in the simulator's arrays. The meta shard comes last.</summary>
     public int Index { get; }
 
-    /// <summary>The one that the shard was created with.</summary>
+    /// <summary>The product's shard number.</summary>
+    public int Id { get; }
+
     public Configuration FirstConfiguration { get; }
+
+    public RecordTree Records { get; }
 
     public ShardChecker Checker { get; }
 
-    public ExpiryChecker Expiries { get; }
-
     public SlotChecker Slots { get; }
 
-    /// <summary>The newest that any replica knows to be committed.</summary>
-    public Configuration Committed { get; private set; }
+    /// <summary>By node index.</summary>
+    public ReplicaChecker[] Replicas { get; }
 
-    /// <summary>Who may still elect a leader: a change that is not committed may be cut, and then the voters before it count.</summary>
-    public int MostVoters(Configuration newest) => Math.Max(newest.Voters.Length, Committed.Voters.Length);
+    public Configuration CommittedConfiguration => Checker.Committed.Last.Configuration;
 
-    public void ConfigurationCommitted(Configuration configuration)
+    /// <summary>The running leader with the highest term.</summary>
+    public SimulatedReplica? Leader
     {
-        if (configuration.Lsn <= Committed.Lsn)
-            return;
-        Committed = configuration;
-        _world.Coverage.ConfigurationsCommitted++;
+        get
+        {
+            SimulatedReplica? newest = null;
+            foreach (var node in _world.Nodes)
+            {
+                if (node.Find(this) is { Core.IsLeading: true } replica && (newest is null || replica.Core.Term > newest.Core!.Term))
+                    newest = replica;
+            }
+
+            return newest;
+        }
     }
 
-    /// <summary>The shard with one voter that goes on alone; what that one has is what is committed.</summary>
-    public ShardGroup Recovered(SimulatedNode survivor)
-    {
-        var disk = (MemoryDisk)survivor.Machine.DiskOf(Index);
-        SoleVoter sole = disk.GoOnAlone(survivor.Id, survivor.Machine.StateOf(Index)!.Value, FirstConfiguration);
-        survivor.Machine.Create(Index, sole.State, keepDisk: true);
-        var next = new ShardGroup(_world, Index, FirstConfiguration) { Committed = sole.Configuration };
-        Slots.CopyTo(next.Slots, disk.BaseLsn, Checker.CopyTo(next.Checker, disk));
-        return next;
-    }
+    /// <summary>There is a leader, and every member has its whole log, durable and committed.</summary>
+    public bool HasConverged =>
+        Leader?.Core is { CanAppend: true } leader
+        && leader.Configuration.Voters.Concat(leader.Configuration.Learners).All(member =>
+            _world.NodeOf(member.Node).Find(this)?.Core is { } core
+            && (core.Leader, core.Term, core.Commit, core.Flushed) == (leader.Leader, leader.Term, leader.Last, leader.Last));
 
     public static string Text(Configuration configuration) =>
         $"voters {string.Join(' ', configuration.Voters.Select(Text))} learners {string.Join(' ', configuration.Learners.Select(Text))}";
+
+    public override string ToString() => string.Concat(_world.Nodes.Select(node =>
+        $"\n  shard {ShardId.TextOf(Id)} node {node.Index} " + (node.Find(this)?.Core is not { } core
+            ? "not open"
+            : $"{core.Role} incarnation {core.Incarnation} term {core.Term} leader {SimulatedWorld.NameOf(core.Leader)} "
+                + $"last {core.Last} flushed {core.Flushed} commit {core.Commit} {Text(core.Configuration)}")));
 
     private static string Text(Member member) => $"{SimulatedWorld.IndexOf(member.Node)}/{member.Incarnation}";
 }

@@ -1,7 +1,7 @@
 namespace Cluster.Simulation.World;
 
 /// <summary>SplitMix64. One per source of decisions, so that more draws in one place do not change all others.</summary>
-public sealed class SimulationRandom(ulong seed)
+internal sealed class SimulationRandom(ulong seed)
 {
     private ulong _state = seed;
 
@@ -13,10 +13,12 @@ public sealed class SimulationRandom(ulong seed)
         return z ^ (z >> 31);
     }
 
-    /// <summary>From <paramref name="from"/> to <paramref name="to"/>, both possible.</summary>
+    /// <summary>Both bounds are inclusive.</summary>
     public long Between(long from, long to) => from + (long)(Next() % (ulong)(to - from + 1));
 
     public int Below(int end) => (int)(Next() % (ulong)end);
+
+    public T Pick<T>(ReadOnlySpan<T> items) => items[Below(items.Length)];
 
     public bool Chance(double probability) => (Next() >> 11) * (1.0 / (1UL << 53)) < probability;
 

@@ -4,7 +4,7 @@ namespace Cluster.Simulation.World;
 
 /// <summary>An interpolated text that is only built if the simulation is traced.</summary>
 [InterpolatedStringHandler]
-public ref struct TraceText
+internal ref struct TraceText
 {
     private DefaultInterpolatedStringHandler _text;
 

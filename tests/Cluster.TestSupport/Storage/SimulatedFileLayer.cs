@@ -138,14 +138,19 @@ public sealed class SimulatedFileLayer : IFileLayer
     private SimulatedFolder FolderOf(string path, out string name)
     {
         name = Path.GetFileName(path);
-        return FolderAt(Path.GetDirectoryName(path) ?? "/");
+        return FolderAt(Path.GetDirectoryName(path.AsSpan()));
     }
 
-    private SimulatedFolder FolderAt(string path)
+    private SimulatedFolder FolderAt(ReadOnlySpan<char> path)
     {
         var at = _root;
-        foreach (var part in path.Split('/', StringSplitOptions.RemoveEmptyEntries))
-            at = at.Find(part) as SimulatedFolder ?? throw new StorageFailedException(StorageFailure.Io, "open folder", path, 2);
+        foreach (var part in path.Split('/'))
+        {
+            if (path[part].IsEmpty)
+                continue;
+            at = at.Find(path[part]) as SimulatedFolder ?? throw new StorageFailedException(StorageFailure.Io, "open folder", $"{path}", 2);
+        }
+
         return at;
     }
 

@@ -21,7 +21,8 @@ internal sealed class SimulatedFolder
 
     public IEnumerable<KeyValuePair<string, object>> Entries => _seen;
 
-    public object? Find(string name) => _seen.GetValueOrDefault(name);
+    public object? Find(ReadOnlySpan<char> name) =>
+        _seen.GetAlternateLookup<ReadOnlySpan<char>>().TryGetValue(name, out var node) ? node : null;
 
     public void Put(string name, object node) => Record(new Change(name, node, null));
 

@@ -9,8 +9,8 @@ namespace Cluster.Actors.Shards.Core;
 public readonly record struct Member(Guid Node, long Incarnation);
 
 /// <summary>
-/// Who replicates a shard. Decided by a record of the shard's own log (R9): it holds from its append on, not from its commit, and is
-/// undone if the record is cut. <see cref="Lsn"/> is that record's position; none for the one that the shard was created with.
+/// The members of a shard, set by a record in the shard's own log (R9). A configuration takes effect when it is appended and is undone if
+/// its record is truncated. <see cref="Lsn"/> is the record's position, or none for the shard's first configuration.
 /// </summary>
 public sealed class Configuration
 {
@@ -48,7 +48,7 @@ public sealed class Configuration
     /// <summary>This many learners, at the front, become voters as soon as they have caught up.</summary>
     public int Promoting { get; }
 
-    /// <summary>Highest incarnation that this shard has ever given to a member: the next gets a higher one, also one that was removed before.</summary>
+    /// <summary>The highest incarnation ever issued. The next member gets a higher one, even if it was a member before.</summary>
     public long LastIncarnation { get; }
 
     /// <summary>Voters that make a majority.</summary>
@@ -78,7 +78,7 @@ public sealed class Configuration
 
     public Configuration At(Lsn lsn) => new(lsn, Voters, Learners, Promoting, LastIncarnation);
 
-    /// <summary>With <paramref name="node"/>, which is no member, as a learner in an incarnation of its own.</summary>
+    /// <summary>Adds a node that is not a member as a learner with a new incarnation.</summary>
     public Configuration WithLearner(Guid node, bool promote)
     {
         var learner = new Member(node, LastIncarnation + 1);
@@ -87,14 +87,14 @@ public sealed class Configuration
             : new Configuration(Lsn.None, Voters, Learners.Add(learner), Promoting, LastIncarnation);
     }
 
-    /// <summary>With the learner marked as one that is to become a voter.</summary>
+    /// <summary>Marks a learner for promotion.</summary>
     public Configuration WithPromise(Guid node)
     {
         int index = IndexOf(Learners, node);
         return new Configuration(Lsn.None, Voters, Learners.RemoveAt(index).Insert(0, Learners[index]), Promoting + 1, LastIncarnation);
     }
 
-    /// <summary>With the learner as a voter.</summary>
+    /// <summary>Promotes a learner.</summary>
     public Configuration WithVoter(Guid node)
     {
         int index = IndexOf(Learners, node);
@@ -109,7 +109,7 @@ public sealed class Configuration
             : new Configuration(Lsn.None, Voters, Learners.RemoveAt(index), Promoting - (index < Promoting ? 1 : 0), LastIncarnation);
     }
 
-    /// <summary>With the member, whose data may have lost what it acknowledged, as a learner in a new incarnation; a voter is promoted again.</summary>
+    /// <summary>Makes a member that may have lost data a learner with a new incarnation. A voter is marked for promotion.</summary>
     public Configuration WithRenewed(Guid node)
     {
         int index = IndexOf(Learners, node);

@@ -4,7 +4,7 @@ using Cluster.Storage;
 
 namespace Cluster.Actors.Shards.Core;
 
-/// <summary>The bytes are no configuration record of a known version.</summary>
+/// <summary>The bytes are not a configuration record of a known version.</summary>
 public sealed class ConfigurationFormatException(string message) : Exception(message);
 
 /// <summary>

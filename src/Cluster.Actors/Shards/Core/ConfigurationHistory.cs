@@ -3,8 +3,7 @@ using Cluster.Storage;
 namespace Cluster.Actors.Shards.Core;
 
 /// <summary>
-/// The configurations that a cut may bring back: the one that holds at the commit LSN and all later ones. The newest counts, from its
-/// append on (R9).
+/// The committed configuration and all later ones. The newest is in effect (R9). A truncation may restore an earlier one.
 /// </summary>
 internal sealed class ConfigurationHistory
 {

@@ -1,13 +1,11 @@
 namespace Cluster.Actors.Shards.Core;
 
-/// <summary>First in, first out, in memory that is reused. Inputs given while effects are being executed add behind what is there.</summary>
+/// <summary>A FIFO queue that reuses its memory. Effects may be added while earlier ones are being executed.</summary>
 internal sealed class EffectQueue
 {
     private Effect[] _items = new Effect[4];
     private int _head;
     private int _count;
-
-    public int Count => _count;
 
     /// <summary>A cleared entry at the end of the queue, to be filled before the next call.</summary>
     public ref Effect Add(EffectKind kind)

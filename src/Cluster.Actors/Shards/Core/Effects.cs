@@ -8,40 +8,36 @@ public enum EffectKind : byte
     None = 0,
 
     /// <summary>
-    /// Make <see cref="Effect.State"/> durable, then call StatePersisted with it. Saves of one shard must become durable in the order of
-    /// these effects, or a later one may stand for the earlier. The core itself holds back all that depends on it (R1).
+    /// Make <see cref="Effect.State"/> durable, then call StatePersisted with it. Saves must become durable in order, but a later save may
+    /// replace an earlier one. The core delays everything that depends on the save (R1).
     /// </summary>
     PersistState,
 
     /// <summary>
-    /// Cut the log after <see cref="Effect.Lsn"/> (S9), then call CutDone. Until then the core sends no ack and asks for no records;
-    /// Flushed notices from before the cut must be delivered before CutDone or dropped.
+    /// Truncate the log after <see cref="Effect.Lsn"/> (S9), then call CutDone. Until then the core neither acknowledges nor pulls. Flush
+    /// notifications from before the truncation must be delivered before CutDone or dropped.
     /// </summary>
     CutAfter,
 
     /// <summary>
-    /// Append the no-op of <see cref="Effect.Term"/> and call NoOpAppended with its LSN, at once, before any other input. Clients
-    /// may be appended behind it (after the RoleChanged that follows).
+    /// Append the no-op of <see cref="Effect.Term"/> and call NoOpAppended before any other input. Client records may be appended after
+    /// the RoleChanged that follows.
     /// </summary>
     AppendNoOp,
 
     /// <summary>
-    /// Append a record with <see cref="Effect.Configuration"/> (<see cref="ConfigurationCodec"/>) and call ConfigurationAppended with it at that
-    /// record's LSN and then LeaderAppended, at once, before any other input; or ConfigurationRefused if it cannot be appended now. To be
-    /// dropped if the core no longer leads (IsLeading) in <see cref="Effect.Term"/> when this is taken.
+    /// Append a record with <see cref="Effect.Configuration"/>. Then call ConfigurationAppended and LeaderAppended before any other input.
+    /// Drop the effect if the core no longer leads in <see cref="Effect.Term"/>.
     /// </summary>
     AppendConfiguration,
 
     /// <summary>
-    /// Append the records that came with <see cref="Effect.PullAnswer"/> (with its last part: the assembled record) and call RecordsAppended
-    /// at once, before any other input: for each configuration record among them ConfigurationAppended first. If they cannot be taken
-    /// (overlay full, bytes damaged) call RecordsRefused instead.
+    /// Append the records of <see cref="Effect.PullAnswer"/>, or the record that its part completes. Before any other input, call
+    /// ConfigurationAppended for each configuration record and then RecordsAppended. Call RecordsRefused if the store rejects them.
     /// </summary>
     AppendRecords,
 
-    /// <summary>
-    /// Keep the bytes that came with <see cref="Effect.PullAnswer"/> as bytes PartOffset… of the record After+1. PartOffset 0 begins anew.
-    /// </summary>
+    /// <summary>Keep the bytes of <see cref="Effect.PullAnswer"/> as a part of record After+1. PartOffset 0 starts a new record.</summary>
     StorePart,
 
     /// <summary>Send <see cref="Effect.Pull"/> to <see cref="Effect.To"/>.</summary>
@@ -51,8 +47,8 @@ public enum EffectKind : byte
     SendPullAnswer,
 
     /// <summary>
-    /// Read records after <see cref="PullAnswer.After"/> — from memory, or from disk and later — at most <see cref="Effect.MaxBytes"/> of them,
-    /// complete the <see cref="Effect.PullAnswer"/> with TryCompleteAnswer, and send it with the bytes to <see cref="Effect.To"/>.
+    /// Read at most <see cref="Effect.MaxBytes"/> of records after <see cref="PullAnswer.After"/>. The read may be asynchronous. Complete
+    /// <see cref="Effect.PullAnswer"/> with TryCompleteAnswer and send it with the bytes to <see cref="Effect.To"/>.
     /// </summary>
     AnswerWithRecords,
 
@@ -71,21 +67,18 @@ public enum EffectKind : byte
     /// <summary>Send <see cref="Effect.TimeoutNow"/>.</summary>
     SendTimeoutNow,
 
-    /// <summary>
-    /// A transfer of leadership has come to nothing, and this replica goes on leading (<see cref="ReplicaCore.CanAppend"/> is true again).
-    /// One that succeeds ends with RoleChanged.
-    /// </summary>
+    /// <summary>A leadership transfer has failed, and this replica may append again. A successful one ends with RoleChanged.</summary>
     TransferFailed,
 
     /// <summary>All records up to <see cref="Effect.Lsn"/> are committed. On a leader: release what waited for it.</summary>
     CommitAdvanced,
 
-    /// <summary><see cref="Effect.Configuration"/> is committed: for placement, topology and links. What it decides has held since its append.</summary>
+    /// <summary><see cref="Effect.Configuration"/> is committed. It has been in effect since its append.</summary>
     ConfigurationCommitted,
 
     /// <summary>
-    /// So many voters may have lost acknowledged records (S3) that no majority of the others is left: nobody will be elected. For the
-    /// operator (`cluster repair --accept-loss`); reads of what is committed here go on. Repeated only after it had ceased.
+    /// So many voters may have lost acknowledged records (S3) that no leader can be elected. The operator must run `cluster repair
+    /// --accept-loss`. Local reads of committed data continue. Emitted once per occurrence.
     /// </summary>
     MajorityDoubtful,
 
@@ -93,32 +86,32 @@ public enum EffectKind : byte
     ReadsConfirmed,
 
     /// <summary>
-    /// The replica is now <see cref="Effect.Role"/> in <see cref="Effect.Term"/>; <see cref="Effect.Leader"/> leads, if known. A former leader answers
-    /// everyone who waits for a commit "unknown", and those who only read "not leader". <see cref="Effect.Loss"/> says why it is none any more.
+    /// The replica is now <see cref="Effect.Role"/> in <see cref="Effect.Term"/>, under <see cref="Effect.Leader"/> if known. For a former
+    /// leader, <see cref="Effect.Loss"/> gives the reason, and the outcome of its uncommitted writes is unknown.
     /// </summary>
     RoleChanged,
 
     /// <summary>
-    /// Histories have parted: a leader asked to cut after <see cref="Effect.Lsn"/>, which is below the own commit LSN (R4), or its digest there
-    /// differs (R12: <see cref="Effect.OwnDigest"/> is not <see cref="Effect.LeaderDigest"/>). The core has stopped. Mark the replica durably as diverged, tell the
-    /// operator; it must not go on without a new copy: its folder is set aside, and it returns empty, as -k (<see cref="ReplicaState.Incarnation"/>).
+    /// The log has diverged, and the core has stopped. Either a leader asked to truncate committed records after <see cref="Effect.Lsn"/>
+    /// (R4), or the digests at that LSN differ (R12). Mark the replica durably and notify the operator. It needs a resync under a new
+    /// incarnation.
     /// </summary>
     Diverged,
 
     /// <summary>
-    /// The leader cannot bring this replica up to date from its log: see <see cref="Effect.Cause"/>. With PositionGone the core has stopped pulling
-    /// from this leader: fetch a snapshot from it, verify it, and offer it with SnapshotReceived. The data here stays readable, marked as stale.
+    /// The leader cannot update this replica from its log: see <see cref="Effect.Cause"/>. After PositionGone the core stops pulling from
+    /// this leader. Fetch a snapshot, verify it and call SnapshotReceived. Local data stays readable but is stale.
     /// </summary>
     NeedsBootstrap,
 
     /// <summary>
-    /// Let <see cref="Effect.Snapshot"/> take the place of the log and keys, atomically and durably, then call SnapshotInstalled; or
-    /// SnapshotNotInstalled if that could not be done and the old data is whole.
+    /// Replace the log and keys with <see cref="Effect.Snapshot"/>, atomically and durably. Then start a new core on the reopened store,
+    /// whether or not the installation succeeded.
     /// </summary>
     InstallSnapshot,
 }
 
-/// <summary>Why a leader is none any more; for the operator.</summary>
+/// <summary>Why a replica has stopped leading.</summary>
 public enum LeadershipLoss : byte
 {
     None = 0,
@@ -126,21 +119,21 @@ public enum LeadershipLoss : byte
     /// <summary>Another election has taken place.</summary>
     HigherTerm = 1,
 
-    /// <summary>No majority has returned a message of the last election timeout.</summary>
+    /// <summary>No majority has responded within an election timeout.</summary>
     QuorumLost = 2,
 
-    /// <summary>The own disk is too far behind what the others have committed.</summary>
+    /// <summary>The leader's disk is too far behind the commit LSN.</summary>
     OwnDiskBehind = 3,
 
     StorageFailed = 4,
 
-    /// <summary>As asked.</summary>
+    /// <summary>The owner called Resign.</summary>
     Resigned = 5,
 
-    /// <summary>Handed over: the new leader was chosen by this one.</summary>
+    /// <summary>A leadership transfer has succeeded.</summary>
     Transferred = 6,
 
-    /// <summary>It is no voter of the committed configuration any more (R9).</summary>
+    /// <summary>The committed configuration no longer lists it as a voter (R9).</summary>
     Removed = 7,
 }
 

@@ -2,10 +2,7 @@ using Cluster.Storage;
 
 namespace Cluster.Actors.Shards.Core;
 
-/// <summary>
-/// What the leader knows of another member, in this term only. Nothing is assumed of a member that has said nothing: it holds
-/// nothing (ancestor fault: counted at the head before it had a byte).
-/// </summary>
+/// <summary>What the leader knows about another member in this term. A member that has not responded is assumed to hold nothing.</summary>
 internal sealed class MemberProgress(Member member, bool voter)
 {
     /// <summary>Longer ago than any interval, and no difference to it overflows.</summary>
@@ -23,13 +20,13 @@ internal sealed class MemberProgress(Member member, bool voter)
 
     public Lsn Applied { get; set; }
 
-    /// <summary>Highest of our send stamps that it has returned: it was in our term after we sent that. 0: none.</summary>
+    /// <summary>The highest send stamp that it has echoed, or 0. It was in this term after that stamp was sent.</summary>
     public long Echo { get; set; }
 
-    /// <summary>When that stamp came back, µs. Proves nothing (only its sending does); for the operator.</summary>
+    /// <summary>When that echo arrived, µs. Leases must use the send time instead.</summary>
     public long EchoReceivedAt { get; set; }
 
-    /// <summary>Of a learner: what it has to hold to end the round of catching up that began at <see cref="RoundSince"/>; none: no round began.</summary>
+    /// <summary>The LSN that ends a learner's current catch-up round. None before the first round.</summary>
     public Lsn RoundTarget { get; set; }
 
     public long RoundSince { get; set; }
@@ -37,10 +34,10 @@ internal sealed class MemberProgress(Member member, bool voter)
     /// <summary>When it last ended a round that took no longer than an election timeout, µs; MinValue: never.</summary>
     public long CaughtUpAt { get; set; } = long.MinValue;
 
-    /// <summary>It says that it may have lost what it acknowledged in this incarnation.</summary>
+    /// <summary>It has reported that it may have lost acknowledged records.</summary>
     public bool WantsRenewal { get; set; }
 
-    /// <summary>The snapshot on its way to it; none: there is none.</summary>
+    /// <summary>The LSN of the snapshot being sent to it, or none.</summary>
     public Lsn Snapshot { get; set; }
 
     /// <summary>When something was last sent to it, µs; <see cref="NeverSent"/>: nothing yet.</summary>
@@ -64,9 +61,9 @@ internal sealed class MemberProgress(Member member, bool voter)
 
     public long PullReceivedAt { get; set; }
 
-    /// <summary>When the waiting pull must be answered, with whatever there is.</summary>
+    /// <summary>The deadline for the reply to the waiting pull.</summary>
     public long PullDueAt { get; set; }
 
-    /// <summary>False for a pull that was repeated or overtaken: of one run, only newer numbers are of interest.</summary>
+    /// <summary>False for a duplicate or reordered pull. Numbers are compared only within one run of the member.</summary>
     public bool IsNewer(long number) => PullNumber >> 32 != number >> 32 || number > PullNumber;
 }

@@ -2,18 +2,14 @@ using Cluster.Storage;
 
 namespace Cluster.Actors.Shards.Core;
 
-// What the replicas of one shard say to each other. Plain data: record bytes travel beside a PullAnswer and are never seen here.
-// The sender's node is known from the link. All of them may be lost, repeated and reordered at will.
-// Fields are append-only on the wire. `Term` is always the sender's current term, durable there before the message leaves (R1).
+// Messages between the replicas of a shard. They may be lost, duplicated and reordered. Record bytes travel beside a PullAnswer, and the
+// link identifies the sender. Fields are append-only on the wire. `Term` is the sender's current term, which is durable before the
+// message is sent (R1).
 
-/// <summary>
-/// A replica asks its leader for records (R4). It is also its sign of life and an acknowledgement. One is outstanding at a time.
-/// </summary>
+/// <summary>Requests records from the leader (R4). It doubles as heartbeat and acknowledgement. One is outstanding at a time.</summary>
 public record struct Pull
 {
-    /// <summary>
-    /// The answer repeats it. The upper 32 bits tell the runs of a replica apart, the lower grow with every pull of a run.
-    /// </summary>
+    /// <summary>The reply repeats it. The upper 32 bits identify the replica's run, and the lower bits count its pulls.</summary>
     public long Number { get; set; }
 
     public Term Term { get; set; }
@@ -52,7 +48,7 @@ public record struct Pull
 /// <summary>Values travel between nodes: append only.</summary>
 public enum PullOutcome : byte
 {
-    /// <summary>Records from After+1 to Last, or none (Last = After): a sign of life, news of the commit LSN, or one part of a large record.</summary>
+    /// <summary>Records from After+1 to Last. With Last = After it is a heartbeat, a commit update or a part of a large record.</summary>
     Records = 0,
 
     /// <summary>The leader's log has another record at After, or ends before it: see Timeline.</summary>
@@ -99,8 +95,8 @@ public record struct PullAnswer
     public long SentAt { get; set; }
 
     /// <summary>
-    /// A record larger than an answer goes in parts, each pulled on its own. If PartTotal is not 0 the bytes are those from PartOffset
-    /// of the record After+1, whose size is PartTotal. Last is After, or After+1 with the part that completes it.
+    /// A large record is pulled in parts. If PartTotal is not 0, the bytes start at PartOffset of record After+1, which has PartTotal
+    /// bytes. Last is After+1 for the final part and After for the others.
     /// </summary>
     public int PartOffset { get; set; }
 
@@ -118,13 +114,10 @@ public record struct PullAnswer
 
     public Guid? LeaderHint { get; set; }
 
-    /// <summary>
-    /// For NotRegistered: the incarnation that a committed configuration has given to the asking node's replica, higher than the one it
-    /// pulled with; 0: none.
-    /// </summary>
+    /// <summary>For NotRegistered: a higher incarnation that a committed configuration has issued to the replica, or 0.</summary>
     public long Incarnation { get; set; }
 
-    /// <summary>Rolling digest of the leader's log after the record at DigestLsn, where it knows one; DigestLsn none: not given.</summary>
+    /// <summary>The LSN through which Digest covers the leader's log. None if there is no digest.</summary>
     public Lsn DigestLsn { get; set; }
 
     public ulong Digest { get; set; }
@@ -147,10 +140,10 @@ public record struct Ack
     public long Echo { get; set; }
 }
 
-/// <summary>Asks for a vote, or whether there would be one.</summary>
+/// <summary>Requests a vote or a pre-vote.</summary>
 public record struct VoteRequest
 {
-    /// <summary>A question only: nobody changes its state for it, and Term has not grown yet.</summary>
+    /// <summary>A pre-vote changes no state and does not increase the term.</summary>
     public bool PreVote { get; set; }
 
     /// <summary>The sender's current term. In a pre-vote the election would be for the next.</summary>
@@ -162,10 +155,12 @@ public record struct VoteRequest
 
     public Term LastTerm { get; set; }
 
-    /// <summary>Tells the rounds of one candidate apart; the reply repeats it.</summary>
+    /// <summary>Identifies the candidate's round. The reply repeats it.</summary>
     public long Round { get; set; }
 
-    /// <summary>Not none: the leader of this term handed over to the sender; honoured without stickiness while the voter is still in it (R2).</summary>
+    /// <summary>
+    /// The term whose leader is transferring leadership to the sender, or none. A voter in that term skips stickiness (R2).
+    /// </summary>
     public Term TransferFrom { get; set; }
 }
 
@@ -186,22 +181,20 @@ public record struct VoteReply
 }
 
 /// <summary>
-/// The leader of Term hands over to the receiver, which is to campaign at once (R2). Whoever has sent one reads by no lease in Term any more.
+/// Orders the target of a leadership transfer to start an election (R2). The sender has no lease for the rest of the term.
 /// </summary>
 public record struct TimeoutNow
 {
     public Term Term { get; set; }
 }
 
-/// <summary>
-/// A leader to members that are not pulling from it: after its election and then every heartbeat interval; also its good-bye.
-/// </summary>
+/// <summary>Sent by a leader to members that are not pulling: after its election, at each heartbeat and when it resigns.</summary>
 public record struct LeaderNotice
 {
     public Term Term { get; set; }
 
     public long SentAt { get; set; }
 
-    /// <summary>The sender led Term and gives up: nobody needs to wait for it any longer.</summary>
+    /// <summary>The sender has resigned, so an election may start at once.</summary>
     public bool Resigned { get; set; }
 }

@@ -4,17 +4,9 @@ using Cluster.Storage;
 namespace Cluster.Actors.Shards.Core;
 
 /// <summary>
-/// What waits until its record fulfils a policy (R10): one lane per policy in use, in each a heap by LSN. Who leads tells it when members
-/// have progressed; all that have reached their LSN leave their lane in LSN order.
-/// <code>
-/// waiters.Add(policy, lsn, item);
-/// waiters.Advance(core);
-/// while (waiters.TryTakeReached(out item)) ...
-/// while (waiters.TryTakeImpossible(out item, out shortage)) ...   // a configuration came that cannot fulfil the policy: the outcome is unknown
-/// </code>
-/// Cost: O(log n) per waiter, O(lanes × voters) per progress; lanes are as many as there are different policies in use. No allocation per
-/// waiter once the arrays have grown. Not thread-safe: one owner.
-/// Invariant: an item is taken once. Advance precedes every take, so none is released by what an earlier configuration had reached.
+/// Items that wait until their record meets a policy (R10). Each policy in use has a heap, so its items leave in LSN order. Call Advance
+/// before taking items. Otherwise the progress of an earlier configuration could release one.
+/// Costs O(log n) per item and O(policies × voters) per advance, without allocation once the arrays have grown. Not thread-safe.
 /// </summary>
 public sealed class PolicyWaiters<T>
 {
@@ -29,7 +21,7 @@ public sealed class PolicyWaiters<T>
         public PolicyShortage Shortage { get; set; }
     }
 
-    /// <summary>Lanes stay once made. The numbers of ack-n and regions are bounded by what is possible, see ReplicaCore.ShortageOf.</summary>
+    /// <summary>Lanes are never removed. ReplicaCore.ShortageOf bounds the number of policies.</summary>
     private Lane[] _lanes = [];
     private long _seen = -1;
 
@@ -40,7 +32,7 @@ public sealed class PolicyWaiters<T>
         Lane lane = LaneOf(policy);
         if (lane.Heap.Count == 0)
         {
-            // Nobody looked at it while it was empty.
+            // An empty lane is not kept up to date.
             Reached(lane, Lsn.None, default);
             _seen = -1;
         }
@@ -62,9 +54,6 @@ public sealed class PolicyWaiters<T>
         }
     }
 
-    /// <summary>The same for one policy, whoever knows it.</summary>
-    public void Reached(WritePolicy policy, Lsn reached, PolicyShortage shortage = default) => Reached(LaneOf(policy), reached, shortage);
-
     public bool TryTakeReached([MaybeNullWhen(false)] out T item)
     {
         if (Count > 0)
@@ -82,7 +71,7 @@ public sealed class PolicyWaiters<T>
         return false;
     }
 
-    /// <summary>Take what is reached first.</summary>
+    /// <summary>Call TryTakeReached first.</summary>
     public bool TryTakeImpossible([MaybeNullWhen(false)] out T item, out PolicyShortage shortage)
     {
         if (Count > 0)
@@ -102,7 +91,7 @@ public sealed class PolicyWaiters<T>
         return false;
     }
 
-    /// <summary>After leadership is lost: everything, and a fresh start.</summary>
+    /// <summary>Drains all items and resets the progress, after leadership is lost.</summary>
     public bool TryTakeAny([MaybeNullWhen(false)] out T item)
     {
         _seen = -1;

@@ -13,6 +13,6 @@ internal struct Randomness(ulong seed)
         return z ^ (z >> 31);
     }
 
-    /// <summary>From <paramref name="from"/> up to, without, <paramref name="to"/>; <paramref name="from"/> if that is empty.</summary>
+    /// <summary>The upper bound is exclusive. An empty range returns the lower bound.</summary>
     public long Between(long from, long to) => to <= from ? from : from + (long)(Next() % (ulong)(to - from));
 }

@@ -4,20 +4,10 @@ using Cluster.Storage;
 namespace Cluster.Actors.Shards.Core;
 
 /// <summary>
-/// Replies of a led shard that wait for what they depend on. An entry goes through its stages in order: the commit LSN, the leader's
-/// flushed LSN (a heap each), the level of its policy (<see cref="PolicyWaiters{T}"/>), the leadership round, released. The round starts when
-/// all LSNs are reached: never before (R7).
-/// <code>
-/// queue.Add(batch, dependency);
-/// // after every step of the core:
-/// queue.Advance(core);
-/// while (queue.TryTakeImpossible(out var batch, out var shortage)) Answer(batch, unknown);
-/// while (queue.WantsTicket) queue.TicketTaken(core.RequestRead(now));   // one round for all that wait
-/// while (queue.TryTakeReleased(out var batch)) Answer(batch);
-/// // no longer leader:
-/// while (queue.TryTakeAny(out var batch)) Answer(batch, unknown or not leader);
-/// </code>
-/// Cost: O(log n) per entry. No allocation once the arrays have grown. Not thread-safe: one owner.
+/// A leader's replies that wait for their dependencies. An entry waits for the commit LSN, the leader's flush, its policy and a leadership
+/// round, in that order. The round must not start before the LSNs are reached (R7).
+/// After each step of the core, call Advance, TryTakeImpossible, TicketTaken (if WantsTicket) and TryTakeReleased.
+/// Costs O(log n) per entry, without allocation once the arrays have grown. Not thread-safe.
 /// </summary>
 public sealed class ReleaseQueue<T>
 {
@@ -49,9 +39,7 @@ public sealed class ReleaseQueue<T>
             Advance(entry);
     }
 
-    /// <summary>
-    /// May be lower than before while nothing waits: a replica's log can be cut before it leads. Who begins to lead says so once.
-    /// </summary>
+    /// <summary>A new leader calls this once at the start. The LSN may fall while the queue is empty, after a truncation.</summary>
     public void FlushedThrough(Lsn flushed)
     {
         if (flushed < _flushed && Count > 0)
@@ -68,14 +56,7 @@ public sealed class ReleaseQueue<T>
         TakeFulfilled();
     }
 
-    /// <summary>The same for one policy.</summary>
-    public void LevelReached(WritePolicy policy, Lsn reached, PolicyShortage shortage = default)
-    {
-        _unfulfilled.Reached(policy, reached, shortage);
-        TakeFulfilled();
-    }
-
-    /// <summary>Its policy cannot be fulfilled any more, since the configuration has changed. Its records stay: the outcome is unknown.</summary>
+    /// <summary>Takes an item whose policy the new configuration cannot meet. Its records stay, so its outcome is unknown.</summary>
     public bool TryTakeImpossible([MaybeNullWhen(false)] out T item, out PolicyShortage shortage)
     {
         bool found = _unfulfilled.TryTakeImpossible(out Entry entry, out shortage);
@@ -83,7 +64,7 @@ public sealed class ReleaseQueue<T>
         return found;
     }
 
-    /// <summary>A round for all that want one has started; it is confirmed when <paramref name="ticket"/> is.</summary>
+    /// <summary>A leadership round with this ticket has started for all entries that need one.</summary>
     public void TicketTaken(long ticket)
     {
         Invariant.Check(ticket > 0 && ticket >= _lastTicket, "tickets of one term do not fall");
@@ -100,7 +81,7 @@ public sealed class ReleaseQueue<T>
 
     public bool TryTakeReleased([MaybeNullWhen(false)] out T item) => _released.TryDequeue(out item);
 
-    /// <summary>Everything that waits, after leadership is lost. Take what is released first: it is to be answered as such.</summary>
+    /// <summary>Drains the queue after leadership is lost. Call TryTakeReleased first, because those items have succeeded.</summary>
     public bool TryTakeAny([MaybeNullWhen(false)] out T item)
     {
         Invariant.Check(_released.Count == 0, "what is released is answered before the rest is given up");

@@ -26,7 +26,7 @@ public sealed partial class ReplicaCore
     private void TakePull(MemberProgress member, in Pull pull, long now)
     {
         TakeAck(member, pull.Durable, pull.DurableTerm, pull.Applied, pull.Echo, now);
-        // An ack may end the leadership (a transfer that takes too long, the own removal that is committed now).
+        // An ack may end the leadership, through a transfer timeout or the commit of the leader's removal.
         if (!IsLeading || !member.IsNewer(pull.Number))
             return;
         member.PullNumber = pull.Number;
@@ -55,7 +55,7 @@ public sealed partial class ReplicaCore
         }
     }
 
-    /// <summary>Answers the waiting pull if there is something to say, or its time is over.</summary>
+    /// <summary>Replies to the waiting pull if there is news or its deadline has passed.</summary>
     private void TryAnswer(MemberProgress member, long now)
     {
         if (!member.HasPull)
@@ -113,7 +113,7 @@ public sealed partial class ReplicaCore
         {
             Number = pull.Number,
             Term = _term,
-            // Without it the asker takes the answer for one to another pull (I5), whenever its log is not empty.
+            // The replica matches a reply to its pull by this field too (I5).
             After = pull.After,
             Outcome = outcome,
             Oldest = _first,
@@ -123,10 +123,7 @@ public sealed partial class ReplicaCore
         };
     }
 
-    /// <summary>
-    /// Completes the answer of an AnswerWithRecords: the bytes read are the whole records through <paramref name="last"/>. False if the
-    /// answer must not be sent any more (the replica no longer leads in that term).
-    /// </summary>
+    /// <summary>Completes the reply of an AnswerWithRecords. False if the replica no longer leads that term and must not send it.</summary>
     public bool TryCompleteAnswer(ref PullAnswer answer, Lsn last)
     {
         if (!IsLeading || answer.Term != _term)
@@ -139,10 +136,7 @@ public sealed partial class ReplicaCore
         return true;
     }
 
-    /// <summary>
-    /// The same for a part of a record that is larger than an answer: <paramref name="length"/> bytes of the record After+1 from the
-    /// answer's PartOffset on, of <paramref name="total"/>.
-    /// </summary>
+    /// <summary>As TryCompleteAnswer, for a part of record After+1 that starts at the reply's PartOffset.</summary>
     public bool TryCompleteAnswerWithPart(ref PullAnswer answer, int length, int total)
     {
         if (!IsLeading || answer.Term != _term)

@@ -1,18 +1,15 @@
 namespace Cluster.Actors.Shards.Core;
 
-// The own node's wall clock is wrong by its peers' word (docs/time.md): it should lead nothing.
-//
-// Invariant W1: no promise rests on the wall clock, leases count on the monotonic one; so this decides who leads, never what is safe. A
-// leader goes on until another has taken over, or a shard whose other voters cannot lead would be without any. It appends by
-// cluster time, which does not rest on its wall clock.
-// Invariant W2: a replica whose node does not know cluster time votes and replicates, but stands in no election.
-// Nothing of it is durable: a restarted node is told anew.
+// A node whose peers report its wall clock as wrong should not lead (docs/time.md). None of this state is durable.
+// Invariant W1: the wall clock affects only the choice of leader, never safety. Leases use the monotonic clock, and records use cluster
+// time. So a leader continues until another replica has taken over.
+// Invariant W2: a replica whose node does not know cluster time votes and replicates, but starts no election.
 public sealed partial class ReplicaCore
 {
-    /// <summary>A hand-over that came to nothing is tried again after so many election timeouts: writes wait while one runs.</summary>
+    /// <summary>Election timeouts between two attempts at a transfer. Writes wait during each attempt.</summary>
     private const int ClockRetryTimeouts = 10;
 
-    /// <summary>A replica whose clock is wrong campaigns so much later, in election timeouts: the others go first.</summary>
+    /// <summary>Election timeouts by which a replica with a wrong clock delays its elections.</summary>
     private const int ClockCampaignTimeouts = 3;
 
     private bool _knowsTime;
@@ -22,7 +19,7 @@ public sealed partial class ReplicaCore
     /// <summary>W2: the node knows cluster time from now on.</summary>
     public void TimeAgreed() => _knowsTime = true;
 
-    /// <summary>What the peers say of the wall clock of this node; to be repeated with every tick.</summary>
+    /// <summary>The peers' verdict on this node's wall clock. Call it at every tick.</summary>
     public void ClockJudged(bool wrong, long now)
     {
         if (_stopped)

@@ -2,12 +2,10 @@ using Cluster.Storage;
 
 namespace Cluster.Actors.Shards.Core;
 
-// Acks (R5), the commit LSN, and how far it may pass the own disk (R6).
+// Acknowledgements (R5), the commit LSN, and how far it may run ahead of the leader's disk (R6).
 public sealed partial class ReplicaCore
 {
-    /// <summary>
-    /// The own disk is behind the commit LSN: since when it has not reached the target; none: it is not.
-    /// </summary>
+    /// <summary>A commit LSN that the local disk has not reached yet, or none.</summary>
     private Lsn _flushTarget;
     private long _flushBehindSince;
 
@@ -24,9 +22,8 @@ public sealed partial class ReplicaCore
     }
 
     /// <summary>
-    /// R6. <paramref name="unflushed"/>: bytes of records that were appended here and are not durable yet, counted by the owner whenever the
-    /// commit LSN advances and at every tick. It matters only while committed records are among them; that uncommitted ones are counted
-    /// too makes it at most as much too high as the overlay allows.
+    /// R6: reports the bytes that are appended but not yet durable. They matter only while they include committed records. The count also
+    /// includes uncommitted records, which the overlay bounds.
     /// </summary>
     public void FlushLag(long unflushed, long now)
     {
@@ -43,7 +40,7 @@ public sealed partial class ReplicaCore
             (member.Echo, member.EchoReceivedAt) = (echo, now);
         if (applied > member.Applied && applied <= _last)
             member.Applied = applied;
-        // Never beyond the head, and only what is on this branch; a repeated or late one changes nothing.
+        // Only a record of this log counts. Duplicate and late acks change nothing.
         if (durable > member.Durable && durable <= _last && _terms.TermAt(durable) == durableTerm)
         {
             member.Durable = durable;
@@ -56,7 +53,7 @@ public sealed partial class ReplicaCore
         AdvanceTransfer(now);
     }
 
-    /// <summary>I4: the highest LSN of the own term that a majority of voters has durable.</summary>
+    /// <summary>I4: commits the highest LSN of this term that is durable on a majority of voters.</summary>
     private void AdvanceLeaderCommit(long now)
     {
         if (!IsLeading)

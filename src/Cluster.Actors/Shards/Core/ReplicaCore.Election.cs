@@ -3,22 +3,22 @@ using Cluster.Storage;
 
 namespace Cluster.Actors.Shards.Core;
 
-// Elections (R2): a question first (pre-vote), then a vote that is durable before it is told.
+// Elections (R2): first a pre-vote, then a vote that is durable before it is sent.
 public sealed partial class ReplicaCore
 {
-    /// <summary>When this replica campaigns unless it hears a leader before.</summary>
+    /// <summary>When this replica starts an election unless it hears from a leader.</summary>
     private long _electionAt;
 
     /// <summary>When the leader of the current term was last heard, µs; MinValue: not at all, or it has resigned.</summary>
     private long _heardLeaderAt = long.MinValue;
 
-    /// <summary>Tells the replies to this round of questions from those to an earlier one.</summary>
+    /// <summary>Distinguishes the replies of this round from earlier ones.</summary>
     private long _voteRound;
 
-    /// <summary>Who said yes: bits of positions among the voters of the newest configuration.</summary>
+    /// <summary>Granted votes, one bit per voter of the newest configuration.</summary>
     private ulong _votes;
 
-    /// <summary>Who gets the vote told once it is durable.</summary>
+    /// <summary>The candidate to reply to once the vote is durable.</summary>
     private Guid? _heldVote;
 
     private long _heldVoteRound;
@@ -26,15 +26,15 @@ public sealed partial class ReplicaCore
     private long ElectionDelay() =>
         (_clockIsWrong ? ClockCampaignTimeouts : 1) * _settings.ElectionTimeoutMicros + _random.Between(0, _settings.ElectionTimeoutMicros / 2);
 
-    /// <summary>Could be elected as far as its own data is concerned.</summary>
+    /// <summary>The local state permits an election.</summary>
     private bool MayStand =>
         _knowsTime && !InFlux && Configuration.IsVoter(_self, _incarnation);
 
     private bool MayCampaign => MayStand && PromisesDurable;
 
     /// <summary>
-    /// Within the minimum election timeout after hearing a leader, or after its own start, a replica helps nobody to depose one: it may
-    /// have forgotten that it heard it (R2). A leader hears itself; check-quorum ends that.
+    /// A replica grants no vote for one minimum election timeout after hearing from a leader (R2). The same holds after a start, because
+    /// it may have forgotten the contact. A leader is sticky until check-quorum deposes it.
     /// </summary>
     private bool IsSticky(long now)
     {
@@ -53,7 +53,7 @@ public sealed partial class ReplicaCore
         bool transfer = IsTransfer(request);
         if (request.Term > _term && !request.PreVote)
         {
-            // Not even the term is taken over: a replica that a leader still serves must not disturb it.
+            // The term is not adopted either, because that would depose a working leader.
             if (IsSticky(now) && !transfer)
                 return;
             AdoptTerm(request.Term, leader: null, now);
@@ -112,7 +112,7 @@ public sealed partial class ReplicaCore
         return (transfer || _vote == candidate || !IsSticky(now)) && IsUpToDate(request);
     }
 
-    /// <summary>Last term first, last LSN second: never the LSN alone, and never a watermark (replication rule 2.2).</summary>
+    /// <summary>Compares last terms, then last LSNs. The LSN alone or the commit LSN would be unsafe.</summary>
     private bool IsUpToDate(in VoteRequest request)
     {
         if (_settings.Planted == PlantedBug.VoteByLsnAlone)
@@ -174,15 +174,14 @@ public sealed partial class ReplicaCore
             return;
         }
 
-        // A question costs nobody anything, so it is repeated soon: others may still be waiting for the leader that this one misses.
+        // A pre-vote is harmless, so it is repeated soon. Other voters may still be sticky.
         _electionAt = now + _random.Between(_settings.ElectionTimeoutMicros / 8, _settings.ElectionTimeoutMicros / 4);
         ForgetLeaderContact();
         Become(ReplicaRole.PreCandidate, leader: null);
         AskForVotes(preVote: true);
     }
 
-    /// <param name="now">µs.</param>
-    /// <param name="transferFrom">The term whose leader handed over to this replica; none: a plain election.</param>
+    /// <summary>In a leadership transfer, <paramref name="transferFrom"/> is the old leader's term.</summary>
     private void StartElection(long now, Term transferFrom = default)
     {
         _transferFrom = transferFrom;
@@ -192,7 +191,7 @@ public sealed partial class ReplicaCore
         ForgetLeaderContact();
         _electionAt = now + _random.Between(_settings.ElectionTimeoutMicros / 2, _settings.ElectionTimeoutMicros);
         Become(ReplicaRole.Candidate, leader: null);
-        // The rest follows when the own vote is durable: ContinueElection.
+        // ContinueElection follows when the vote is durable.
     }
 
     private void ContinueElection(long now)
@@ -229,7 +228,7 @@ public sealed partial class ReplicaCore
         }
     }
 
-    /// <summary>True when the voters that said yes are a majority.</summary>
+    /// <summary>True once a majority has granted the vote.</summary>
     private bool CountVote(Guid voter)
     {
         for (int i = 0; i < Configuration.Voters.Length; i++)

@@ -2,15 +2,14 @@ using System.Numerics;
 
 namespace Cluster.Actors.Shards.Core;
 
-// Incarnations (R9, S3), the replica's side: who counts for nothing, and how it comes to count again.
-//
-// Invariant N1: a replica whose incarnation is not above 0 votes for nobody, campaigns not, and acknowledges nothing; what it says under it
-// is counted by nobody either. It becomes positive only by a committed configuration, to one that was never used.
-// Crash points: the loss is saved as -k before anything is sent, so a second crash does not forget it; the new incarnation is saved before
-// it is used; term and vote stay as they were, whatever happens to the data.
+// Incarnations on the replica's side (R9, S3).
+// Invariant N1: a replica whose incarnation is not positive does not vote, start elections or acknowledge. Only a committed configuration
+// makes it positive, with a number that was never used.
+// Crashes: a loss is saved as -k before anything is sent. A new incarnation is saved before it is used. Term and vote survive the loss of
+// the data.
 public sealed partial class ReplicaCore
 {
-    /// <summary>Voters that said they may have lost something: bits of positions among the voters of the newest configuration.</summary>
+    /// <summary>Voters that have reported a possible loss, one bit per voter of the newest configuration.</summary>
     private ulong _doubtful;
 
     private Configuration? _doubtfulOf;
@@ -26,7 +25,7 @@ public sealed partial class ReplicaCore
         return true;
     }
 
-    /// <summary>Without a leader nobody would learn that there cannot be one: a replica in doubt asks, and counts no answer.</summary>
+    /// <summary>A replica in doubt sends pre-votes only to find out whether a majority is in doubt. It counts no grants.</summary>
     private void AskForDoubt()
     {
         if (_incarnation >= 0 || !Configuration.IsVoter(_self) || !PromisesDurable)

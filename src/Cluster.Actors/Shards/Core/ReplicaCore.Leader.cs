@@ -2,21 +2,21 @@ using Cluster.Storage;
 
 namespace Cluster.Actors.Shards.Core;
 
-// Leading: the no-op (R3), the members, check-quorum, giving up.
+// Leading: the no-op (R3), member progress, check-quorum and resignation.
 public sealed partial class ReplicaCore
 {
     /// <summary>All other members of the newest configuration. Empty unless leading.</summary>
     private MemberProgress[] _members = [];
 
-    /// <summary>The first record of the own term; none until it is appended.</summary>
+    /// <summary>The first record of this term. None until it is appended.</summary>
     private Lsn _noOp;
 
     private long _electedAt;
 
-    /// <summary>When this replica last went on after it had stood still, µs.</summary>
+    /// <summary>When this replica last resumed after a stall, µs.</summary>
     private long _heldUpAt = long.MinValue;
 
-    /// <summary>Highest send stamp given out. Stamps are µs of `now`, made unique: a higher one was sent later.</summary>
+    /// <summary>The highest send stamp issued. Stamps are µs of `now`, made strictly increasing.</summary>
     private long _lastStamp;
 
     private void Win(long now)
@@ -58,9 +58,7 @@ public sealed partial class ReplicaCore
         Finish();
     }
 
-    /// <summary>
-    /// The link to a node works again after it was broken: what was under way on it is lost. Saves the wait for a time-out.
-    /// </summary>
+    /// <summary>A broken link works again. Resends what may be lost without waiting for a timeout.</summary>
     public void LinkRestored(Guid peer, long now)
     {
         if (_stopped)
@@ -84,8 +82,7 @@ public sealed partial class ReplicaCore
     }
 
     /// <summary>
-    /// A leader gives up at once: the others elect without waiting for a time-out. For a planned stop
-    /// <see cref="TransferLeadership"/> is better: nobody's write is left without an answer.
+    /// Steps down, so the others can elect at once. Unlike <see cref="TransferLeadership"/>, it leaves pending writes unresolved.
     /// </summary>
     public void Resign(long now)
     {
@@ -97,7 +94,7 @@ public sealed partial class ReplicaCore
 
     private void ResignLeadership(LeadershipLoss loss, long now)
     {
-        // Who lost the majority leaves the choice to those who can reach each other.
+        // A leader that has lost its majority does not choose a successor.
         if (loss != LeadershipLoss.QuorumLost && IsLeading && BestTarget(now) is { } best)
             SendTimeoutNow(best);
         foreach (MemberProgress member in _members)
@@ -117,7 +114,7 @@ public sealed partial class ReplicaCore
         ForgetReads();
     }
 
-    /// <summary>Called at election and when the configuration changes: who stays keeps what is known of it.</summary>
+    /// <summary>Called at an election and at a configuration change. Remaining members keep their progress.</summary>
     private void RegisterMembers()
     {
         var members = new List<MemberProgress>(Configuration.Voters.Length + Configuration.Learners.Length);
@@ -191,8 +188,8 @@ public sealed partial class ReplicaCore
     }
 
     /// <summary>
-    /// The owner could not run this replica for longer than a heartbeat. A leader has asked nobody in that time, so it proves nothing that nobody has answered: it asks now, and gives
-    /// the others two heartbeats; once, until it has heard a majority again. Leases and reads do not rest on this.
+    /// The owner has stalled for longer than a heartbeat, so missing responses prove nothing. The leader contacts its members and allows
+    /// them two more heartbeats. It does so only once until a majority responds. Leases and reads are not affected.
     /// </summary>
     public void HeldUp(long now)
     {

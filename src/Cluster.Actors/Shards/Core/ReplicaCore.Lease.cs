@@ -5,32 +5,30 @@ namespace Cluster.Actors.Shards.Core;
 /// <summary>How a leader proves to a read that it still leads (R7).</summary>
 public enum ReadMode : byte
 {
-    /// <summary>By a round to a majority that starts after the read's evaluation. Rests on no clock.</summary>
+    /// <summary>By a round trip to a majority that starts after the read's evaluation. Needs no clock.</summary>
     Quorum = 0,
 
     /// <summary>
-    /// By the voters' promise not to elect anybody within the minimum election timeout after they heard this leader; by a round where the
-    /// promise has run out. Rests on clocks that run through suspend and drift by no more than the bound.
+    /// By the voters' promise not to vote for one minimum election timeout after hearing from the leader. An expired lease falls back to a
+    /// round trip. Needs clocks that run during suspend and drift within the bound.
     /// </summary>
     Lease = 1,
 }
 
 // Lease reads (R7).
-//
-// Invariant L1: while LeaseHolds(now) is true no other replica can have been elected in a higher term at `now`. Why: each voter of the counted
-// majority returned a stamp, so it heard this leader not before the stamp was given out, and from then on gives no vote for the
-// minimum election timeout of its own clock (stickiness, also after a restart); our clock measures a shorter time from the earlier
-// moment of sending. Every majority that could elect another contains one of them, or this leader, which votes for nobody while it leads.
-// The two ways around stickiness end the lease: a vote marked as a transfer exists only after TimeoutNow left here, and after that
-// there is no lease in this term; a leader that is no voter of its newest configuration has none, because the last other voter of
-// such a configuration elects itself without asking anybody.
-// Nothing of it is durable: a crash ends the leadership and with it the lease.
+// Invariant L1: while LeaseHolds(now) is true, no other replica has been elected in a higher term.
+// Each voter of a majority has echoed a stamp, so it heard from this leader after the stamp was issued. It then grants no vote for the
+// minimum election timeout, even after a restart. The lease is shorter and starts earlier, at the stamp. Any electing majority contains
+// one of these voters or the leader, which does not vote while it leads.
+// There are two ways around stickiness, and both end the lease. One is a transfer vote, which needs a TimeoutNow from this leader. The
+// other is a configuration without this leader, whose only voter could elect itself.
+// A crash ends the leadership and the lease.
 public sealed partial class ReplicaCore
 {
-    /// <summary>How far stamps ran ahead of the clock, at most: they are made unique by adding 1. The lease counts from the real time.</summary>
+    /// <summary>The most that stamps have run ahead of the clock to stay unique. The lease subtracts it.</summary>
     private long _stampLead;
 
-    /// <summary>Until when the lease holds at the moment; MinValue: there is none.</summary>
+    /// <summary>The end of the current lease, or MinValue.</summary>
     private long LeaseUntil()
     {
         if (_settings.Reads != ReadMode.Lease || !IsLeading || _commit < _noOp || !Configuration.IsVoter(_self, _incarnation))

@@ -2,67 +2,61 @@ using Cluster.Storage;
 
 namespace Cluster.Actors.Shards.Core;
 
-/// <summary>What became of a wish to change the members of a shard. All but Started mean that nothing was changed.</summary>
+/// <summary>The result of a request to change the members. Only Started changes anything.</summary>
 public enum MembershipVerdict : byte
 {
-    /// <summary>A configuration record is appended; ConfigurationCommitted follows, or it is undone with the leadership.</summary>
+    /// <summary>A configuration record is appended. ConfigurationCommitted follows, unless a failover undoes the change.</summary>
     Started = 0,
 
     NotLeader = 1,
 
-    /// <summary>Leadership is being handed over.</summary>
+    /// <summary>A leadership transfer is in progress.</summary>
     Transferring = 2,
 
-    /// <summary>No record of the own term is committed yet.</summary>
+    /// <summary>No record of this term is committed yet.</summary>
     TermNotCommitted = 3,
 
     /// <summary>An earlier change is not committed yet.</summary>
     ChangePending = 4,
 
-    /// <summary>Nothing to do: it is so already.</summary>
+    /// <summary>The configuration is already as requested.</summary>
     AlreadySo = 5,
 
-    /// <summary>The node is no member, or no learner.</summary>
     NotAMember = 6,
 
-    /// <summary>A shard keeps a voter.</summary>
+    /// <summary>The only voter cannot be removed.</summary>
     LastVoter = 7,
 
-    /// <summary>The learner has not caught up: see <see cref="ReplicaCore.Promote"/>.</summary>
+    /// <summary>The learner has not caught up.</summary>
     NotCaughtUp = 8,
 
     /// <summary>
-    /// Of the voters that the change would leave, no majority was heard within the last election timeout, or too many of them may have lost
-    /// something: nobody could commit the change, nor ever be elected by it. A shard that was parked is woken by the asking: ask again.
+    /// No majority of the resulting voters is both intact and recently heard, so the change could block the shard for good. The request
+    /// wakes a parked shard, and a retry may then succeed.
     /// </summary>
     NoMajorityHeard = 9,
 }
 
-// Membership (R9), leader's side.
-//
-// Invariant M1: a configuration record is appended only while the previous one is committed, and a record of the own term is; two
-// configurations in force at different replicas therefore differ by one voter, and every majority of one meets every majority of the other.
-// Invariant M2: a (node, incarnation) is given out once: the highest ever given out is part of the configuration. It is told to the
-// replica only once committed, so a cut cannot take back what a replica has taken on.
-// Invariant M3: a change of the voters is begun only while a majority of those that it leaves is in touch and holds what it acknowledged. So the
-// removal of a healthy voter never leaves the shard to one that is dead or has lost its folder.
-// Crash points: before the record is durable on a majority it may be cut, and the configuration before it counts again, everywhere where
-// it is cut; a new leader that has it counts by it and commits it with its own no-op. A replica that was told its incarnation and crashes
-// before that is saved is told again.
+// Membership on the leader's side (R9).
+// Invariant M1: a configuration is appended only after the previous one and a record of this term are committed. So two configurations in
+// effect differ by one voter, and their majorities overlap.
+// Invariant M2: an incarnation is issued once, because the configuration stores the highest. A replica learns its incarnation only after
+// the commit, so no truncation can revoke it.
+// Invariant M3: the voters change only while a majority of the resulting voters is reachable and intact. So removing a healthy voter
+// never leaves the shard dependent on a dead or empty one.
+// Crashes: an uncommitted record may be truncated, which restores the previous configuration. A new leader that has the record commits it
+// with its no-op. A replica that crashes before saving its incarnation receives it again.
 public sealed partial class ReplicaCore
 {
-    /// <summary>AppendConfiguration is with the owner.</summary>
+    /// <summary>An AppendConfiguration is pending.</summary>
     private bool _changing;
 
-    /// <summary>No change on the leader's own account before this: the last record could not be appended.</summary>
-    private long _changeNotBefore = long.MinValue;
-
-    /// <summary>The newest configuration that no cut can undo.</summary>
+    /// <summary>The newest configuration that no truncation can undo.</summary>
     public Configuration CommittedConfiguration => _configurations.Committed;
 
     /// <summary>
-    /// A new replica, as a learner under a new incarnation. With <paramref name="vote"/> it becomes a voter once it has caught up; that wish is part
-    /// of the configuration and outlives this leader. For a learner that is a member already only the wish is added.
+    /// Adds a learner with a new incarnation. With <paramref name="vote"/> the learner, new or existing, is marked for promotion. The mark
+    /// is part of the configuration and survives a failover.
     /// </summary>
     public MembershipVerdict AddReplica(Guid node, bool vote, long now)
     {
@@ -74,22 +68,8 @@ public sealed partial class ReplicaCore
     }
 
     /// <summary>
-    /// Makes a learner a voter. It must have caught up: within the last election timeout it ended a round, in which it took no longer than an
-    /// election timeout to hold all that the leader had when the round began.
-    /// </summary>
-    public MembershipVerdict Promote(Guid node, long now)
-    {
-        if (!IsLeading)
-            return MembershipVerdict.NotLeader;
-        if (Configuration.IsVoter(node))
-            return MembershipVerdict.AlreadySo;
-        if (!Configuration.TryFind(node, out Member learner))
-            return MembershipVerdict.NotAMember;
-        return HasCaughtUp(learner, now) ? Change(Configuration.WithVoter(node), now) : MembershipVerdict.NotCaughtUp;
-    }
-
-    /// <summary>
-    /// Removes a voter or learner. A leader may remove itself: it leads, without counting itself, until that is committed, and hands over.
+    /// Removes a voter or learner. A leader that removes itself leads until the commit, without counting its own copy. Then it transfers
+    /// leadership.
     /// </summary>
     public MembershipVerdict Remove(Guid node, long now)
     {
@@ -102,14 +82,6 @@ public sealed partial class ReplicaCore
         return Change(Configuration.Without(node), now);
     }
 
-    /// <summary>Answer to AppendConfiguration: the record is not in the log. It is tried again later if the leader itself wanted it.</summary>
-    public void ConfigurationRefused(long now)
-    {
-        _changing = false;
-        _changeNotBefore = now + _settings.HeartbeatMicros;
-        Finish();
-    }
-
     /// <summary>M1.</summary>
     private MembershipVerdict MayChange()
     {
@@ -119,7 +91,7 @@ public sealed partial class ReplicaCore
             return MembershipVerdict.Transferring;
         if (_commit < _noOp && _settings.Planted != PlantedBug.ConfigurationBeforeNoOp)
             return MembershipVerdict.TermNotCommitted;
-        // Under the planted error the inherited, uncommitted one is not looked at either, as in the report of 2015.
+        // The planted bug also ignores an inherited, uncommitted configuration.
         bool pending = Configuration.Lsn > _commit && (Configuration.Lsn >= _noOp || _settings.Planted != PlantedBug.ConfigurationBeforeNoOp);
         return _changing || (pending && _settings.Planted != PlantedBug.TwoChangesAtOnce) ? MembershipVerdict.ChangePending : MembershipVerdict.Started;
     }
@@ -140,7 +112,7 @@ public sealed partial class ReplicaCore
         return verdict;
     }
 
-    /// <summary>M3. A change that leaves the voters as they are needs nothing but their commit.</summary>
+    /// <summary>M3. Always true for a change that affects only learners.</summary>
     private bool IsMajorityHeard(Configuration next, long now)
     {
         if (next.Voters.SequenceEqual(Configuration.Voters))
@@ -156,10 +128,10 @@ public sealed partial class ReplicaCore
         return heard >= next.Majority;
     }
 
-    /// <summary>What the leader does on its own account: new incarnations for those who ask, then promotions.</summary>
+    /// <summary>The changes that a leader starts itself: new incarnations first, then promotions.</summary>
     private void TryNextChange(long now)
     {
-        if (_members.Length == 0 || now < _changeNotBefore || MayChange() != MembershipVerdict.Started)
+        if (_members.Length == 0 || MayChange() != MembershipVerdict.Started)
             return;
         foreach (MemberProgress member in _members)
         {
@@ -181,7 +153,10 @@ public sealed partial class ReplicaCore
         }
     }
 
-    /// <summary>Rounds of catching up, as in Raft: a learner that falls behind for ever never ends a short one.</summary>
+    /// <summary>
+    /// Catch-up rounds, as in Raft. A round ends when the learner holds what the leader had at its start. A learner has caught up if it
+    /// has just finished a round within an election timeout.
+    /// </summary>
     private void NoteCatchUp(MemberProgress member, long now)
     {
         if (member.IsVoter || !IsLeading)
@@ -202,7 +177,7 @@ public sealed partial class ReplicaCore
         MemberOf(learner.Node, learner.Incarnation) is { CaughtUpAt: > long.MinValue } member
         && now - member.CaughtUpAt <= _settings.ElectionTimeoutMicros;
 
-    /// <summary>R9: committed, so that whoever follows has the configuration without this replica.</summary>
+    /// <summary>R9: waits for the commit, so the next leader has the configuration without this replica.</summary>
     private void StepDownIfRemoved(long now)
     {
         if (Configuration.Lsn <= _commit && !Configuration.IsVoter(_self, _incarnation))
@@ -215,14 +190,14 @@ public sealed partial class ReplicaCore
             _effects.Add(EffectKind.ConfigurationCommitted).Configuration = _configurations.Committed;
     }
 
-    /// <summary>A pull of a node that is no member, or is one in another incarnation.</summary>
+    /// <summary>Rejects a pull from a non-member or from another incarnation of a member.</summary>
     private void RefuseStranger(Guid from, in Pull pull, long now)
     {
         bool committed = Configuration.Lsn <= _commit;
         long issued = 0;
         if (Configuration.TryFind(from, out Member member))
         {
-            // M2. What it had before is lost or was never given: a higher one is its own, the same one is not any more.
+            // M2: a higher incarnation is meant for this replica. One that it has lost must be replaced.
             if (member.Incarnation > Math.Abs(pull.Incarnation))
                 issued = committed ? member.Incarnation : 0;
             else if (pull.Incarnation < 0)

@@ -2,26 +2,24 @@ using Cluster.Storage;
 
 namespace Cluster.Actors.Shards.Core;
 
-// Parking of idle shards (DESIGN section 8): timers rest, and the heartbeat between two nodes speaks for all shards that are parked on both.
-//
-// Invariant P1: a parked replica promises what it would promise if it heard its leader all the time: it votes for nobody (except under a
-// transfer mark). The promise ends not before the minimum election timeout after the last heartbeat that vouched for the shard: on
-// unparking the owner first gives that time (NodeContact).
-// Invariant P2: an echo of the node heartbeat counts for a shard only if the peer vouched for this (shard, term) in that heartbeat; the owner
-// sees to that. It is then what the shard's own echo would be: the peer's replica was in our term after we sent the stamp.
-// The owner's rules: park only if CanPark, on both sides by agreement; on any doubt about the peer (silence for an election timeout, a new
-// process, another list of shards) give the last contact and Unpark. Nothing of it is durable: a restart begins unparked.
+// Parking of idle shards (DESIGN section 8). Timers stop, and one heartbeat between two nodes covers all their parked shards.
+// Invariant P1: a parked replica grants no vote, except in a transfer. That lasts for the minimum election timeout after the last
+// heartbeat that listed the shard. The owner reports that heartbeat (NodeContact) before it unparks.
+// Invariant P2: the owner reports a heartbeat's echo only if the peer listed this shard and term in it. The echo then proves that the
+// peer's replica was in this term after the stamp was sent.
+// The owner parks only if CanPark holds on both sides. It unparks when the peer is unreachable, restarts or drops the shard from its
+// list. A restarted replica is not parked.
 public sealed partial class ReplicaCore
 {
     private bool _parked;
 
-    /// <summary>Check-quorum begins anew here: while parked nobody was asked.</summary>
+    /// <summary>Check-quorum restarts at this time, because a parked leader contacts no member.</summary>
     private long _unparkedAt = long.MinValue;
 
-    /// <summary>Timers rest: no Tick is needed, and Ticks do nothing. Any message of the shard itself ends it.</summary>
+    /// <summary>Ticks are not needed and do nothing. Any message for the shard unparks it.</summary>
     public bool Parked => _parked;
 
-    /// <summary>Nothing is under way between this replica and its peers, and everything is committed and known to be so.</summary>
+    /// <summary>No exchange with a peer is pending, and all records are known to be committed.</summary>
     public bool CanPark
     {
         get
@@ -40,7 +38,7 @@ public sealed partial class ReplicaCore
         _parked = true;
     }
 
-    /// <summary>Timers run again from what is known of contact. First give the last NodeContact or NodeEcho.</summary>
+    /// <summary>Restarts the timers. Report the last NodeContact or NodeEcho first.</summary>
     public void Unpark(long now)
     {
         if (!_parked)
@@ -54,7 +52,7 @@ public sealed partial class ReplicaCore
         Finish();
     }
 
-    /// <summary>A heartbeat of the leader's node came at <paramref name="heardAt"/> that vouched for this shard in <paramref name="term"/>.</summary>
+    /// <summary>A heartbeat from the leader's node has listed this shard and term.</summary>
     public void NodeContact(Guid leader, Term term, long heardAt)
     {
         if (_stopped || _leader != leader || _term != term || _role == ReplicaRole.Leader || heardAt <= _heardLeaderAt)
@@ -63,10 +61,7 @@ public sealed partial class ReplicaCore
         _electionAt = Math.Max(_electionAt, heardAt + ElectionDelay());
     }
 
-    /// <summary>
-    /// A member's node has returned the heartbeat that was sent to it at <paramref name="sentAt"/> (µs of `now`), vouching for this shard in
-    /// <paramref name="term"/> (P2).
-    /// </summary>
+    /// <summary>P2: a member's node has echoed a heartbeat and listed this shard and term.</summary>
     public void NodeEcho(Guid node, Term term, long sentAt, long now)
     {
         if (!IsLeading || _term != term || sentAt > now)
@@ -82,7 +77,9 @@ public sealed partial class ReplicaCore
         Finish();
     }
 
-    /// <summary>Its leader speaks to it: the pull that it kept is still good, and the election timer is set by what follows.</summary>
+    /// <summary>
+    /// Unparks for a message from the leader. The outstanding pull stays valid, and the message resets the election timer.
+    /// </summary>
     private void WakeForLeader(long now)
     {
         if (_role == ReplicaRole.Leader)

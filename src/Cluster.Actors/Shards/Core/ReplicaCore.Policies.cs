@@ -2,11 +2,11 @@ using Cluster.Storage;
 
 namespace Cluster.Actors.Shards.Core;
 
-// How far each policy is fulfilled (R10). Everything follows from what the members have acknowledged on this branch in this term, so it is
-// asked for, not kept: see PolicyWaiters, which asks when ProgressVersion has changed.
+// How far each policy is met (R10). It is computed on demand from this term's acknowledgements. PolicyWaiters asks again when
+// ProgressVersion changes.
 public sealed partial class ReplicaCore
 {
-    /// <summary>More regions than this are not told apart.</summary>
+    /// <summary>Further regions are not distinguished.</summary>
     private const int RegionsMax = 64;
 
     private IReadOnlyDictionary<Guid, int> _regions = new Dictionary<Guid, int>();
@@ -14,7 +14,7 @@ public sealed partial class ReplicaCore
     /// <summary>Grows whenever the answer of <see cref="ReachedBy"/> or <see cref="ShortageOf"/> may have changed.</summary>
     public long ProgressVersion { get; private set; }
 
-    /// <summary>In which region each node is: numbers from 0; nodes that are not listed are in none.</summary>
+    /// <summary>Sets each node's region, numbered from 0. An unlisted node has no region.</summary>
     public void RegionsChanged(IReadOnlyDictionary<Guid, int> regions)
     {
         foreach (int region in regions.Values)
@@ -37,9 +37,9 @@ public sealed partial class ReplicaCore
             case CommitPolicy.AckN:
                 Lsn others = DurableAtOthers(policy.Count);
                 Lsn copies = _settings.Planted == PlantedBug.AckNWithoutOwnFlush ? others : Lsn.Min(_flushed, others);
-                // While a change of members is not committed a majority of the old ones may elect, and it knows nothing of a voter that is new:
-                // the copies that are counted need not meet it. Until then ack-n waits for the commit as well.
-                // The same holds until the no-op is committed: an earlier leader may hold such a change, which this log does not show.
+                // While a configuration is uncommitted, the old voters can elect a leader without any of the counted copies. So ack-n
+                // also waits for the commit. The same holds until the no-op is committed, because an earlier leader may hold such a
+                // configuration.
                 return Configuration.Lsn > _commit || _commit < _noOp ? Lsn.Min(copies, _commit) : copies;
             case CommitPolicy.All:
                 return Lsn.Min(_commit, DurableAtAll());
@@ -50,7 +50,7 @@ public sealed partial class ReplicaCore
         }
     }
 
-    /// <summary>Whether the newest configuration can fulfil the policy at all; if not, what is missing. Ask before appending.</summary>
+    /// <summary>What the newest configuration lacks to ever meet the policy. Check it before appending.</summary>
     public PolicyShortage ShortageOf(WritePolicy policy)
     {
         int available = policy.Kind switch
@@ -62,7 +62,7 @@ public sealed partial class ReplicaCore
         return available >= policy.Count ? PolicyShortage.None : new PolicyShortage(policy.Kind, policy.Count, available);
     }
 
-    /// <summary>The LSN that <paramref name="count"/> voters beside this one have durable.</summary>
+    /// <summary>The highest LSN that is durable on that many other voters.</summary>
     private Lsn DurableAtOthers(int count)
     {
         Span<long> values = stackalloc long[64];

@@ -2,11 +2,11 @@ using Cluster.Storage;
 
 namespace Cluster.Actors.Shards.Core;
 
-// Reads (R7), by a quorum round or by the lease (ReplicaCore.Lease.cs). A ticket is a send stamp: any message stamped later was sent after the request, and whoever returns
-// that stamp was still in our term then. A majority of such voters proves that until the request nobody else had been elected.
+// Reads (R7), confirmed by a quorum round or by the lease. A ticket is a send stamp. A voter that echoes a later stamp was still in this
+// term after the request. A majority of such voters proves that no other leader existed at the request.
 public sealed partial class ReplicaCore
 {
-    /// <summary>Highest ticket given out in this term.</summary>
+    /// <summary>The highest ticket issued in this term.</summary>
     private long _readRequested;
 
     /// <summary>All tickets up to this are confirmed.</summary>
@@ -16,11 +16,9 @@ public sealed partial class ReplicaCore
     private long _readOldest;
 
     /// <summary>
-    /// Asks for proof that this replica still leads (R7): by the lease if it holds, else by a round that starts now.
-    /// <paramref name="now"/> has to be read from the clock after the evaluation of what the ticket is for: a pause between the two
-    /// must not let an old reading of the clock prove a lease. The ticket is confirmed by a ReadsConfirmed with
-    /// the same or a higher number, which may be queued already; a RoleChanged away from leader voids it. 0: this replica does not lead.
-    /// Tickets grow; one serves any number of reads that have been evaluated before it was taken.
+    /// Requests proof that this replica still leads (R7). Returns a ticket for all reads evaluated so far, or 0 if it does not lead. A
+    /// ReadsConfirmed with the same or a higher number confirms the ticket. Losing leadership voids it.
+    /// Read <paramref name="now"/> after the evaluation. Otherwise a pause in between could validate an expired lease.
     /// </summary>
     public long RequestRead(long now)
     {

@@ -2,44 +2,30 @@ using Cluster.Storage;
 
 namespace Cluster.Actors.Shards.Core;
 
-// What a leader's answers do to the own log: records, parts of records, commit, cuts (R4, R8).
+// Applies the leader's replies to the local log: records, parts, commits and truncations (R4, R8).
 public sealed partial class ReplicaCore
 {
-    /// <summary>Bytes held of the record behind the log's end, and that record's term.</summary>
+    /// <summary>The bytes received of the next record.</summary>
     private int _partHeld;
     private Term _partTerm;
 
     private bool _cutting;
     private Lsn _cutTo;
 
-    /// <summary>An AppendRecords is with the owner; what it will have to report.</summary>
+    /// <summary>An AppendRecords is pending. The fields below describe it.</summary>
     private bool _appending;
     private Lsn _appendingLast;
     private Lsn _appendingCommit;
     private TermStart[]? _appendingStarts;
-    private Lsn _appendingDigestLsn;
-    private ulong _appendingDigest;
 
-    /// <summary>Bytes before the part that completes the record that is appended; 0: it came whole.</summary>
+    /// <summary>The bytes before the final part of the record being appended. 0 if it came whole.</summary>
     private int _appendingParts;
 
-    /// <summary>Answer to AppendRecords: all of them are in the log, through <paramref name="last"/>.</summary>
-    /// <param name="last">As in the answer.</param>
-    /// <param name="now">µs.</param>
-    /// <param name="digest">The own log's digest at <paramref name="last"/>, compared with the leader's if that came along (R12).</param>
-    public void RecordsAppended(Lsn last, long now, ulong? digest = null)
+    /// <summary>Completes AppendRecords: all its records are in the log.</summary>
+    public void RecordsAppended(Lsn last, long now)
     {
         Invariant.Check(_appending && last == _appendingLast, "I5: exactly the records of the answer were appended");
         _appending = false;
-        if (digest is { } own && _appendingDigestLsn == last && own != _appendingDigest)
-        {
-            _last = last; // Neither flushed for anybody nor acknowledged: this replica says nothing any more.
-            foreach (TermStart start in _appendingStarts ?? [])
-                _terms.Append(start.Term, start.First);
-            DigestDiffers(last, own, _appendingDigest);
-            return;
-        }
-
         foreach (TermStart start in _appendingStarts ?? [])
             _terms.Append(start.Term, start.First);
         _appendingStarts = null;
@@ -52,8 +38,8 @@ public sealed partial class ReplicaCore
     }
 
     /// <summary>
-    /// R12: the own log and the leader's have the same record positions and other bytes. Whoever is right, this replica stops, and must not
-    /// be promoted: the owner marks it durably and starts it with <see cref="ReplicaStart.Diverged"/> from then on.
+    /// R12: the local log and the leader's differ at the same position. The replica stops and must never lead. The owner marks it durably
+    /// and starts it with <see cref="ReplicaStart.Diverged"/> from then on.
     /// </summary>
     public void DigestDiffers(Lsn lsn, ulong own, ulong leaders)
     {
@@ -70,9 +56,10 @@ public sealed partial class ReplicaCore
         Finish();
     }
 
-    /// <summary>Answer to AppendRecords: none of them is in the log; they will be pulled again after a while.</summary>
-    /// <param name="now">µs.</param>
-    /// <param name="keepsParts">The owner still has the parts before the last one: only that is pulled again.</param>
+    /// <summary>
+    /// Completes AppendRecords: no record was appended. They are pulled again later. With <paramref name="keepsParts"/> only the final
+    /// part is pulled again.
+    /// </summary>
     public void RecordsRefused(long now, bool keepsParts = false)
     {
         Invariant.Check(_appending, "I5: only records that were handed out can be refused");
@@ -108,13 +95,13 @@ public sealed partial class ReplicaCore
             && (!part || IsExpectedPart(answer));
         if (!wellFormed)
         {
-            // Damaged or of a faulty peer. Nothing of it is used, the same is asked for again.
+            // The reply is malformed. Ignore it and pull again.
             _partHeld = 0;
             _pullNotBefore = now + _settings.HeartbeatMicros / 4;
             return;
         }
 
-        // What is committed of the records that are here already: it makes room before new ones come.
+        // Committing the existing records first makes room for the new ones.
         AdvanceReplicaCommit(answer.Commit);
         if (part)
         {
@@ -135,8 +122,6 @@ public sealed partial class ReplicaCore
         _appendingLast = answer.Last;
         _appendingCommit = answer.Commit;
         _appendingStarts = answer.TermStarts;
-        _appendingDigestLsn = answer.DigestLsn;
-        _appendingDigest = answer.Digest;
         _effects.Add(EffectKind.AppendRecords).PullAnswer = answer;
     }
 
@@ -150,7 +135,7 @@ public sealed partial class ReplicaCore
         return answer.PartOffset == 0 || (answer.PartOffset == _partHeld && answer.PartTerm == _partTerm);
     }
 
-    /// <summary>The commit LSN of the leader, as far as the own log is known to be the same as its (replication rule f).</summary>
+    /// <summary>Adopts the leader's commit LSN as far as the local log is known to match.</summary>
     private void AdvanceReplicaCommit(Lsn leaderCommit)
     {
         Lsn commit = Lsn.Min(leaderCommit, _last);

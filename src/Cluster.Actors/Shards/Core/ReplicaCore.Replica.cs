@@ -2,7 +2,7 @@ using Cluster.Storage;
 
 namespace Cluster.Actors.Shards.Core;
 
-// Following a leader: whom, pulls (R4), acks (R5).
+// Following a leader: pulls (R4) and acknowledgements (R5).
 public sealed partial class ReplicaCore
 {
     private long _pullNumber;
@@ -43,7 +43,7 @@ public sealed partial class ReplicaCore
         Finish();
     }
 
-    /// <summary>I5: the answer to the one outstanding pull, and the log still ends where that said.</summary>
+    /// <summary>I5: it replies to the outstanding pull, and the log still ends where that pull said.</summary>
     private bool AnswersPull(in PullAnswer answer) => _pullOutstanding && answer.Number == _pullNumber && answer.After == _last;
 
     private bool IsLateAndApplied(in PullAnswer answer) =>
@@ -67,13 +67,13 @@ public sealed partial class ReplicaCore
             ForgetResigned(from, now);
         else
             HearLeader(from, notice.SentAt, now);
-        // Most often the answer to the own pull is still on its way, with a large record before it: its being late must not look like silence.
+        // The pull's reply may be queued behind a large record. The leader must not conclude that this replica is unreachable.
         if (!TryPull(now))
             SendEcho();
         Finish();
     }
 
-    /// <summary>Someone speaks as the leader of the current term.</summary>
+    /// <summary>Handles contact from the leader of the current term.</summary>
     private void HearLeader(Guid from, long sentAt, long now)
     {
         Invariant.Check(_role != ReplicaRole.Leader && (_leader is null || _leader == from || _echo == 0), "I10: one leader per term");
@@ -97,7 +97,7 @@ public sealed partial class ReplicaCore
     }
 
     /// <summary>
-    /// Everything that belongs to one leader and term. Not when a leader was last heard: that promise outlives the term (R2).
+    /// Resets the state for one leader and term. The time of the last contact stays, because stickiness outlives the term (R2).
     /// </summary>
     private void ForgetLeaderContact()
     {
@@ -113,7 +113,7 @@ public sealed partial class ReplicaCore
             return;
         if (_echo > 0)
         {
-            // It did lead this term when it was asked, so it has given up or was restarted: it never leads this term again.
+            // It has resigned or restarted, so it will never lead this term again.
             ForgetResigned(from, now);
             return;
         }
@@ -146,7 +146,7 @@ public sealed partial class ReplicaCore
         }
     }
 
-    /// <summary>The answer to that pull is here and still takes a while until it can be given to this core: the pull is not lost.</summary>
+    /// <summary>The reply to that pull has arrived and is still being assembled, so the pull must not time out.</summary>
     public void AnswerArrives(long number, long now)
     {
         if (_pullOutstanding && number == _pullNumber)
@@ -167,7 +167,7 @@ public sealed partial class ReplicaCore
         _leader is not null && _role is ReplicaRole.Follower or ReplicaRole.Learner
         && PromisesDurable && !_pullOutstanding && !InFlux && !_appending && !_needsBootstrap;
 
-    /// <summary>False: no pull leaves now.</summary>
+    /// <summary>False if no pull is sent.</summary>
     private bool TryPull(long now)
     {
         if (_stopped || !CanPull || now < _pullNotBefore)
@@ -219,7 +219,7 @@ public sealed partial class ReplicaCore
         };
     }
 
-    /// <summary>Who pulls nothing now has heard the leader all the same: for its check-quorum and reads (S2).</summary>
+    /// <summary>A replica that is not pulling still echoes the leader's stamp, for check-quorum and reads (S2).</summary>
     private void SendEcho()
     {
         if (_leader is not { } leader || _role is not (ReplicaRole.Follower or ReplicaRole.Learner) || !PromisesDurable || _incarnation <= 0)
@@ -230,8 +230,7 @@ public sealed partial class ReplicaCore
     }
 
     /// <summary>
-    /// Someone leads in an older term. If this replica's term grew in an election that came to nothing, no other message would ever end
-    /// the disagreement.
+    /// Notifies a leader of an older term. After a failed election here, no other message would reach it with the new term.
     /// </summary>
     private void TellTerm(Guid to)
     {
@@ -245,7 +244,7 @@ public sealed partial class ReplicaCore
     private void TickReplica(long now)
     {
         if (_pullOutstanding && now >= _pullExpiresAt)
-            _pullOutstanding = false; // Lost, or its answer was. A late answer will not match the next number.
+            _pullOutstanding = false; // The pull or its reply is lost. A late reply will not match the next number.
         if (now >= _electionAt)
         {
             if (_role == ReplicaRole.Learner)

@@ -2,10 +2,7 @@ using Cluster.Storage;
 
 namespace Cluster.Actors.Shards.Core;
 
-/// <summary>What a snapshot at an LSN stands for, as far as the core needs to know it (S8). Immutable.</summary>
-/// <param name="Lsn">Everything through this is in it, all of it committed.</param>
-/// <param name="Terms">The timeline through <paramref name="Lsn"/>.</param>
-/// <param name="Configuration">The newest at or below <paramref name="Lsn"/>.</param>
+/// <summary>The core's view of a snapshot (S8): its last LSN, which is committed, and the terms and configuration at that LSN.</summary>
 public sealed record SnapshotPosition(Lsn Lsn, TermTable Terms, Configuration Configuration)
 {
     public Term Term => Terms.TermAt(Lsn);
@@ -16,50 +13,48 @@ public enum SnapshotVerdict : byte
     /// <summary>InstallSnapshot is among the effects.</summary>
     Installs = 0,
 
-    /// <summary>This replica has committed as much or more: the snapshot would take it back.</summary>
+    /// <summary>This replica has already committed as much or more.</summary>
     Stale = 1,
 
-    /// <summary>The own log holds the record at that LSN and goes on behind it: pulling does.</summary>
+    /// <summary>The local log holds the snapshot's last record, so pulling is enough.</summary>
     NotNeeded = 2,
 
-    /// <summary>It leads, is stopped, or is cutting, appending or installing already: offer it again.</summary>
+    /// <summary>The replica is leading, stopped, truncating, appending or installing. Offer it again later.</summary>
     NotNow = 3,
 
-    /// <summary>It is of a term that this replica has not heard of: it did not come from the leader it follows.</summary>
+    /// <summary>Its term is newer than this replica's, so it did not come from the current leader.</summary>
     OtherTerm = 4,
 }
 
-/// <summary>Where a replica stands that its leader cannot serve from the log.</summary>
+/// <summary>The progress of a resync.</summary>
 public enum BootstrapState : byte
 {
     None = 0,
 
-    /// <summary>A snapshot is needed or on its way. The old data is whole and served as stale; bookmarks are refused by the owner.</summary>
+    /// <summary>A snapshot is needed or being fetched. The old data is served as stale, and bookmarks are rejected.</summary>
     Needed = 1,
 
     /// <summary>The data is being replaced.</summary>
     Installing = 2,
 }
 
-// Snapshots (S8, replication rule 2.12): when the owner is to fetch one, and when it may take the place of the log. The bytes, their
-// verification and the swap are the owner's.
-//
-// Invariant S1: a snapshot is installed only above the own commit LSN, and only if the own log does not hold its last record: what this replica
-// has told to be committed is never taken back, and what it holds behind a matching record is not thrown away.
-// Invariant S2: a replica that needs a snapshot votes and acknowledges as before: its log is whole, and what it has acknowledged counts. Only
-// while the swap is under way it does neither, since the end of its log is open; that it heard the leader it still says.
-// What a crash leaves: before the swap is durable the old data, after it the snapshot; term, vote and incarnation lie outside and stay.
+// Decides when a snapshot is needed and when it may replace the log (S8). The owner fetches, verifies and installs it.
+// Invariant S1: a snapshot is installed only above the commit LSN, and only if the log lacks its last record. So neither committed
+// records nor records after a matching one are discarded.
+// Invariant S2: a replica that needs a snapshot still votes and acknowledges, because its log is intact. During the installation it does
+// neither and only echoes the leader's stamps.
+// A crash leaves the old data or the snapshot. Term, vote and incarnation are stored elsewhere and survive.
 public sealed partial class ReplicaCore
 {
     private SnapshotPosition? _installing;
 
-    /// <summary>The end of the log is open: a cut or an install is under way.</summary>
+    /// <summary>The end of the log is unknown during a truncation or an installation.</summary>
     private bool InFlux => _cutting || _installing is not null;
 
     public BootstrapState Bootstrap =>
         _installing is not null ? BootstrapState.Installing : _needsBootstrap ? BootstrapState.Needed : BootstrapState.None;
 
-    /// <summary>A verified snapshot lies here, complete and durable. Only with Installs anything happens.</summary>
+    /// <summary>Offers a snapshot that is complete, durable and verified.</summary>
     public SnapshotVerdict SnapshotReceived(SnapshotPosition snapshot, long now)
     {
         if (_stopped || _role == ReplicaRole.Leader || InFlux || _appending)
@@ -83,35 +78,5 @@ public sealed partial class ReplicaCore
         _effects.Add(EffectKind.InstallSnapshot).Snapshot = snapshot;
         Finish();
         return SnapshotVerdict.Installs;
-    }
-
-    /// <summary>Answer to InstallSnapshot: the swap is durable. Flushed notices of the old log must not come after this.</summary>
-    public void SnapshotInstalled(long now)
-    {
-        if (_stopped)
-            return;
-        Invariant.Check(_installing is not null, "S1: only what was asked for is installed");
-        SnapshotPosition snapshot = _installing!;
-        _installing = null;
-        _needsBootstrap = false;
-        _terms = snapshot.Terms.Clone();
-        _first = snapshot.Lsn.Next;
-        _last = _flushed = _commit = snapshot.Lsn;
-        _configurations = new ConfigurationHistory([snapshot.Configuration]);
-        ConfigurationChanged();
-        _effects.Add(EffectKind.ConfigurationCommitted).Configuration = snapshot.Configuration;
-        SendAck();
-        TryPull(now);
-        Finish();
-    }
-
-    /// <summary>Answer to InstallSnapshot: the old data is in place and whole.</summary>
-    public void SnapshotNotInstalled(long now)
-    {
-        if (_stopped)
-            return;
-        Invariant.Check(_installing is not null, "S1: only what was asked for can fail");
-        _installing = null;
-        Finish();
     }
 }

@@ -2,15 +2,16 @@ using Cluster.Storage;
 
 namespace Cluster.Actors.Shards.Core;
 
-// A sign that the leader's process has ended: the connection to it was closed. It proves nothing (a firewall closes connections, too), so it
-// takes nothing from anybody: no voter votes earlier than it would have (R2, L1). It only says that waiting any longer than that is of no use: the
-// random part of the election timeout, which gives the leader another chance to be heard, shrinks to what keeps candidates apart.
+// A closed connection suggests that the leader's process has ended. It is no proof, so no voter votes earlier (R2, L1). Only the random
+// part of the election timeout shrinks, to the minimum that keeps candidates apart.
 public sealed partial class ReplicaCore
 {
-    /// <summary>The term in which this replica has stood back for another candidate; it does so once per term, or a deaf one could hold up all others.</summary>
+    /// <summary>
+    /// The term in which this replica yielded to another candidate. It yields once per term, so one that receives nothing cannot block it.
+    /// </summary>
     private Term _stoodBackIn;
 
-    /// <summary>The connection to a node was closed by its side, or by the network. Before it a parked replica's owner gives the last contact.</summary>
+    /// <summary>The peer or the network has closed the connection. For a parked replica, report the last contact first.</summary>
     public void LinkBroken(Guid peer, long now)
     {
         if (_stopped)
@@ -26,8 +27,8 @@ public sealed partial class ReplicaCore
     }
 
     /// <summary>
-    /// Said yes to another's question: it will stand within a round trip. To stand as well would split the votes, which costs half an election
-    /// timeout; of two that ask at the same time the one with the lower id lets its round go. Rests on nothing: a hint, once per term.
+    /// Delays the local election after granting a pre-vote, to avoid a split vote. Of two simultaneous pre-candidates the one with the
+    /// lower id yields. Safety does not depend on this.
     /// </summary>
     private void StandBackFor(Guid candidate, long now)
     {

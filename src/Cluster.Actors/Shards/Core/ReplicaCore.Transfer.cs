@@ -2,22 +2,22 @@ using Cluster.Storage;
 
 namespace Cluster.Actors.Shards.Core;
 
-/// <summary>Why a leader hands over; decides what follows if it does not succeed in time.</summary>
+/// <summary>The reason for a leadership transfer. It decides what follows a failure.</summary>
 public enum TransferReason : byte
 {
-    /// <summary>An operator or the placement wants another leader. Without success this one goes on.</summary>
+    /// <summary>An operator or the placement wants another leader. On failure this one continues.</summary>
     Requested = 0,
 
-    /// <summary>This node leaves. Without success it resigns.</summary>
+    /// <summary>The node is leaving. On failure the leader resigns.</summary>
     Leaving = 1,
 
-    /// <summary>R6. Without success it resigns.</summary>
+    /// <summary>R6. On failure the leader resigns.</summary>
     OwnDiskBehind = 2,
 
-    /// <summary>The committed configuration no longer has this replica as a voter (R9). Without success it resigns.</summary>
+    /// <summary>The leader is no longer a voter (R9). On failure it resigns.</summary>
     Removed = 3,
 
-    /// <summary>The node's wall clock is wrong by its peers' word. Without success it goes on, and tries again later.</summary>
+    /// <summary>Peers report the wall clock as wrong. On failure the leader continues and retries later.</summary>
     ClockWrong = 4,
 }
 
@@ -30,23 +30,23 @@ public enum TransferVerdict : byte
     /// <summary>Another transfer is under way.</summary>
     UnderWay = 2,
 
-    /// <summary>The wanted node is no voter of the shard, or is this one.</summary>
+    /// <summary>The target is this node or not a voter.</summary>
     NotAVoter = 3,
 
     /// <summary>No other voter was heard within the last election timeout.</summary>
     NobodyReachable = 4,
 }
 
-// Transfer of leadership (replication rule 2.11).
-//
-// Steps: 0. while clients are served as before, the target shows that it is close behind (T2); 1. no new command is appended (CanAppend); 2. the target has everything durable, and everything is committed, so that each waiting
-// client gets its answer here (the owner says when it holds none any more: RepliesWait); 3. TimeoutNow to the target, and from then on no lease in this term; 4. the target campaigns in the next
-// term without asking first, its vote requests marked with this term; a voter honours the mark only while its own term is still this one.
-// Invariant T1: a marked vote request of term T exists only after T's leader sent TimeoutNow, and that leader reads by no lease since.
-// Invariant T2: writers wait from step 1 on, so it comes only when the target has caught up with what was the end of the log a moment ago, or half of the time has passed.
-// A crash leaves: before 3 nothing; the leader after 3: its restart is no leader, so there is no lease; the target after 3: it has or has
-// not its own vote durable, as in any election, and a restarted target campaigns without the mark.
-// If nothing happens within the time limit the leader goes on, or resigns: see TransferReason.
+// Leadership transfer:
+// 0. The target catches up while clients are still served (T2).
+// 1. The leader stops accepting commands (CanAppend).
+// 2. It waits until the target has all records, all are committed and the owner has sent its replies (RepliesWait).
+// 3. It sends TimeoutNow and has no lease for the rest of the term.
+// 4. The target starts an election without a pre-vote. Its requests carry the old term, which only voters in that term honour.
+// Invariant T1: a vote request marked with term T exists only after T's leader has sent TimeoutNow and given up its lease.
+// Invariant T2: step 1 blocks writers, so it begins only when the target is close behind or half of the time has passed.
+// Crashes: a restarted leader has no lease, and a restarted target starts an ordinary election. TransferReason says what follows a
+// timeout.
 public sealed partial class ReplicaCore
 {
     private sealed class Transfer(Guid target, TransferReason reason, long now, long micros)
@@ -68,7 +68,7 @@ public sealed partial class ReplicaCore
 
         public long Deadline { get; set; } = now + micros;
 
-        /// <summary>From here on it is not waited any longer: before step 1 for a target that is closer, after it for what is not committed yet.</summary>
+        /// <summary>When to stop waiting: before step 1 for the target to catch up, after it for commits.</summary>
         public long HurryAt { get; set; } = now + micros / 2;
 
         /// <summary>When TimeoutNow is repeated; MaxValue: it was not sent yet.</summary>
@@ -81,19 +81,18 @@ public sealed partial class ReplicaCore
     /// <summary>The owner holds replies that only this term's leader can give.</summary>
     private bool _repliesWait;
 
-    /// <summary>T1: TimeoutNow has left in this term. Never false again before the term ends.</summary>
+    /// <summary>T1: TimeoutNow has been sent in this term.</summary>
     private bool _timeoutNowSent;
 
     /// <summary>The election under way was ordered by the leader of this term.</summary>
     private Term _transferFrom;
 
-    /// <summary>Records that a target may lack when it is chosen: what it gets in a few answers.</summary>
+    /// <summary>The most records that a target may lack when it is chosen.</summary>
     private const long NearRecords = 1024;
 
     /// <summary>
-    /// Starts to hand over to <paramref name="target"/>, or to the voter that is most caught up. Ends with RoleChanged
-    /// (<see cref="LeadershipLoss.Transferred"/>, or the loss that the reason stands for) or TransferFailed; for reasons other than Requested always with RoleChanged. Records that
-    /// were appended before have to be announced (LeaderAppended) before this is called.
+    /// Starts a transfer to the target, or to the most up-to-date voter. It ends with RoleChanged or TransferFailed. Report all appended
+    /// records (LeaderAppended) first.
     /// </summary>
     public TransferVerdict TransferLeadership(Guid? target, TransferReason reason, long now)
     {
@@ -116,23 +115,22 @@ public sealed partial class ReplicaCore
         return TransferVerdict.Started;
     }
 
-    /// <summary>Nothing is appended, for leadership is being handed over. It may begin and end with any input: the owner then says whether replies wait.</summary>
+    /// <summary>A transfer blocks appends. Any input may change this, and the owner must then call RepliesWait.</summary>
     public bool IsTransferring => _transfer is { IsFrozen: true };
 
     /// <summary>
-    /// The owner may append for commands that it accepted before step 1. That holds while the transfer waits for its replies:
-    /// TimeoutNow has not left, and will leave only when the target has these records too.
+    /// The owner may still append for commands that it accepted before step 1. TimeoutNow waits until the target has those records too.
     /// </summary>
     public bool CanFinishAccepted =>
         CanAppend || (IsLeading && _repliesWait && _transfer is { RepeatAt: long.MaxValue, HurryAt: not long.MaxValue });
 
-    /// <summary>A voter that could take over soon: heard of late, and not far behind.</summary>
+    /// <summary>The voter has responded recently and is not far behind.</summary>
     public bool IsNear(Guid voter, long now) =>
         IsLeading && VoterAt(voter) is { } member && IsHeard(member, now) && _last - member.Durable <= NearRecords;
 
     /// <summary>
-    /// Whether replies still wait at the owner: for what a policy asks beyond the commit, for a round, for the disk. A transfer
-    /// waits for them, no longer than for what is not committed. To be said before TransferLeadership and whenever it changes until the transfer ends.
+    /// Reports whether the owner has pending replies. A transfer waits for them as long as it waits for commits. Call it before
+    /// TransferLeadership and at each change until the transfer ends.
     /// </summary>
     public void RepliesWait(bool wait, long now)
     {
@@ -145,7 +143,7 @@ public sealed partial class ReplicaCore
         Finish();
     }
 
-    /// <summary>The leader of <see cref="TimeoutNow.Term"/> hands over to this replica.</summary>
+    /// <summary>The leader transfers leadership to this replica.</summary>
     public void Receive(Guid from, in TimeoutNow order, long now)
     {
         if (_stopped || from == _self || order.Term < _term)
@@ -158,7 +156,7 @@ public sealed partial class ReplicaCore
         Finish();
     }
 
-    /// <summary>Because something is wrong here: with whom is reachable, else with nobody.</summary>
+    /// <summary>Gives up leadership because of a local problem: by a transfer if a voter is reachable, otherwise by resigning.</summary>
     private void HandOver(TransferReason reason, long now)
     {
         if (_transfer is { } running)
@@ -217,7 +215,7 @@ public sealed partial class ReplicaCore
             return false;
         if (!isClose && !transfer.KeepsPace)
         {
-            // Nobody has waited for it yet, and nobody shall: with a target that is far behind that would be for all of the time.
+            // A target this far behind would block writers for the whole timeout.
             if (transfer.Reason is TransferReason.Requested or TransferReason.ClockWrong)
             {
                 EndTransfer(transfer, now);
@@ -230,7 +228,7 @@ public sealed partial class ReplicaCore
         transfer.IsFrozen = true;
         transfer.HurryAt = now + _settings.TransferMicros / 2;
         transfer.Deadline = now + _settings.TransferMicros;
-        _repliesWait = true; // until the owner has looked, which is in this same turn
+        _repliesWait = true; // The owner corrects this in the same turn.
         return true;
     }
 
@@ -256,7 +254,7 @@ public sealed partial class ReplicaCore
         effect.TimeoutNow = new TimeoutNow { Term = _term };
     }
 
-    /// <summary>The voter with the most durable records among those heard of late.</summary>
+    /// <summary>The recently heard voter with the most durable records.</summary>
     private MemberProgress? BestTarget(long now)
     {
         MemberProgress? best = null;
@@ -282,9 +280,7 @@ public sealed partial class ReplicaCore
         return null;
     }
 
-    /// <summary>
-    /// R2: the mark counts while this replica's term is still the one that was handed over; a leader honours it only if it did hand over.
-    /// </summary>
+    /// <summary>R2: the mark is valid only in the transferred term. The leader honours it only if it has sent TimeoutNow.</summary>
     private bool IsTransfer(in VoteRequest request) =>
         !request.PreVote && !request.TransferFrom.IsNone && request.TransferFrom == _term && (_role != ReplicaRole.Leader || _timeoutNowSent);
 

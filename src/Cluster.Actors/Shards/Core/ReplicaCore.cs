@@ -3,31 +3,21 @@ using Cluster.Storage;
 namespace Cluster.Actors.Shards.Core;
 
 /// <summary>
-/// One replica of one shard: pull-based Raft as a state machine without I/O, clock or threads. Its owner (the shard's actor, or the
-/// simulator) gives it inputs one at a time and after each executes the effects, in order:
-/// <code>
-/// core.Receive(from, pull, now);
-/// while (core.TryTakeEffect(out Effect effect))
-///     Execute(effect);               // may give further inputs: their effects queue up behind
-/// </code>
-/// `now` is monotonic µs of one clock that never goes back. Whatever an input's effects may depend on is held back inside: an effect
-/// can be executed the moment it is taken. The order matters where one says so (see <see cref="EffectKind"/>): AppendRecords and
-/// AppendNoOp are executed, and their input given, before the next effect is taken or any other input given.
-///
+/// One replica of one shard: pull-based Raft as a state machine without I/O, clock or threads. The owner gives it one input at a time and
+/// then executes the effects in order (TryTakeEffect). Executing an effect may give further inputs. An effect is safe to execute as soon
+/// as it is taken. `now` is monotonic, in µs.
 /// Invariants:
-/// I1. The term never falls and a vote of a term never changes; nothing that shows a term or a vote leaves before it is durable (R1).
-/// I2. Flushed ≤ Last; Commit ≤ Last; Commit never falls. Commit may pass Flushed (R6).
-/// I3. While leading, the log only grows, and every record from the no-op on has the current term.
-/// I4. The commit LSN moves, at a leader, only to what a majority of the newest configuration's voters has durable, itself counted by
-///     its own Flushed, and only at or behind the no-op of the current term (R6).
-/// I5. A replica's log changes only by the answer to its one outstanding pull, of the current term, that begins where the log ends (R4).
-/// I6. No cut below Commit, and none unless the leader has another record at the next LSN (R4, R8).
-/// I7. An ack never exceeds Flushed; while a cut runs there is none (R5).
-/// I8. A read ticket is confirmed only by stamps sent after it, returned by a majority, once the no-op is committed (R3, R7).
-/// I9. A stopped replica (storage failed, histories parted: also one that is started with that mark) sends nothing and changes nothing.
-/// I10. In one term there is one leader: whoever hears of a second one stops.
-///
-/// Survives a crash: <see cref="ReplicaState"/> and the flushed log. Not thread-safe: one owner.
+/// I1. The term never falls, and a vote never changes within a term. Neither is sent before it is durable (R1).
+/// I2. Flushed ≤ Last and Commit ≤ Last. Commit never falls, and may pass Flushed (R6).
+/// I3. A leader's log only grows, and every record from the no-op on has the current term.
+/// I4. A leader commits only what is durable on a majority of the newest configuration, at or after its no-op (R6).
+/// I5. A follower's log changes only by the reply to its outstanding pull, in the current term, at the end of the log (R4).
+/// I6. The log is never truncated below Commit, and only if the leader has another record at the next LSN (R4, R8).
+/// I7. An ack never exceeds Flushed. None is sent during a truncation (R5).
+/// I8. A read ticket is confirmed only by later stamps that a majority has echoed, once the no-op is committed (R3, R7).
+/// I9. After a storage failure or a divergence the replica is stopped: it sends and changes nothing.
+/// I10. A term has one leader. A replica that learns of a second one stops.
+/// <see cref="ReplicaState"/> and the flushed log survive a crash. Not thread-safe.
 /// </summary>
 public sealed partial class ReplicaCore
 {
@@ -39,7 +29,7 @@ public sealed partial class ReplicaCore
     private ConfigurationHistory _configurations;
     private Randomness _random;
 
-    // Promises. _emitted is what the newest PersistState asked for, _durable what is known to be saved.
+    // _emitted is the state of the newest PersistState. _durable is the state known to be saved.
     private Term _term;
     private Guid? _vote;
     private ReplicaState _emitted;
@@ -95,15 +85,10 @@ public sealed partial class ReplicaCore
     /// <summary>The leader of <see cref="Term"/>, if known; this node if it leads.</summary>
     public Guid? Leader => _leader;
 
-    /// <summary>
-    /// True while this replica leads, its no-op appended: records may be read for replicas, and commands that only look may be evaluated.
-    /// </summary>
+    /// <summary>It leads and has appended its no-op, so it may serve pulls and evaluate reads.</summary>
     public bool IsLeading => _role == ReplicaRole.Leader && !_noOp.IsNone && !_stopped;
 
-    /// <summary>
-    /// True while this replica leads and clients' records may be appended in <see cref="Term"/>. False while leadership is handed over:
-    /// commands then wait for the new leader, or are refused with a definite error; nothing of them may be appended.
-    /// </summary>
+    /// <summary>Client records may be appended. False during a leadership transfer.</summary>
     public bool CanAppend => IsLeading && !IsTransferring;
 
     public Lsn Last => _last;
@@ -116,16 +101,8 @@ public sealed partial class ReplicaCore
 
     public Configuration Configuration => _configurations.Newest;
 
-    /// <summary>The incarnation of this replica; not above 0 as long as it counts for nothing: see <see cref="ReplicaState"/>.</summary>
+    /// <summary>Not positive while the replica does not count: see <see cref="ReplicaState"/>.</summary>
     public long Incarnation => _incarnation;
-
-    /// <summary>True after StorageFailed or Diverged.</summary>
-    public bool Stopped => _stopped;
-
-    /// <summary>A cut or the install of a snapshot is under way: nothing may be appended.</summary>
-    public bool Cutting => InFlux;
-
-    public bool HasEffects => _effects.Count > 0;
 
     public bool TryTakeEffect(out Effect effect) => _effects.TryTake(out effect);
 
@@ -161,10 +138,7 @@ public sealed partial class ReplicaCore
         Finish();
     }
 
-    /// <summary>
-    /// A configuration record was appended at <see cref="Configuration.Lsn"/>; before the RecordsAppended or LeaderAppended that covers it. At a
-    /// leader: the answer to AppendConfiguration.
-    /// </summary>
+    /// <summary>Reports a configuration record, before the RecordsAppended or LeaderAppended that covers it.</summary>
     public void ConfigurationAppended(Configuration configuration)
     {
         Invariant.Check(configuration.Lsn > _last, "a configuration is announced before the record that holds it is counted");
@@ -174,9 +148,7 @@ public sealed partial class ReplicaCore
         Finish();
     }
 
-    /// <summary>
-    /// Everything through <paramref name="through"/> is durable here. Notices from before a cut must not arrive after its CutDone.
-    /// </summary>
+    /// <summary>The log is durable through this LSN. A notification from before a truncation must not follow its CutDone.</summary>
     public void FlushedThrough(Lsn through, long now)
     {
         if (_stopped || InFlux)
@@ -200,10 +172,7 @@ public sealed partial class ReplicaCore
         _first = first;
     }
 
-    /// <summary>
-    /// An append, a sync or a save of the state has failed: nothing more can be promised here. A leader gives up at once; the replica
-    /// takes part in nothing until it is reopened.
-    /// </summary>
+    /// <summary>An append, sync or save has failed. A leader resigns, and the replica stops until it is reopened.</summary>
     public void StorageFailed(long now)
     {
         if (_stopped)
@@ -220,7 +189,7 @@ public sealed partial class ReplicaCore
     private ReplicaRole RestingRole =>
         Configuration.IsVoter(_self, _incarnation) ? ReplicaRole.Follower : ReplicaRole.Learner;
 
-    /// <summary>I1: messages of the current term may leave.</summary>
+    /// <summary>I1: messages of the current term may be sent.</summary>
     private bool PromisesDurable => _durable.Term == _term && _durable.Vote == _vote && _durable.Incarnation == _incarnation;
 
     /// <summary>A higher term always wins (R8).</summary>
@@ -238,7 +207,7 @@ public sealed partial class ReplicaCore
         Become(RestingRole, leader, LossByHigherTerm);
     }
 
-    /// <summary>Leaves whatever role there was. Says so if role, term or leader differ from what was said last.</summary>
+    /// <summary>Changes the role. Emits RoleChanged if role, term or leader differ from the last one emitted.</summary>
     private void Become(ReplicaRole role, Guid? leader, LeadershipLoss loss = LeadershipLoss.HigherTerm)
     {
         bool led = _role == ReplicaRole.Leader && role != ReplicaRole.Leader;
@@ -264,7 +233,7 @@ public sealed partial class ReplicaCore
             Become(RestingRole, _leader);
     }
 
-    /// <summary>The end of every input: asks for the promises to be saved, and asserts.</summary>
+    /// <summary>Ends every input: requests a save if the state has changed, and checks invariants.</summary>
     private void Finish()
     {
         if (!_stopped && (_emitted.Term != _term || _emitted.Vote != _vote || _emitted.Incarnation != _incarnation))

@@ -5,7 +5,7 @@ public enum ReplicaRole : byte
 {
     Follower = 0,
 
-    /// <summary>Asks whether it would be elected; its term has not grown.</summary>
+    /// <summary>Collects pre-votes. Its term has not increased.</summary>
     PreCandidate = 1,
 
     /// <summary>Has voted for itself in its term.</summary>

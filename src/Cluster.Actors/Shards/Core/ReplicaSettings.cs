@@ -6,46 +6,45 @@ namespace Cluster.Actors.Shards.Core;
 public sealed record ReplicaSettings
 {
     /// <summary>
-    /// The minimum election timeout: within it after hearing a leader nobody votes, and a leader without a fresh majority of echoes
-    /// steps down. A replica campaigns after a random 1 to 1.5 times this: with candidates that stand back
-    /// for each other (ReplicaCore.Suspicion.cs) that is spread enough.
+    /// The minimum election timeout. A replica grants no vote for this long after hearing from a leader. A leader steps down after this
+    /// long without a majority. A replica starts an election after a random 1 to 1.5 times this.
     /// </summary>
     public long ElectionTimeoutMicros { get; init; } = 1_000_000;
 
     /// <summary>Record bytes in one answer; at least one part of a record always fits.</summary>
     public int AnswerBytesMax { get; init; } = 64 * 1024;
 
-    /// <summary>Bytes of a part behind a record's first: larger, for each part costs a round trip.</summary>
+    /// <summary>The size of a record's parts after the first. It is larger because each part costs a round trip.</summary>
     public int PartBytesMax => 4 * AnswerBytesMax;
 
-    /// <summary>How long the leader keeps a poll that only news of the commit LSN could answer: under load that news travels with records.</summary>
+    /// <summary>How long the leader delays a reply that has only a new commit LSN. Under load, records carry it sooner.</summary>
     public long CommitNoticeMicros { get; init; } = 10_000;
 
-    /// <summary>A leader whose own disk is behind the commit LSN for this long hands over (R6).</summary>
+    /// <summary>A leader whose disk is behind the commit LSN for this long transfers leadership (R6).</summary>
     public long FlushLagMicrosMax { get; init; } = 2_000_000;
 
-    /// <summary>... or by this many bytes.</summary>
+    /// <summary>The same limit in bytes.</summary>
     public long FlushLagBytesMax { get; init; } = 256L << 20;
 
     /// <summary>How reads at the leader are proved (R7).</summary>
     public ReadMode Reads { get; init; } = ReadMode.Quorum;
 
     /// <summary>
-    /// By how much the clocks of two nodes may differ in speed, in percent: the lease is shorter than the minimum election timeout by this.
-    /// Real clocks stay below 0.1; the rest is for suspended virtual machines whose clock catches up late.
+    /// The permitted difference in clock speed, by which the lease is shorter than the election timeout. Real clocks stay below 0.1 %. The
+    /// rest covers suspended virtual machines whose clock catches up late.
     /// </summary>
     public int ClockDriftPercent { get; init; } = 10;
 
-    /// <summary>How long a planned transfer of leadership may take before the leader goes on itself. Clients wait meanwhile.</summary>
+    /// <summary>The timeout of a leadership transfer. Clients wait meanwhile.</summary>
     public long TransferMicros { get; init; } = 1_000_000;
 
     /// <summary>Entries of the timeline in one `Diverged` answer. A replica that needs older ones finds them in its next pulls.</summary>
     public int TimelineEntriesMax { get; init; } = 1024;
 
-    /// <summary>Longest poll, and the interval of the leader's sign of life to members that do not pull (replication rule e).</summary>
+    /// <summary>The longest poll, and the interval of leader notices to members that are not pulling.</summary>
     public long HeartbeatMicros => ElectionTimeoutMicros / 3;
 
-    /// <summary>The lease, from the sending of what a majority has returned (R7).</summary>
+    /// <summary>The length of the lease, from the send stamp that a majority has echoed (R7).</summary>
     public long LeaseMicros => ElectionTimeoutMicros - ElectionTimeoutMicros / 100 * ClockDriftPercent;
 
     /// <summary>Errors built in on purpose, for the simulator to find. Never set outside tests.</summary>

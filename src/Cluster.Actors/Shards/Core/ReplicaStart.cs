@@ -41,17 +41,13 @@ public sealed record ReplicaStart
     public required long Now { get; init; }
 
     /// <summary>
-    /// False for a replica whose data may be incomplete (weak fsync after a crash, S3): it neither votes, campaigns nor acknowledges until a
-    /// configuration record gives it a new incarnation; the core has the lost one saved as -k before it says anything. The only
-    /// voter of a shard goes on with what it has. For a replica whose folder is missing (R9) the owner itself saves -k before it creates an
-    /// empty one, and starts with that: then not even an only voter goes on, and a crash in between leaves the folder missing.
+    /// False if the data may be incomplete after a crash with weak fsync (S3). The core then saves its incarnation as -k and does not
+    /// count until it gets a new one. The only voter of a shard continues with what it has.
+    /// For a missing folder (R9) the owner saves -k itself before creating an empty one. Then even an only voter does not continue.
     /// </summary>
     public bool Counts { get; init; } = true;
 
-    /// <summary>
-    /// This replica was found to differ from its leader, and marked so (see <see cref="EffectKind.Diverged"/>): it starts stopped, and takes part in
-    /// nothing until its folder was set aside.
-    /// </summary>
+    /// <summary>The replica is marked as diverged (<see cref="EffectKind.Diverged"/>) and starts stopped.</summary>
     public bool Diverged { get; init; }
 
     /// <summary>The node does not know cluster time yet.</summary>

@@ -3,9 +3,8 @@ using Cluster.Storage;
 namespace Cluster.Actors.Shards.Core;
 
 /// <summary>
-/// What a replica has promised. Survives a crash outside the shard's folder and is no part of a snapshot: a term and a vote once
-/// given hold for ever (R1). <see cref="Incarnation"/> is 1 or more for a replica whose acknowledgements hold, as issued by a configuration
-/// record (R9); votes and acks of any other never count. 0: a newcomer that was given none yet. -k: what was acknowledged as
-/// incarnation k may be lost (a missing folder, weak fsync under another boot id); a leader's configuration has to give it a higher one.
+/// A replica's durable promises (R1). They are stored outside the shard's folder and are not part of a snapshot.
+/// A positive <see cref="Incarnation"/> was issued by a configuration record, and only then do votes and acks count (R9). 0 is a new
+/// replica. -k means that records acknowledged as incarnation k may be lost, so the replica needs a higher one.
 /// </summary>
 public readonly record struct ReplicaState(Term Term, Guid? Vote, long Incarnation);

@@ -3,22 +3,17 @@ using Cluster.Storage;
 namespace Cluster.Actors.Shards.Core;
 
 /// <summary>
-/// What a reply depends on (R7, R10). A command that looked at data depends on everything it saw: on the commit of the highest pending
-/// LSN it met, and on this replica still being the leader, unless its own record proves that by committing behind what it saw.
-/// Commands of one batch are merged: the batch is released once, with all its replies.
+/// What a batch's replies wait for (R7, R10): the commit through Commit, the leader's flush through Flushed, Policy through Level, and
+/// finally a confirmation of Leadership. A command that read data needs that data committed and the leadership confirmed. The commit of
+/// its own later record proves both.
 /// </summary>
-/// <param name="Commit">The commit LSN must have reached this.</param>
-/// <param name="Flushed">The leader's own log must be durable through this.</param>
-/// <param name="Leadership">After that a round must confirm the leadership.</param>
-/// <param name="Level">Records up to this must fulfil <paramref name="Policy"/>; none: no such demand.</param>
-/// <param name="Policy">ack-n, all or regions(n), of the whole batch.</param>
 public readonly record struct ReplyDependency(Lsn Commit, Lsn Flushed, bool Leadership, Lsn Level = default, WritePolicy Policy = default)
 {
     public static readonly ReplyDependency None;
 
     public bool IsNone => Commit.IsNone && Flushed.IsNone && Level.IsNone && !Leadership;
 
-    /// <summary>A write that appended a record at <paramref name="own"/> without looking at anything (SET, FLUSHALL).</summary>
+    /// <summary>A write that read nothing (SET, FLUSHALL).</summary>
     public static ReplyDependency BlindWrite(Lsn own, WritePolicy policy) => policy.Kind switch
     {
         CommitPolicy.Local => new ReplyDependency(Lsn.None, own, false),
@@ -28,8 +23,8 @@ public readonly record struct ReplyDependency(Lsn Commit, Lsn Flushed, bool Lead
     };
 
     /// <summary>
-    /// A write that looked before it appended (SET NX, DEL). If it waits for its record's commit anyway, that is behind all that it saw, in
-    /// the term that evaluated it: that is the proof. Under a weaker policy what it saw must be committed, and the leadership confirmed.
+    /// A write that read first (SET NX, DEL). The commit of its record covers the read. Under a policy that does not wait for that commit,
+    /// the read keeps its own dependencies.
     /// </summary>
     public static ReplyDependency Write(Lsn own, Lsn seen, WritePolicy policy) => policy.WaitsForCommit
         ? BlindWrite(own, policy)
@@ -38,10 +33,10 @@ public readonly record struct ReplyDependency(Lsn Commit, Lsn Flushed, bool Lead
     /// <summary>A write whose earlier attempt appended <paramref name="record"/>: it must be committed and meet the policy.</summary>
     public static ReplyDependency Repeat(Lsn record, WritePolicy policy) => BlindWrite(record, policy) with { Commit = record };
 
-    /// <summary>A command that wrote nothing: a read, a failed NX, a DEL of nothing. <paramref name="seen"/> is the highest pending LSN it met, or none.</summary>
+    /// <summary>A command that wrote nothing. <paramref name="seen"/> is the highest pending LSN that it read, or none.</summary>
     public static ReplyDependency Look(Lsn seen) => new(seen, Lsn.None, true);
 
-    /// <summary>Both. A batch has one policy: where both have a level it is of the same one.</summary>
+    /// <summary>Combines two dependencies of one batch, which has a single policy.</summary>
     public ReplyDependency And(in ReplyDependency other)
     {
         Invariant.Check(Level.IsNone || other.Level.IsNone || Policy == other.Policy, "a batch has one policy");

@@ -3,25 +3,20 @@ using Cluster.Storage;
 namespace Cluster.Actors.Shards.Core;
 
 /// <summary>
-/// How a replica goes on without a quorum: by an operator's order that gives the other voters up (unsafe recovery), never by itself. Pure, so
-/// that the simulator does the same. What it gives is written while the replica does not run: <see cref="State"/> first, then a configuration record of
-/// <see cref="Configuration"/> in the term of <see cref="State"/>, both durable before it starts again.
+/// Makes a replica the only voter, in an unsafe recovery ordered by an operator. While the replica is offline, <see cref="State"/> is
+/// saved first. Then <see cref="Configuration"/> is appended in the new term. Both are durable before it starts.
 /// Invariants:
-/// V1 The log only grows: whatever the replica held stays, what was not committed too, and commits with the first record of its next term.
-/// V2 The term lies further ahead than the given-up voters can have counted: no record of theirs has the same LSN and term as one written from now on, so
-/// bookmarks and archives tell the two histories apart.
-/// V3 The incarnation is one that was never issued: nothing that was acknowledged to, or promised by, an earlier one counts.
-/// The others must not be listened to any more: their nodes are of an older recovery generation (ClusterLineage, L3). Without that two leaders would lead on.
+/// V1 The log only grows. Uncommitted records stay and commit with the first record of the next term.
+/// V2 The term is beyond the reach of the excluded voters, so bookmarks and archives can distinguish the two histories.
+/// V3 The incarnation was never issued before, so no earlier acknowledgement or promise counts.
+/// The excluded nodes must be rejected by their recovery generation (ClusterLineage, L3). Otherwise there would be two leaders.
 /// </summary>
 public sealed record SoleVoter(ReplicaState State, Configuration Configuration)
 {
-    /// <summary>Terms that the given-up voters may go through before they learn of it.</summary>
+    /// <summary>The number of terms that the excluded voters may use before they learn of the recovery.</summary>
     public const long TermStep = 1L << 20;
 
-    /// <param name="node">The one that goes on.</param>
-    /// <param name="state">As saved.</param>
-    /// <param name="lastTerm">Of the newest record in its log.</param>
-    /// <param name="newest">The newest configuration in its log, committed or not.</param>
+    /// <summary><paramref name="newest"/> is the newest configuration in the log, committed or not.</summary>
     public static SoleVoter Of(Guid node, in ReplicaState state, Term lastTerm, Configuration newest)
     {
         long incarnation = Math.Max(newest.LastIncarnation, Math.Abs(state.Incarnation)) + 1;
@@ -29,7 +24,7 @@ public sealed record SoleVoter(ReplicaState State, Configuration Configuration)
         return new SoleVoter(new ReplicaState(term, node, incarnation), new Configuration(Lsn.None, [new Member(node, incarnation)], []));
     }
 
-    /// <summary>It was done already, or there was never another voter.</summary>
+    /// <summary>The replica is already the only voter.</summary>
     public static bool Is(Guid node, in ReplicaState state, Configuration newest) =>
         newest.Voters is [var only] && only == new Member(node, state.Incarnation);
 }

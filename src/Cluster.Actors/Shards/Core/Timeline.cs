@@ -22,13 +22,9 @@ public static class Timeline
     }
 
     /// <summary>
-    /// Where a replica has to cut: the last LSN at which both logs have the same record. If <paramref name="leader"/> does not reach back
-    /// that far, the LSN before its first entry: the records from there on are known to differ.
+    /// Where a replica must truncate: the last LSN at which both logs have the same record. <paramref name="leader"/> holds the leader's
+    /// terms that begin within the replica's log. If they do not reach back far enough, returns the LSN before the first.
     /// </summary>
-    /// <param name="own">Timeline of the replica.</param>
-    /// <param name="ownLast">End of the replica's log.</param>
-    /// <param name="leader">The leader's entries that begin at or before <paramref name="ownLast"/>, in order.</param>
-    /// <param name="leaderHead">End of the leader's log.</param>
     public static Lsn CommonPoint(TermTable own, Lsn ownLast, ReadOnlySpan<TermStart> leader, Lsn leaderHead)
     {
         int i = own.Count - 1;
@@ -48,7 +44,7 @@ public static class Timeline
         return i < 0 ? Lsn.None : Lsn.Min(ownEnd, leaderEnd);
     }
 
-    /// <summary>True if the entries can be those of records after <paramref name="after"/> through <paramref name="last"/> behind a record of <paramref name="afterTerm"/>.</summary>
+    /// <summary>Whether these term starts are valid for records that follow a record of <paramref name="afterTerm"/>.</summary>
     public static bool IsContinuation(ReadOnlySpan<TermStart> starts, Lsn after, Term afterTerm, Lsn last, Term newest)
     {
         if (last > after && after.IsNone && (starts.IsEmpty || starts[0].First != Lsn.First))

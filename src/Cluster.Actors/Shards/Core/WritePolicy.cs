@@ -2,12 +2,10 @@ using Cluster.Storage;
 
 namespace Cluster.Actors.Shards.Core;
 
-/// <summary>
-/// When a write is answered (R10): a kind and, for ack-n and regions(n), its number. What each survives stands in docs/guarantees.md.
-/// </summary>
+/// <summary>When a write is acknowledged (R10). docs/guarantees.md lists what each policy survives.</summary>
 public readonly record struct WritePolicy(CommitPolicy Kind, int Count)
 {
-    /// <summary>The largest number of ack-n and regions; more voters or regions than that there are never.</summary>
+    /// <summary>The upper limit of the count for ack-n and regions.</summary>
     public const int CountMax = 64;
 
     public static readonly WritePolicy Quorum = new(CommitPolicy.Quorum, 0);
@@ -22,31 +20,17 @@ public readonly record struct WritePolicy(CommitPolicy Kind, int Count)
 
     public static implicit operator WritePolicy(CommitPolicy kind) => new(kind, 0);
 
-    /// <summary>
-    /// The reply waits for the commit of the write's own record. Only then that commit also proves the leadership for everything that the
-    /// command looked at before (R7).
-    /// </summary>
+    /// <summary>The reply waits for the commit of the write's record. That commit also confirms what the command read (R7).</summary>
     public bool WaitsForCommit => Kind is CommitPolicy.Quorum or CommitPolicy.All or CommitPolicy.Regions or CommitPolicy.Default;
 
-    /// <summary>
-    /// An acknowledged write outlives every failover: each majority that can elect a leader holds it (replication rule 2.h). ack-n: n + 1
-    /// copies must meet every majority of <paramref name="voters"/>.
-    /// </summary>
-    public bool SurvivesFailover(int voters) => Kind switch
-    {
-        CommitPolicy.Local => voters == 1,
-        CommitPolicy.AckN => Count + 1 >= voters - (voters / 2 + 1) + 1,
-        _ => true,
-    };
-
-    /// <summary>Values that may stand in a batch. The number is that of a u16.</summary>
+    /// <summary>Whether a batch may carry this policy.</summary>
     public bool IsValid => Kind switch
     {
         CommitPolicy.AckN or CommitPolicy.Regions => Count is >= 1 and <= CountMax,
         _ => Kind <= CommitPolicy.Regions && Count == 0,
     };
 
-    /// <summary>Itself, or <paramref name="configured"/> if it says nothing.</summary>
+    /// <summary>Replaces the default policy with the configured one.</summary>
     public WritePolicy Or(WritePolicy configured) => Kind == CommitPolicy.Default ? configured : this;
 
     /// <summary>`local`, `quorum`, `all`, `ack-n N` or `regions N`, as <see cref="ToString"/> writes them.</summary>
@@ -77,9 +61,7 @@ public readonly record struct WritePolicy(CommitPolicy Kind, int Count)
     };
 }
 
-/// <summary>Why a policy cannot be met by the newest configuration: it asks for more than there is. None: it can.</summary>
-/// <param name="Needed">Other voters (ack-n) or regions.</param>
-/// <param name="Available">How many there are.</param>
+/// <summary>The other voters (ack-n) or regions that a policy needs, and those that the configuration has.</summary>
 public readonly record struct PolicyShortage(CommitPolicy Kind, int Needed, int Available)
 {
     public static readonly PolicyShortage None;

@@ -1,0 +1,49 @@
+using Cluster.Actors.Shards.Core;
+using Cluster.Simulation.World;
+
+namespace Cluster.Simulation.Bugs;
+
+/// <summary>Looks for a planted bug in runs that have the features which the bug needs.</summary>
+internal static class BugHunt
+{
+    public static IEnumerable<string> Names =>
+        Enum.GetNames<PlantedBug>().Concat(Enum.GetNames<SeamBug>()).Where(static name => name != nameof(SeamBug.None));
+
+    /// <summary>The first violation from seed 1 on, or null.</summary>
+    public static SimulationFailedException? Find(string bug, int seedsMax)
+    {
+        for (int seed = 1; seed <= seedsMax; seed++)
+        {
+            var options = OptionsOf(bug, (ulong)seed);
+            try
+            {
+                SimulatedWorld.Run(options);
+            }
+            catch (SimulationFailedException found) when (found.InnerException is not MissingMemberException)
+            {
+                // The finding counts only if the same run passes without the bug.
+                SimulatedWorld.Run(options with { CoreBug = PlantedBug.None, SeamBug = SeamBug.None });
+                return found;
+            }
+        }
+
+        return null;
+    }
+
+    public static SimulationOptions OptionsOf(string bug, ulong seed)
+    {
+        var options = new SimulationOptions { Seed = seed, Shards = 1, Places = false, HasSlotHolders = false, Recovers = false };
+        options = Enum.TryParse(bug, out SeamBug seam) ? options with { SeamBug = seam } : options with { CoreBug = Enum.Parse<PlantedBug>(bug) };
+        return (options.CoreBug, options.SeamBug) switch
+        {
+            (PlantedBug.LeaseFromReceiveTime or PlantedBug.LeaseKeptAfterTimeoutNow, _) => options with { Reads = ReadMode.Lease },
+            (_, SeamBug.ParkedEchoCountsFromNow) => options with { Parks = true, Reads = ReadMode.Lease },
+            (_, SeamBug.StaleEpochAccepted) => options with { Places = true },
+            (_, SeamBug.OldGenerationAccepted) => options with { Recovers = true },
+            (_, SeamBug.SlotAnsweredBeforeCommit or SeamBug.SlotFloorNotReplicated) => options with { HasSlotHolders = true },
+            (_, SeamBug.TransferSkipsPendingReplies) => options with { Scenario = Scenario.Transfers, FaultIntervalMicros = 300_000 },
+            (_, SeamBug.ReorderedReadReturned) => options with { Scenario = Scenario.LossyLinks, FaultMicros = 5_000_000 },
+            _ => options,
+        };
+    }
+}

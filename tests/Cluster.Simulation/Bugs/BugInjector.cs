@@ -1,0 +1,175 @@
+using Cluster.Actors.Peers;
+using Cluster.Actors.Peers.Parking;
+using Cluster.Actors.Shards;
+using Cluster.Actors.Shards.Core;
+using Cluster.Actors.Slots;
+using Cluster.Simulation.Clients;
+using Cluster.Simulation.Nodes;
+using Cluster.Simulation.World;
+using Cluster.Storage;
+using Cluster.Storage.Sessions;
+using Cluster.Storage.Slots;
+
+namespace Cluster.Simulation.Bugs;
+
+/// <summary>Plants a <see cref="SeamBug"/>. The simulator calls it wherever something enters or leaves a replica.</summary>
+internal sealed class BugInjector(SimulationOptions options)
+{
+    private readonly SeamBug _bug = options.SeamBug;
+    private readonly Dictionary<SessionStamp, WritePolicy> _policies = [];
+    private readonly Dictionary<SimulatedReplica, Effect> _installations = [];
+
+    public IShardParking Wrap(IShardParking parking, NodeClock clock) =>
+        _bug == SeamBug.ParkedEchoCountsFromNow ? new EchoFromNow(parking, clock) : parking;
+
+    public void Submitting(ClientBatch client)
+    {
+        bool isLarge = client.Batch.ArgumentBytes >= DrawnSettings.LargeBatchBytes;
+        if (_bug == SeamBug.LargeWriteOvertaken && isLarge)
+            client.Lane = client;
+    }
+
+    public ReplicaStart Starting(SimulatedReplica replica, ReplicaStart start)
+    {
+        if (replica.Local.FullResyncs == 0)
+            return start;
+        if (_bug == SeamBug.SessionsMissingFromSnapshot)
+            PrivateState.ClearDictionaries(replica.Local.Store.Sessions.Committed);
+        return _bug switch
+        {
+            SeamBug.VoteInsideSwappedFolder => start with { State = start.State with { Term = start.Terms.Last.Term, Vote = null } },
+            SeamBug.ConfigurationMissingFromSnapshot => start with { Configurations = [replica.Shard.FirstConfiguration] },
+            _ => start,
+        };
+    }
+
+    public object Receiving(SimulatedReplica replica, object message)
+    {
+        switch (_bug, message)
+        {
+            case (_, ShardInbound inbound):
+                return inbound with { Message = Receiving(inbound.Message) };
+            case (SeamBug.HeldBatchRestarts, ValueFetch { For: { } waiting } fetch) when waiting.Fetch == fetch:
+                waiting.Next = 0;
+                waiting.Batch.ClearReplies();
+                break;
+            case (SeamBug.HeldBatchOvertaken, Wake) when replica.Core is { IsLeading: true }:
+                var held = PrivateState.PartOf<HeldBatches>(replica.Host);
+                foreach (var client in replica.Process.Unanswered.Where(client => client.Batch.Progress.Order == 0 && held.IsHeld(client.Lane)))
+                    client.Lane = client;
+                break;
+            case (SeamBug.ForwardStreamsForgotten, PeerUp) when replica.Core is { CanAppend: true } core:
+                PrivateState.PartOf<ForwardReceiver>(replica.Host).BeginLeading(core.Term.Value);
+                break;
+            case (SeamBug.DamagedSnapshotInstalled, SnapshotFetched fetched):
+                var (files, segment) = (replica.Node.Disk.Files, fetched.Manifest.Files[^1]);
+                string incoming = files.ListFolders(SimulatedDisk.Folder).Single(static name => name.Contains("incoming"));
+                files.FlipBit($"{SimulatedDisk.Folder}/{incoming}/{segment.Name}", segment.Length * 8 - 1);
+                break;
+        }
+
+        return message;
+    }
+
+    /// <summary>The checks must see the policy that the client asked for.</summary>
+    public void Sending(ShardMessage message)
+    {
+        if (message is ForwardReply { Batch: { } batch } && _policies.TryGetValue(batch.Stamp, out var policy))
+            batch.Policy = policy;
+    }
+
+    public void BeforeEffect(SimulatedReplica replica, in Effect effect)
+    {
+        if (options.CoreBug == PlantedBug.StaleSnapshotInstalled && effect.Kind == EffectKind.InstallSnapshot)
+            _installations[replica] = effect;
+    }
+
+    public void AfterMessage(SimulatedReplica replica)
+    {
+        if (replica.Core is not { } core)
+            return;
+        var store = replica.Local.Store;
+
+        // The replica drops an outdated snapshot before the core sees it. That guard must fail too for the core's bug to show.
+        if (_installations.TryGetValue(replica, out var installed) && core.Commit > installed.Snapshot!.Lsn)
+            core.SnapshotReceived(installed.Snapshot, replica.Node.Clock.Now);
+        switch (_bug)
+        {
+            case SeamBug.FailedConditionNotHeld:
+                ReplyToFailedConditions(replica);
+                break;
+            case SeamBug.SlotFloorNotReplicated when !core.IsLeading:
+                PrivateState.FloorOf(store.ReplicationSlots) = long.MaxValue;
+                break;
+            case SeamBug.LeaderForgetsSlotFloor when core.IsLeading && replica.Current is ShardTick:
+                foreach (var member in Enumerable.Range(0, core.MemberCount).Select(core.MemberAt).Where(static view => view.EchoedAt == 0))
+                {
+                    var progress = new SlotProgress(core.Commit, core.Commit, core.Commit);
+                    PrivateState.PartOf<SlotKeeper>(replica.Host).ReplicaAt(member.Member, progress, store.Log.LastTimestamp);
+                }
+
+                break;
+            case SeamBug.SlotAnsweredBeforeCommit when core.IsLeading && replica.Current is ShardRequest { Message: CreateSlot } request:
+                var slot = store.ReplicationSlots.Newest.Find(SlotHolder.Name);
+                request.ReplyTo.Post(new SlotAnswer(replica.Shard.Id, SlotVerdict.Done, slot, core.Leader, null));
+                break;
+            case SeamBug.TransferSkipsPendingReplies when core.IsTransferring:
+                core.RepliesWait(false, replica.Node.Clock.Now);
+                replica.Host.Tick();
+                break;
+        }
+    }
+
+    private static void ReplyToFailedConditions(SimulatedReplica replica)
+    {
+        foreach (var client in replica.Process.Unanswered.Where(static client => !client.IsComplete))
+        {
+            if (client.Batch is not { Count: 1, MayBeAppended: false } batch
+                || batch[0].Kind != CommandKind.Set || batch.ReplyTo(0).Kind != ReplyKind.Nil)
+                continue;
+            replica.Checker.Replies(batch);
+            client.Done(batch);
+            client.Done = static _ => { };
+        }
+    }
+
+    private static ForwardReply With(ForwardReply reply, long number, ForwardOutcome outcome) =>
+        new(reply.Stream, number, outcome, reply.Term, reply.Leader, null, reply.Replies);
+
+    private ShardMessage Receiving(ShardMessage message)
+    {
+        switch (_bug, message)
+        {
+            case (SeamBug.StaleForwardTakenAsRejected, ForwardReply { Outcome: ForwardOutcome.Stale } reply):
+                return With(reply, reply.Number, ForwardOutcome.Refused);
+            case (SeamBug.ForwardReplyMismatched, ForwardReply { Outcome: ForwardOutcome.Answered, Number: 1 } reply):
+                return With(reply, reply.Number + 1, reply.Outcome);
+            case (SeamBug.TransferRejectsAcceptedBatch, ForwardReply { Outcome: ForwardOutcome.Moving } reply):
+                return With(reply, reply.Number - 1, reply.Outcome);
+            case (SeamBug.LargeArgumentsOverwritten, ArgumentsAhead { Bytes.Length: > 2 * DrawnSettings.LargeBatchBytes } ahead):
+                byte[] bytes = ahead.Bytes.ToArray();
+                bytes.AsSpan(bytes.Length / 2, 8).Clear();
+                return new ArgumentsAhead(ahead.Stamp, bytes);
+            case (SeamBug.RepeatIgnoresPolicy, ForwardRequest { Batch: { MayBeAppended: true, IsExplicit: false } batch }):
+                (_policies[batch.Stamp], batch.Policy) = (batch.Policy, WritePolicy.Quorum);
+                break;
+            case (SeamBug.RetryLosesSession, ForwardRequest { Batch: { MayBeAppended: true, IsExplicit: false } batch }):
+                batch.Stamp = batch.Stamp with { Id = SessionId.Create(SessionId.BirthOf(batch.Stamp.Id), 1) };
+                break;
+            case (SeamBug.RetryNotMarked, ForwardRequest { Batch: { IsExplicit: false } batch }):
+                batch.MayBeAppended = false;
+                break;
+        }
+
+        return message;
+    }
+
+    private sealed class EchoFromNow(IShardParking parking, NodeClock clock) : IShardParking
+    {
+        public bool Vouch(Guid node, int shard, long term) => parking.Vouch(node, shard, term);
+
+        public ParkedContact Leave(Guid node, int shard) => parking.Leave(node, shard) with { EchoedAt = clock.Now };
+
+        public void Disturb(int shard) => parking.Disturb(shard);
+    }
+}

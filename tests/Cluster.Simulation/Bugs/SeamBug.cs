@@ -1,0 +1,85 @@
+namespace Cluster.Simulation.Bugs;
+
+/// <summary>
+/// Bugs that the simulator plants from outside the product. It changes a message, a batch or a part's state so that the product
+/// behaves as it would with the bug. <see cref="PlantedBug"/> lists those inside the replication core.
+/// </summary>
+internal enum SeamBug : byte
+{
+    None,
+
+    /// <summary>The reply to a failed condition does not wait for the data that it saw.</summary>
+    FailedConditionNotHeld,
+
+    /// <summary>A write that may have been appended gets an error that clients retry.</summary>
+    RetryableErrorForAppended,
+
+    /// <summary>A parked leader counts its lease from the time it wakes up.</summary>
+    ParkedEchoCountsFromNow,
+
+    /// <summary>A node adopts a topology that is older than its own.</summary>
+    StaleEpochAccepted,
+
+    /// <summary>A node accepts messages from nodes that an unsafe recovery has excluded.</summary>
+    OldGenerationAccepted,
+
+    /// <summary>The creation of a slot is confirmed when its record is appended.</summary>
+    SlotAnsweredBeforeCommit,
+
+    /// <summary>Only the leader retains the log for slots.</summary>
+    SlotFloorNotReplicated,
+
+    /// <summary>A new leader assumes that an unreachable replica has every committed record.</summary>
+    LeaderForgetsSlotFloor,
+
+    /// <summary>Forwarding: the leader forgets its streams, and so accepts a duplicate or rejects what it has accepted.</summary>
+    ForwardStreamsForgotten,
+
+    /// <summary>Forwarding: "outcome unknown" from a deposed leader is read as a definite rejection.</summary>
+    StaleForwardTakenAsRejected,
+
+    /// <summary>Forwarding: a reply is matched with the next batch of its stream.</summary>
+    ForwardReplyMismatched,
+
+    /// <summary>Sessions: a retried write waits for the commit only, whatever its policy.</summary>
+    RepeatIgnoresPolicy,
+
+    /// <summary>Sessions: a retry to the next leader loses its session.</summary>
+    RetryLosesSession,
+
+    /// <summary>Sessions: a retry is not marked as possibly appended.</summary>
+    RetryNotMarked,
+
+    /// <summary>Sessions: a read is returned although an earlier batch of its connection was retried after it.</summary>
+    ReorderedReadReturned,
+
+    /// <summary>Held batches: later batches of the connection overtake one that waits for the disk.</summary>
+    HeldBatchOvertaken,
+
+    /// <summary>Held batches: a batch resumes at its first command after the disk read.</summary>
+    HeldBatchRestarts,
+
+    /// <summary>Large values: later batches of the connection overtake one whose bytes are sent ahead.</summary>
+    LargeWriteOvertaken,
+
+    /// <summary>Large values: the buffer of the bytes sent ahead is reused too early.</summary>
+    LargeArgumentsOverwritten,
+
+    /// <summary>Leadership transfer: the notice to forwarding nodes also rejects the last accepted batch.</summary>
+    TransferRejectsAcceptedBatch,
+
+    /// <summary>Leadership transfer: the old leader does not wait for its pending replies.</summary>
+    TransferSkipsPendingReplies,
+
+    /// <summary>Snapshots: the session table is left out.</summary>
+    SessionsMissingFromSnapshot,
+
+    /// <summary>Snapshots: term and vote are stored in the folder that a snapshot replaces.</summary>
+    VoteInsideSwappedFolder,
+
+    /// <summary>Snapshots: the configuration is left out.</summary>
+    ConfigurationMissingFromSnapshot,
+
+    /// <summary>Snapshots: a damaged segment passes verification.</summary>
+    DamagedSnapshotInstalled,
+}

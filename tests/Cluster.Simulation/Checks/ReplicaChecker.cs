@@ -1,0 +1,342 @@
+using System.Runtime.InteropServices;
+using Cluster.Actors.Shards;
+using Cluster.Actors.Shards.Core;
+using Cluster.Simulation.Clients;
+using Cluster.Simulation.Nodes;
+using Cluster.Simulation.World;
+using Cluster.Storage;
+using Cluster.Storage.Keys;
+
+namespace Cluster.Simulation.Checks;
+
+/// <summary>
+/// Follows one node's replica of one shard across restarts. It checks that:
+/// <list type="bullet">
+/// <item>the core, the store and the records that leaders appended agree;</item>
+/// <item>durable records survive every restart, and the commit LSN never goes back while the replica runs;</item>
+/// <item>keys, sessions and the configuration equal a replay of the log, also after a truncation or a snapshot;</item>
+/// <item>records, snapshots and configuration changes are accepted only when their rules allow it.</item>
+/// </list>
+/// </summary>
+internal sealed class ReplicaChecker(SimulatedWorld world, ShardGroup shard, SimulatedNode node)
+{
+    private readonly VoteChecker _votes = new(world, shard, node);
+
+    /// <summary>The last durable record of each deleted folder. Its acknowledgements may still be in transit.</summary>
+    private readonly List<(long Incarnation, SeenRecord Last)> _deleted = [];
+
+    private SimulatedReplica? _replica;
+    private long _incarnation;
+    private Lsn _durable;
+    private Lsn _commit;
+    private Lsn _keysCheckedThrough;
+    private Lsn _first;
+    private Lsn _merged;
+    private Lsn _installing;
+    private long _pullNumber;
+    private (Lsn Last, bool HasParts) _appending;
+    private Term _ledTerm;
+    private bool _isTruncating;
+    private bool _wasParked;
+
+    public RecordPath Log { get; } = new(shard.Records.Root);
+
+    private ShardStore Store => _replica!.Local.Store;
+
+    private ReplicaCore Core => _replica!.Core!;
+
+    /// <summary>Whether the record is durable here, or was when its folder was deleted. Incarnation 0 matches any.</summary>
+    public bool Holds(SeenRecord record, long incarnation = 0)
+    {
+        if (record.Lsn <= _durable && Log.Contains(record) && (incarnation == 0 || incarnation == _incarnation))
+            return true;
+        foreach (var (deleted, last) in _deleted)
+        {
+            var at = last;
+            while (at.Lsn > record.Lsn)
+                at = at.Previous;
+            if (at == record && (incarnation == 0 || incarnation == deleted))
+                return true;
+        }
+
+        return false;
+    }
+
+    public void FolderDeleted()
+    {
+        _deleted.Add((_incarnation, Log[_durable]));
+        _durable = _installing = Lsn.None;
+        Log.MoveTo(shard.Records.Root);
+    }
+
+    public void Started(SimulatedReplica replica, ReplicaStart start)
+    {
+        (_replica, _isTruncating, _incarnation, _first) = (replica, false, start.State.Incarnation, start.First);
+        _votes.Started(start.State);
+        var durable = Log[_durable];
+        ReadLog();
+        if (!_installing.IsNone && start.Commit >= _installing)
+            world.Coverage.SnapshotsInstalled++;
+        else if (!Log.Contains(durable))
+            Fail($"reopens its log without record {durable.Lsn}, which was durable");
+        _durable = _installing = Lsn.None;
+        Follow();
+
+        _commit = _keysCheckedThrough = start.Commit;
+        if (!shard.Checker.Committed.Contains(Log[_commit]))
+            Fail($"recovers commit LSN {_commit}, but that record is not committed");
+        CheckConfiguration(start.Configurations[^1]);
+        CheckAllKeys();
+        shard.Checker.Sessions.CheckTable(replica, _commit);
+    }
+
+    public void BeforeMessage(object message)
+    {
+        if (message is StateSaved { Error: null } saved)
+            _votes.Saved(saved.State);
+    }
+
+    public void BeforeEffect(in Effect effect)
+    {
+        Follow();
+        switch (effect.Kind)
+        {
+            case EffectKind.PersistState:
+                _votes.Saves(effect.State);
+                break;
+            case EffectKind.RoleChanged when effect.Role == ReplicaRole.Leader:
+                _ledTerm = effect.Term;
+                shard.Checker.Elected(_replica!, effect.Term);
+                break;
+            case EffectKind.CommitAdvanced:
+                Commits(effect.Lsn);
+                break;
+            case EffectKind.CutAfter:
+                (_isTruncating, _durable) = (true, Lsn.Min(_durable, effect.Lsn));
+                Log.MoveTo(Log[effect.Lsn]);
+                break;
+            case EffectKind.AppendRecords:
+                Appends(effect.PullAnswer);
+                break;
+            case EffectKind.AppendConfiguration when Core.IsLeading && Core.Term == effect.Term:
+                ChangesConfiguration();
+                break;
+            case EffectKind.InstallSnapshot:
+                Installs(effect.Snapshot!.Term, effect.Snapshot.Lsn);
+                break;
+            case EffectKind.Diverged:
+                Fail($"diverges from its leader at {effect.Lsn}");
+                break;
+        }
+    }
+
+    public void Sends(Guid to, ShardMessage message)
+    {
+        _votes.Sends(to, message);
+        if (message is PullMessage pull)
+            _pullNumber = pull.Pull.Number;
+        else if (message is ForwardReply { Batch: { } batch })
+            Replies(batch);
+        else if (message is ForwardRequest { Batch.Owner: ClientBatch client })
+            client.Forwarded();
+    }
+
+    /// <summary>The replica has evaluated the batch as leader and releases its replies.</summary>
+    public void Replies(CommandBatch batch)
+    {
+        if (batch.IsAdministrative)
+            return;
+        Follow();
+        var written = Lsn.None;
+        long arrivedAt = node.Clock.ToVirtualTime(batch.Progress.SubmittedAt);
+        for (int i = 0; i < batch.Count; i++)
+        {
+            if (batch.ReplyTo(i).Kind == ReplyKind.Error)
+                continue;
+            if (batch[i].IsWrite)
+                written = Lsn.Max(written, Lsn.Max(new Lsn(batch[i].AppendedLsn), batch.NewestRecord));
+
+            // A retry may get the stored reply of an earlier attempt.
+            bool hasFailedCondition = (batch[i].Kind, batch.ReplyTo(i).Kind) is (CommandKind.Set, ReplyKind.Nil) && !batch.MayBeAppended;
+            if (hasFailedCondition)
+                shard.Checker.FoundKey(_replica!, BitConverter.ToInt32(batch.Key(i)), arrivedAt);
+            if (hasFailedCondition || batch[i].Kind == CommandKind.Get)
+                shard.Checker.ServedRead(_replica!, _ledTerm, arrivedAt);
+        }
+
+        if (written.IsNone)
+            return;
+        world.Coverage.SessionRepeats += WaitingBatches.HasAppended(batch) ? 0 : 1;
+        shard.Checker.Acknowledged(_replica!, Log[written], batch.Policy);
+    }
+
+    public void AfterMessage(SimulatedReplica replica)
+    {
+        if (replica != _replica)
+            return;
+        Follow();
+        if (replica.Core is not { } core)
+        {
+            _replica = null;
+            if (replica.Current is ShardInbound { Message: NotAMemberMessage })
+                Vacates();
+            return;
+        }
+
+        _votes.HasTerm(core.Term);
+        _incarnation = core.Incarnation;
+        if (!_isTruncating)
+        {
+            // A leader reports the records of consecutive forwards to its core together.
+            bool isInBurst = core.IsLeading && core.Last < Log.Last.Lsn && replica.HasMessages;
+            if ((core.Last != Log.Last.Lsn && !isInBurst) || core.LastTerm != Log.Last.Term)
+                Fail($"the core ends at {core.Last} in term {core.LastTerm}, the log at {Log.Last.Lsn} in term {Log.Last.Term}");
+            CheckConfiguration(core.Configuration);
+        }
+
+        if (_keysCheckedThrough < _commit)
+            CheckKeys(_keysCheckedThrough, _commit, committed: true);
+        _keysCheckedThrough = _commit;
+        if (Store.FirstLsn > Lsn.Max(_commit, Lsn.First))
+            Fail($"has released its last committed record {_commit}, so it could not serve a snapshot");
+        shard.Slots.CheckRetention(replica);
+        CountCoverage(core);
+    }
+
+    /// <summary>Catches up with what the store has appended and flushed.</summary>
+    private void Follow()
+    {
+        if (_replica is null)
+            return;
+        if (_isTruncating)
+        {
+            if (_replica.Core?.Last != Log.Last.Lsn)
+                return;
+            _isTruncating = false;
+            CheckAllKeys();
+        }
+
+        var store = Store;
+        if (store.LastLsn != Log.Last.Lsn)
+        {
+            ReadLog();
+            if (_replica.Core?.Role == ReplicaRole.Leader && !_replica.Process.Clocks.IsAgreed)
+                Fail("appends a record before it knows cluster time");
+        }
+
+        for (var flushed = store.FlushedLsn; _durable < flushed; _durable = _durable.Next)
+            Log[_durable.Next].EverDurableOn |= 1 << node.Index;
+    }
+
+    private void ReadLog()
+    {
+        Log.MoveTo(shard.Records.LastOf(Store, world.Loop.Now));
+        if (Store.Digest != Log.Last.Digest)
+            Fail($"its log through {Log.Last.Lsn} differs from that of the leader of term {Log.Last.Term}");
+    }
+
+    private void Commits(Lsn through)
+    {
+        if (through <= _commit)
+            Fail($"commit LSN {_commit} moves to {through}");
+
+        // R6: a leader commits older records only through a record of its own term.
+        if (Core.IsLeading && Log[through].Term != Core.Term)
+            Fail($"the leader of term {Core.Term} commits {through}, which is of term {Log[through].Term}");
+        for (; _commit < through; _commit = _commit.Next)
+            shard.Checker.Commits(_replica!, Log[_commit.Next]);
+    }
+
+    /// <summary>R4: records come only from the reply to the newest pull, in the current term, at the end of the log.</summary>
+    private void Appends(in PullAnswer answer)
+    {
+        if (answer.Term != Core.Term || answer.Number != _pullNumber || answer.After != Log.Last.Lsn)
+            Fail($"appends records after {answer.After} from an outdated pull reply of term {answer.Term}");
+        _appending = (answer.Last, answer.PartOffset > 0);
+    }
+
+    /// <summary>R9: one change at a time, and only after a commit in the leader's term.</summary>
+    private void ChangesConfiguration()
+    {
+        if (Log.Last.Configuration.Lsn > Core.Commit)
+            Fail($"changes the configuration while that of {Log.Last.Configuration.Lsn} is not committed");
+        if (Log[Core.Commit].Term != Core.Term)
+            Fail($"changes the configuration before its first commit in term {Core.Term}");
+    }
+
+    /// <summary>S8: a snapshot holds only committed records and takes none back.</summary>
+    private void Installs(Term term, Lsn last)
+    {
+        if (shard.Records.Find(term, last) is not { } record || !shard.Checker.Committed.Contains(record))
+            Fail($"installs a snapshot at {last}, which is not committed");
+        else if (Log.Contains(record))
+            Fail($"installs a snapshot at {last}, although its log has that record and {_commit} is committed");
+        _installing = last;
+    }
+
+    private void Vacates()
+    {
+        if (shard.CommittedConfiguration.IsVoter(node.Id, _incarnation))
+            Fail("deletes its data although it is a voter");
+        world.Coverage.ReplicasDeleted++;
+        FolderDeleted();
+    }
+
+    private void CheckConfiguration(Configuration used)
+    {
+        if (used.Lsn != Log.Last.Configuration.Lsn)
+            Fail($"uses the configuration of LSN {used.Lsn}, but the newest in its log is that of {Log.Last.Configuration.Lsn}");
+    }
+
+    private void CheckAllKeys()
+    {
+        if (CheckKeys(Lsn.None, Store.CommitLsn, committed: true) != Store.Count
+            || CheckKeys(Lsn.None, Log.Last.Lsn, committed: false) != Store.CountWithPending())
+            Fail("has a key that is not in its log");
+    }
+
+    /// <summary>Compares the keys that these records change with the store. Returns how many of them exist.</summary>
+    private int CheckKeys(Lsn after, Lsn through, bool committed)
+    {
+        int count = 0;
+        Span<bool> isSeen = stackalloc bool[world.Clients.KeyCount];
+        for (var record = Log[through]; record.Lsn > after; record = record.Previous)
+        {
+            if (record.Change is not { } change || isSeen[change.Key])
+                continue;
+            isSeen[change.Key] = true;
+            count += change.Value is null ? 0 : 1;
+            if (!Shows(change, committed))
+                Fail($"key {change.Key} does not have the value of record {record.Lsn}");
+        }
+
+        return count;
+    }
+
+    private bool Shows(KeyChange change, bool committed)
+    {
+        var key = MemoryMarshal.AsBytes<int>([change.Key]);
+        var found = committed ? Store.FindCommitted(key) : Store.Find(key);
+        if (found.PendingLsn > Log.Last.Lsn || found.Found != change.Value is not null)
+            return false;
+        if (!found.Found)
+            return true;
+        Span<byte> value = stackalloc byte[found.ValueLength(key.Length)];
+        return Store.ReadFromDisk(found.Location, key, value) == ValueReadOutcome.Copied
+            && value.SequenceEqual(change.Value)
+            && found.ExpiresAt == change.ExpiresAt;
+    }
+
+    private void CountCoverage(ReplicaCore core)
+    {
+        var (coverage, first, merged) = (world.Coverage, Store.FirstLsn, Store.Manifest?.MergedThrough ?? Lsn.None);
+        coverage.LogsReleased += first > _first ? 1 : 0;
+        coverage.Merges += merged > _merged ? 1 : 0;
+        coverage.Parkings += core.Parked && !_wasParked ? 1 : 0;
+        coverage.AppendsRejected += core.Last < _appending.Last ? 1 : 0;
+        coverage.PartsKept += core.Last < _appending.Last && _appending.HasParts ? 1 : 0;
+        (_first, _merged, _wasParked, _appending) = (first, merged, core.Parked, default);
+    }
+
+    private void Fail(string violation) => world.Fail($"shard {ShardId.TextOf(shard.Id)}, node {node.Index}: {violation}");
+}

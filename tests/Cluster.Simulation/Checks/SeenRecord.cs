@@ -1,0 +1,78 @@
+using Cluster.Actors.Shards.Core;
+using Cluster.Actors.Slots.Changes;
+using Cluster.Storage;
+using Cluster.Storage.Checksums;
+using Cluster.Storage.Keys;
+using Cluster.Storage.Time;
+
+namespace Cluster.Simulation.Checks;
+
+/// <summary>A put or, without a value, a delete. The simulated clients change one key per record.</summary>
+internal sealed record KeyChange(int Key, byte[]? Value, long ExpiresAt);
+
+/// <summary>A record that some leader has appended. There is one instance per record, so references can be compared.</summary>
+internal sealed class SeenRecord
+{
+    /// <summary>The start of every log, at LSN 0.</summary>
+    public SeenRecord(Configuration first) => (Configuration, Previous) = (first, this);
+
+    public SeenRecord(SeenRecord previous, in RecordView record, long now)
+    {
+        (Previous, Lsn, Term, Kind, Timestamp, AppendedAt) = (previous, record.Lsn, record.Term, record.Kind, record.Timestamp, now);
+        Digest = XxHash64.Compute(record.Bytes, previous.Digest);
+        Configuration = Kind == RecordKind.Configuration ? ConfigurationCodec.Read(Lsn, record.Payload) : previous.Configuration;
+        if (record.HasStamp)
+            (Stamp, SessionOpening) = (new SessionStamp(record.Stamp.Id, record.Stamp.Sequence), record.Stamp.Opening);
+        if (Kind == RecordKind.Keys && KeyOperationView.TryParse(record.Payload, out var operation))
+        {
+            byte[]? value = operation.Kind == KeyOperationKind.Put ? operation.Value.ToArray() : null;
+            Change = new KeyChange(BitConverter.ToInt32(operation.Key), value, operation.ExpiresAt);
+        }
+        else
+        {
+            Payload = record.Payload.ToArray();
+        }
+
+        ExpiryOffset = Kind == RecordKind.Clock
+            ? ClockRecord.Of(new ControlRecord(Kind, Lsn, Term, Timestamp, Payload)).ExpiryOffset
+            : previous.ExpiryOffset;
+    }
+
+    public SeenRecord Previous { get; }
+
+    public Lsn Lsn { get; }
+
+    public Term Term { get; }
+
+    public RecordKind Kind { get; }
+
+    public long Timestamp { get; }
+
+    /// <summary>Converts the timestamp to cluster time.</summary>
+    public long ExpiryOffset { get; }
+
+    /// <summary>Virtual time.</summary>
+    public long AppendedAt { get; }
+
+    /// <summary>Virtual time. 0 until the record is committed.</summary>
+    public long CommittedAt { get; set; }
+
+    /// <summary>Of the log through this record.</summary>
+    public ulong Digest { get; }
+
+    /// <summary>The newest configuration in the log through this record.</summary>
+    public Configuration Configuration { get; }
+
+    /// <summary>Only the first record of a session has its id. Later ones refer to that record by <see cref="SessionOpening"/>.</summary>
+    public SessionStamp? Stamp { get; }
+
+    public Lsn SessionOpening { get; }
+
+    public KeyChange? Change { get; }
+
+    /// <summary>Empty for a record that changes a key.</summary>
+    public byte[] Payload { get; } = [];
+
+    /// <summary>A bit for each node on which the record has been durable at some time.</summary>
+    public int EverDurableOn { get; set; }
+}

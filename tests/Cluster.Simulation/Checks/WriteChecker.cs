@@ -1,0 +1,58 @@
+using Cluster.Simulation.Clients;
+using Cluster.Simulation.World;
+
+namespace Cluster.Simulation.Checks;
+
+/// <summary>
+/// Checks committed key changes against what clients sent. A value is committed intact and at most once.
+/// S11: a key expires by a record of its leader, and not early. That record enters the key's history as a compare-and-delete.
+/// </summary>
+internal sealed class WriteChecker(SimulatedWorld world)
+{
+    /// <summary>Two leaders may each be off by the permitted skew, plus a measuring error.</summary>
+    private const long EarlyMicrosMax = 3 * ClockChecker.SkewMaxMicros;
+
+    private readonly HashSet<Operation> _applied = [];
+
+    public void Committed(SeenRecord record)
+    {
+        if (record.Change is not { } change || world.Clients.History[change.Key] is not { Workload: KeyWorkload.Register } key)
+            return;
+        if (change.Value is not null)
+            Written(record, WriterOf(record));
+        else if (record.Stamp is null)
+            Expired(record, key);
+    }
+
+    private Operation WriterOf(SeenRecord put)
+    {
+        var operation = world.Clients.Find(ValueCodec.Decode(KeyWorkload.Register, put.Change!.Value));
+        if (operation?.Key != put.Change.Key)
+            world.Fail($"record {put.Lsn} gives key {put.Change.Key} a value that no client sent");
+        return operation;
+    }
+
+    private void Written(SeenRecord record, Operation operation)
+    {
+        // The repair of expiry times rewrites a value, without a session.
+        bool isRepair = record.Stamp is null && operation.LivesFor > 0;
+        if (!_applied.Add(operation) && !isRepair)
+            world.Fail($"record {record.Lsn} applies a write for the second time: {operation}");
+        operation.CommittedAt ??= world.Loop.Now;
+    }
+
+    private void Expired(SeenRecord record, HistoryKey key)
+    {
+        var put = record.Previous;
+        while (put.Change?.Key != key.Key && !put.Lsn.IsNone)
+            put = put.Previous;
+        if (put.Change is not { ExpiresAt: > 0 } || record.Timestamp + record.ExpiryOffset < put.Change.ExpiresAt)
+            world.Fail($"record {record.Lsn} deletes key {key.Key}, which has not expired at the record's time");
+        var operation = WriterOf(put);
+        long early = put.AppendedAt + operation.LivesFor - record.AppendedAt;
+        if (world.Clocks.IsTimeKnowable && early > EarlyMicrosMax)
+            world.Fail($"record {record.Lsn} expires key {key.Key} {early / 1e6:F3} s early");
+        world.Coverage.Expiries++;
+        key.Expired(operation.Value, record.AppendedAt, world.Loop.Now);
+    }
+}

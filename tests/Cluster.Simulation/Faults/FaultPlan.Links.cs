@@ -1,0 +1,43 @@
+using Cluster.Simulation.Nodes;
+
+namespace Cluster.Simulation.Faults;
+
+// Partitions, in one or both directions.
+internal sealed partial class FaultPlan
+{
+    private void Isolate(SimulatedNode node, bool inward, bool outward, long? micros = null)
+    {
+        long duration = micros ?? random.Between(100_000, 5_000_000);
+        world.Coverage.Partitions++;
+        world.Coverage.OneWayPartitions += inward && outward ? 0 : 1;
+        world.Trace(node, $"is isolated for {duration / 1e6} s: inward {inward}, outward {outward}");
+        Block(duration, (from, to) => (inward && to == node.Index) || (outward && from == node.Index));
+    }
+
+    private void SplitInTwo()
+    {
+        world.Coverage.Splits++;
+        int side = random.Below(1 << Nodes.Length);
+        world.Trace($"the network splits: {side:b}");
+        Block(random.Between(500_000, 6_000_000), (from, to) => ((side >> from) & 1) != ((side >> to) & 1));
+    }
+
+    private void BlockOneLink()
+    {
+        var link = (random.Below(Nodes.Length), random.Below(Nodes.Length));
+        world.Trace($"link {link} is blocked");
+        Block(random.Between(100_000, 5_000_000), (from, to) => (from, to) == link);
+    }
+
+    private void Block(long duration, Func<int, int, bool> isAffected)
+    {
+        foreach (var from in Nodes)
+        {
+            foreach (var to in Nodes.Where(other => other != from && isAffected(from.Index, other.Index)))
+            {
+                world.Network.Block(from.Index, to.Index);
+                world.Loop.After(duration, () => world.Network.Heal(from.Index, to.Index));
+            }
+        }
+    }
+}

@@ -1,0 +1,126 @@
+using Cluster.Actors.Shards;
+using Cluster.Actors.Shards.Core;
+using Cluster.Simulation.Clients;
+using Cluster.Simulation.Nodes;
+using Cluster.Simulation.World;
+
+namespace Cluster.Simulation.Faults;
+
+// Operator commands that move leaders and replicas, and lost folders.
+internal sealed partial class FaultPlan
+{
+    /// <summary>A removal that is still queued or in transit may take effect until then.</summary>
+    private long _removalPendingUntil;
+    private int _unansweredRemovals;
+
+    /// <summary>Sometimes asks a new leader for a change at once, while its predecessor's change may be uncommitted.</summary>
+    public void LeaderElected(SimulatedReplica leader)
+    {
+        if (Sometimes(0.05))
+            Later(random.Between(0, 300), () => RemoveVoter(leader));
+    }
+
+    /// <summary>Sometimes the target acts late, and the old leader, with a fresh majority, does not learn of the election.</summary>
+    public void TimeoutNowSent(SimulatedNode leader, SimulatedNode target)
+    {
+        if (!Sometimes(0.08))
+            return;
+        long delay = random.Between(300_000, 1_200_000);
+        Pause(target, delay);
+        Later(delay, () => Isolate(leader, inward: true, outward: random.Chance(0.3), random.Between(300_000, 2_000_000)));
+    }
+
+    /// <summary>The target may be down, or no voter.</summary>
+    private void TransferLeadership()
+    {
+        foreach (var shard in world.Shards)
+        {
+            if (shard.Leader is { } leader)
+                Order(random.Pick(Nodes).Find(shard) ?? leader, CommandKind.Transfer, random.Pick(Nodes).Id);
+        }
+    }
+
+    /// <summary>The leader starts a transfer and does not learn its result.</summary>
+    private void TransferAndIsolate()
+    {
+        if (random.Pick(world.Shards).Leader is not { } leader)
+            return;
+        world.Coverage.TransfersIsolated++;
+        if (leader.Shard.Id == ShardId.Meta)
+            leader.Ask(HandOverShard.Instance);
+        else
+            Order(leader, CommandKind.Transfer, random.Pick(leader.Core!.Configuration.Voters.AsSpan()).Node);
+        Later(random.Around(500), () => Isolate(leader.Node, inward: true, outward: random.Chance(0.3), random.Between(300_000, 2_000_000)));
+    }
+
+    private void ChangeMembers()
+    {
+        if (world.Placement is { } placement && random.Chance(0.5))
+        {
+            placement.Drain(random.Pick(Nodes));
+            return;
+        }
+
+        if (world.Shards[random.Below(world.DataShards)].Leader is not { Core.Configuration: var members } leader)
+            return;
+        var strangers = Array.FindAll(Nodes, node => node.IsCurrent && !members.TryFind(node.Id, out _));
+        if (strangers.Length > 0 && (members.Voters.Length + members.Promoting < world.Replicas || random.Chance(0.6)))
+            Order(leader, CommandKind.AddVoter, random.Pick(strangers).Id);
+        else
+            RemoveVoter(leader);
+        if (random.Chance(0.3))
+            Later(random.Around(random.Chance(0.5) ? 500 : 500_000), ChangeMembers);
+    }
+
+    /// <summary>Not while a voter has lost its folder: the remaining voters might never form a majority again.</summary>
+    private void RemoveVoter(SimulatedReplica leader)
+    {
+        if (leader is not { Process.IsAlive: true, Shard.Id: not ShardId.Meta, Core.Configuration: { Voters.Length: > 2 } members }
+            || !AreVotersIntact(leader.Shard, members))
+            return;
+        _unansweredRemovals++;
+        Order(leader, CommandKind.RemoveVoter, random.Pick(members.Voters.AsSpan()).Node, succeeded =>
+        {
+            _unansweredRemovals--;
+            if (!succeeded)
+                _removalPendingUntil = world.Loop.Now + 6_000_000;
+        });
+    }
+
+    private void Order(SimulatedReplica replica, CommandKind kind, Guid node, Action<bool>? done = null)
+    {
+        if (replica.Shard.Id == ShardId.Meta)
+            return;
+        world.Trace(replica, $"operator: {kind} {SimulatedWorld.NameOf(node)}");
+        var batch = CommandBatch.Rent();
+        batch.Add(kind, node.ToByteArray(bigEndian: true));
+        var connection = new Connection(world, replica.Process);
+        new ClientBatch(world, connection, replica.Shard.Id, batch, replies => done?.Invoke(replies?.ReplyTo(0).Kind == ReplyKind.Ok)).Send();
+    }
+
+    /// <summary>
+    /// Deletes a voter's folder while its node is down. The shard must be able to survive that. So all other voters are intact, and
+    /// no log holds an uncommitted change that could leave them without a majority.
+    /// </summary>
+    private void LoseFolder()
+    {
+        var shard = random.Pick(world.Shards);
+        var members = shard.CommittedConfiguration;
+        if (members.Voters.Length < 3 || !members.Learners.IsEmpty || shard.Leader is null || !AreVotersIntact(shard, members)
+            || _unansweredRemovals > 0 || world.Loop.Now < _removalPendingUntil || world.Placement?.MayLeaveTwoVoters(shard) == true
+            || shard.Replicas.Any(replica => !shard.Checker.Committed.Contains(replica.Log[replica.Log.Last.Configuration.Lsn])))
+            return;
+        var node = world.NodeOf(random.Pick(members.Voters.AsSpan()).Node);
+        world.Coverage.FoldersLost++;
+        world.Trace(node, $"loses its folder of shard {shard.Id}");
+        Crash(node);
+        node.Disk.Files.DeleteFolder(SimulatedDisk.FolderOf(shard));
+        node.Disk.Files.SyncFolder(SimulatedDisk.Folder);
+        shard.Replicas[node.Index].FolderDeleted();
+    }
+
+    public bool AreVotersIntact(ShardGroup shard, Configuration members) => members.Voters.All(voter => IsIntact(shard, voter));
+
+    private bool IsIntact(ShardGroup shard, Member voter) =>
+        world.NodeOf(voter.Node) is var node && node.HasFolder(shard) && node.SavedState(shard)?.Incarnation == voter.Incarnation;
+}

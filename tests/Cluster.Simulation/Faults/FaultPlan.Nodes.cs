@@ -1,0 +1,110 @@
+using Cluster.Actors.Shards;
+using Cluster.Simulation.Nodes;
+
+namespace Cluster.Simulation.Faults;
+
+// Faults of processes, machines and disks.
+internal sealed partial class FaultPlan
+{
+    public void Crash(SimulatedNode node)
+    {
+        world.Coverage.Crashes++;
+        node.Crash();
+        world.Loop.After(random.Between(20_000, 3_000_000), node.Start);
+    }
+
+    /// <summary>Truncations and snapshot installations are brief, so random faults would seldom hit them.</summary>
+    public void RewritesFiles(SimulatedNode node)
+    {
+        if (Sometimes(0.1))
+            node.Disk.OperationsUntilCrash = (int)random.Between(1, 40);
+        node.Disk.FailsNextSync |= Sometimes(0.03);
+    }
+
+    private void CrashAll()
+    {
+        world.Coverage.CrashesOfAll++;
+        foreach (var node in Nodes)
+            Crash(node);
+    }
+
+    /// <summary>Nodes with stale logs return just as the leader crashes.</summary>
+    private void SwapSides()
+    {
+        world.Trace($"all links heal and all nodes start");
+        world.Network.HealLinks();
+        foreach (var node in Nodes)
+            node.Start();
+        if (Leader() is { } leader)
+            Crash(leader);
+    }
+
+    private void Pause(SimulatedNode node, long duration)
+    {
+        if (node.Process is not { } process)
+            return;
+        world.Coverage.Pauses++;
+        world.Trace(node, $"pauses for {duration / 1e6} s");
+        process.Pause();
+        world.Loop.After(duration, process.Resume);
+    }
+
+    /// <summary>Tests leases. The machine resumes without a network, reads old messages as new and does not learn of a new leader.</summary>
+    private void Suspend(SimulatedNode node)
+    {
+        world.Coverage.Suspensions++;
+        long duration = random.Between(1_300_000, 4_000_000);
+        Pause(node, duration);
+        Later(random.Between(500, 20_000), () => Isolate(node, inward: true, outward: true, duration + random.Between(100_000, 1_500_000)));
+        Later(duration, world.Clients.Burst);
+    }
+
+    private void StallDispatcher(SimulatedNode node)
+    {
+        long until = Math.Min(world.Loop.Now + random.Between(50_000, 2_000_000), world.Options.FaultMicros);
+        world.Trace(node, $"its dispatcher stalls until {until / 1e6}");
+        foreach (var replica in node.Replicas)
+            replica.StalledUntil = until;
+    }
+
+    private void RestartActors(SimulatedNode node)
+    {
+        if (node.Process is not { IsPaused: false } process)
+            return;
+        world.Coverage.ActorRestarts++;
+        world.Trace(node, $"restarts its actors");
+        process.StopActors();
+        process.StartActors();
+    }
+
+    /// <summary>A planned stop: the node transfers its leaderships, and then its process ends.</summary>
+    private void Leave(SimulatedNode node)
+    {
+        world.Coverage.NodesLeft++;
+        world.Trace(node, $"leaves");
+        node.Process?.Publish(NodeLeaves.Instance);
+        foreach (var replica in node.Replicas)
+            replica.Ask(HandOverShard.Instance);
+        world.Loop.After(Math.Min(random.Between(10_000, 1_200_000), world.Options.FaultMicros - world.Loop.Now), () =>
+        {
+            if (node.Process is { IsPaused: false } process)
+                process.StopActors();
+            Crash(node);
+        });
+    }
+
+    private void SlowDisk(SimulatedNode node)
+    {
+        world.Coverage.SlowDisks++;
+        node.Disk.Slowness = (int)random.Between(10, 2_000);
+        world.Trace(node, $"its disk is {node.Disk.Slowness} times slower");
+        world.Loop.After(random.Between(200_000, 4_000_000), () => node.Disk.Slowness = 1);
+    }
+
+    private void HangDisk(SimulatedNode node)
+    {
+        world.Coverage.HungDisks++;
+        node.Disk.HangsUntil = Math.Min(world.Loop.Now + random.Between(500_000, 8_000_000), world.Options.FaultMicros);
+        world.Trace(node, $"its disk hangs until {node.Disk.HangsUntil / 1e6}");
+    }
+}

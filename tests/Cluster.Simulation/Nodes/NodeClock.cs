@@ -1,0 +1,86 @@
+using Cluster.Actors.Slots.Changes;
+using Cluster.Actors.Time;
+using Cluster.Simulation.World;
+
+namespace Cluster.Simulation.Nodes;
+
+/// <summary>
+/// The clocks of one machine. The monotonic clock has its own offset and rate, within the bound that leases assume.
+/// The wall clock drifts and jumps.
+/// </summary>
+internal sealed class NodeClock(EventLoop loop, SimulationRandom random) : TimeProvider
+{
+    /// <summary>How long peers may still act on an old reading, including its time in transit.</summary>
+    private const long MemoryMicros = PeerClock.FreshMicros + 5_000_000;
+
+    private readonly long _offset = random.Between(1_000_000, 1_000_000_000);
+    private readonly double _rate = 1 + random.Between(-20, 20) / 1000.0;
+    private readonly double _wallDrift = random.Between(-1_000, 1_000) / 1e6;
+    private long _wallOffset = random.Between(-50_000, 50_000);
+    private long _forgottenAt;
+
+    /// <summary>Monotonic, µs.</summary>
+    public long Now => _offset + (long)(loop.Now * _rate);
+
+    public bool WasWrongLately => IsWrong || loop.Now < _forgottenAt;
+
+    /// <summary>Owns the timers that are created from now on.</summary>
+    public NodeProcess? Process { get; set; }
+
+    public override long TimestampFrequency => 1_000_000;
+
+    private bool IsWrong => Math.Abs(_wallOffset) > 100_000 || Math.Abs(loop.Now * _wallDrift) > 150_000;
+
+    public long ToVirtualTime(long monotonic) => (long)((monotonic - _offset) / _rate);
+
+    public void JumpTo(long wallOffset)
+    {
+        if (IsWrong)
+            _forgottenAt = loop.Now + MemoryMicros;
+        _wallOffset = wallOffset;
+    }
+
+    public override long GetTimestamp() => Now;
+
+    public override DateTimeOffset GetUtcNow() => DateTimeOffset.UnixEpoch.AddTicks(
+        (SimulatedWorld.EpochMicros + loop.Now + _wallOffset + (long)(loop.Now * _wallDrift)) * TimeSpan.TicksPerMicrosecond);
+
+    public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
+    {
+        var timer = new ProcessTimer(loop, Process!, _rate, () => callback(state));
+        timer.Change(dueTime, period);
+        return timer;
+    }
+
+    /// <summary>A periodic timer. Events of an earlier setting stay in the loop and are ignored.</summary>
+    private sealed class ProcessTimer(EventLoop loop, NodeProcess process, double rate, Action tick) : SimulationEvent, ITimer
+    {
+        private long _dueAt;
+        private TimeSpan _period;
+
+        public bool Change(TimeSpan dueTime, TimeSpan period)
+        {
+            long delay = (long)Math.Ceiling(dueTime.TotalMicroseconds / rate);
+            (_dueAt, _period) = (loop.Now + delay, period);
+            loop.After(delay, this);
+            return true;
+        }
+
+        public override void Run()
+        {
+            if (loop.Now < _dueAt || !process.MayRun(this))
+                return;
+            tick();
+            if (loop.Now >= _dueAt)
+                Change(_period, _period);
+        }
+
+        public void Dispose() => _dueAt = long.MaxValue;
+
+        public ValueTask DisposeAsync()
+        {
+            Dispose();
+            return ValueTask.CompletedTask;
+        }
+    }
+}

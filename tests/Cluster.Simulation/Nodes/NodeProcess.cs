@@ -1,0 +1,214 @@
+using System.Collections.Immutable;
+using Cluster.Actors.Shards;
+using Cluster.Actors.Slots;
+using Cluster.Actors.Time;
+using Cluster.Simulation.Checks;
+using Cluster.Simulation.Clients;
+using Cluster.Simulation.World;
+using Cluster.Storage.Log;
+using Cluster.Storage.State;
+using Cluster.Storage.Time;
+
+namespace Cluster.Simulation.Nodes;
+
+/// <summary>One run of the program on a node. It wires the product's shards to the simulated disk, links, clock and threads.</summary>
+internal sealed class NodeProcess
+{
+    private readonly SimulatedWorld _world;
+    private readonly DiskThreads _threads;
+    private readonly LocalShard[] _shards;
+    private readonly ShardDirectory _directory;
+    private readonly ShardTicker _ticker;
+    private readonly NodeTransfers _transfers;
+    private readonly List<SimulationEvent> _postponed = [];
+    private (bool Agreed, bool Wrong, long Epoch) _clockState;
+    private bool _isPaused;
+
+    public NodeProcess(SimulatedWorld world, SimulatedNode node)
+    {
+        (_world, Node) = (world, node);
+        node.Clock.Process = this;
+        _threads = new DiskThreads(world, this);
+        var environment = node.Disk.Environment(_threads, node.Clock);
+        StateFile = NodeStateFile.Open(SimulatedDisk.Folder, environment, node.Id);
+        _shards = Array.ConvertAll(node.Shards, shard => new LocalShard(OptionsOf(shard, environment)));
+        Router = new ShardRouter(world.DataShards, world.Settings.Shards, node.Clock);
+        _directory = new ShardDirectory(world.DataShards);
+        _ticker = new ShardTicker(node.Clock, world.Settings.Shards.TickInterval);
+        _transfers = new NodeTransfers(node.Clock, _threads);
+        Clocks = StartClocks();
+        var interval = TimeSpan.FromMicroseconds(DrawnSettings.HeartbeatMicros);
+        node.Clock.CreateTimer(_ => Tick(), null, TimeSpan.Zero, interval);
+    }
+
+    public SimulatedNode Node { get; }
+
+    public NodeStateFile StateFile { get; }
+
+    public ShardRouter Router { get; }
+
+    public NodeClocks Clocks { get; }
+
+    public SimulatedLinks Links { get; private set; } = null!;
+
+    public SimulatedReplica[] Replicas { get; private set; } = [];
+
+    /// <summary>Batches that clients have sent to this process and that have no reply yet.</summary>
+    public List<ClientBatch> Unanswered { get; } = [];
+
+    public bool IsAlive => Node.Process == this;
+
+    public bool IsPaused => _isPaused;
+
+    public void StartActors()
+    {
+        Links = new SimulatedLinks(_world, this);
+        var services = new ShardServices
+        {
+            NodeId = Node.Id,
+            Settings = _world.Settings.Shards,
+            Peers = Links,
+            Parking = _world.Settings.Parks ? _world.Bugs?.Wrap(Links.Parking, Node.Clock) ?? Links.Parking : null,
+            Router = Router,
+            Directory = _directory,
+            Ticker = _ticker,
+            Workers = _threads,
+            Transfers = _transfers,
+            Hybrid = Clocks.Hybrid,
+            Clocks = Clocks,
+            Regions = _world.Regions,
+            Time = Node.Clock,
+            SlotPolicies = _world.Settings.Slots,
+            NextSeed = _world.Random.Next,
+        };
+        Replicas = Array.ConvertAll(Node.Shards, shard => new SimulatedReplica(_world, this, shard, services, _shards[shard.Index]));
+        PublishPlacement();
+    }
+
+    /// <summary>Stops the shards in order, as the end of the actor system does. The stores stay open.</summary>
+    public void StopActors()
+    {
+        foreach (var replica in Replicas)
+            replica.Stop();
+    }
+
+    public void Kill()
+    {
+        foreach (var batch in Unanswered)
+            batch.ConnectionLost();
+        Links.Close();
+        FreeMemory();
+    }
+
+    public void FreeMemory()
+    {
+        foreach (var shard in _shards)
+        {
+            if (PrivateState.StoreOf(shard) is not { } store)
+                continue;
+            store.Dispose();
+            PrivateState.FreeBuffer(store.Log);
+        }
+    }
+
+    /// <summary>False if the process is dead or paused. A paused process runs the event when it resumes.</summary>
+    public bool MayRun(SimulationEvent input)
+    {
+        if (_isPaused)
+            _postponed.Add(input);
+        return IsAlive && !_isPaused;
+    }
+
+    public void Pause() => _isPaused = true;
+
+    public void Resume()
+    {
+        _isPaused = false;
+        long timerDelay = _world.Random.Chance(0.7) ? 1_000 : 0;
+        foreach (var input in _postponed.ToArray())
+        {
+            if (input is ITimer)
+                _world.Loop.After(timerDelay, input);
+            else
+                input.Run();
+        }
+
+        _postponed.Clear();
+    }
+
+    public void Publish(object message)
+    {
+        foreach (var replica in Replicas)
+            replica.Post(message);
+    }
+
+    public void PublishPlacement()
+    {
+        if (Node.Topology is not { } topology)
+            return;
+        foreach (var replica in Replicas)
+            replica.Post(new ShardPlacement(topology.PlacementOf(replica.Shard.Id), _world.Regions));
+    }
+
+    public void NoteClockChanges()
+    {
+        var before = _clockState;
+        _clockState = (Clocks.IsAgreed, Clocks.IsWrong, Clocks.Hybrid.Leaps.Epoch);
+        if (_clockState == before)
+            return;
+        _world.Trace(Node, $"clocks: agreed {Clocks.IsAgreed}, {Clocks.Verdict}, {Clocks.Hybrid.Leaps}, off by {_world.Clocks.ErrorOf(this)}");
+        _world.Coverage.LeapsFollowed += _clockState.Epoch != before.Epoch ? 1 : 0;
+        if (!before.Agreed && Clocks.IsFounded)
+            _world.Clocks.StartedFromWallClocks();
+        if (_clockState.Wrong && !before.Wrong)
+            _world.Clocks.ReportedWrong(Node);
+        _ticker.WakeAll();
+    }
+
+    private LocalShardOptions OptionsOf(ShardGroup shard, StorageEnvironment environment) => new()
+    {
+        Shard = shard.Id,
+        Folder = SimulatedDisk.FolderOf(shard),
+        ClusterId = Node.Lineage.ClusterId,
+        RecoveryGeneration = Node.Lineage.Generation,
+        Environment = environment,
+        StateFile = StateFile,
+        Initial = shard.FirstConfiguration,
+        InitialIncarnation = shard.FirstConfiguration.IsVoter(Node.Id) ? 1 : 0,
+        StartsVacant = Node.IsVacant(shard, StateFile.Find(shard.Id)),
+        WalKeepBytes = _world.Settings.WalKeepBytes,
+        RunBlocking = _threads.Run,
+        AdjustStore = _world.Settings.Adjust,
+    };
+
+    private NodeClocks StartClocks()
+    {
+        var hybrid = new HybridClock(Node.Clock, TimeSpan.FromMicroseconds(ClockChecker.SkewMaxMicros));
+        var clocks = new NodeClocks(hybrid, _world.NextId()) { Planted = _world.Options.CoreBug };
+        if (Node.SavedClock is { } saved)
+            clocks.Restore(saved, Node.Disk.BootId);
+        _clockState = (clocks.IsAgreed, false, hybrid.Leaps.Epoch);
+
+        // An unsafe recovery removes the excluded nodes from the topology.
+        ImmutableArray<Guid> nodes = [.. _world.Nodes.Where(other => !Node.IsCurrent || other.IsCurrent).Select(other => other.Id)];
+        clocks.SetNodes(Node.Id, nodes, nodes, recordsAllowed: true);
+        _world.Clocks.Starts(Node, nodes);
+        return clocks;
+    }
+
+    /// <summary>The periodic work of the clock keeper, the topology actor and the links.</summary>
+    private void Tick()
+    {
+        Clocks.Tick();
+        NoteClockChanges();
+        _world.Clocks.Check(this);
+        Node.SavedClock = Clocks.State(Node.Disk.BootId) ?? Node.SavedClock;
+        Node.Placement?.Tick(Replicas[^1]);
+        Links.Tick();
+        foreach (var replica in Replicas)
+        {
+            if (replica.Local.IsVacant && replica.Shard.Leader is { } leader && !_world.Network.IsBlocked(leader.Node, Node))
+                replica.Post(new ShardLedElsewhere(leader.Node.Id, leader.Core!.Term.Value));
+        }
+    }
+}

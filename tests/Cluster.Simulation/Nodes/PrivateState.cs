@@ -1,0 +1,53 @@
+using System.Reflection;
+using System.Runtime.CompilerServices;
+using Cluster.Actors.Shards;
+using Cluster.Storage;
+using Cluster.Storage.Log;
+using Cluster.Storage.Slots;
+
+namespace Cluster.Simulation.Nodes;
+
+/// <summary>Reaches private fields of the product, so the product needs no accessors or switches for the simulator.</summary>
+internal static class PrivateState
+{
+    private const BindingFlags Fields = BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic;
+
+    /// <summary>Null while the store is not open.</summary>
+    [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "_store")]
+    public static extern ref ShardStore? StoreOf(LocalShard shard);
+
+    [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "_floor")]
+    public static extern ref long FloorOf(ReplicationSlotHistory slots);
+
+    /// <summary>Returns the native blocks of a crashed log to their pool. Their finalizers would be much slower.</summary>
+    public static void FreeBuffer(ShardLog log)
+    {
+        object buffer = typeof(ShardLog).GetField("_buffer", Fields)!.GetValue(log)!;
+        buffer.GetType().GetMethod("Clear")!.Invoke(buffer, null);
+    }
+
+    public static void ClearDictionaries(object owner)
+    {
+        foreach (var field in owner.GetType().GetFields(Fields))
+            (field.GetValue(owner) as System.Collections.IDictionary)?.Clear();
+    }
+
+    /// <summary>The nearest object of that type among the parts of the host.</summary>
+    public static T PartOf<T>(ShardHost host)
+    {
+        var seen = new HashSet<object>(ReferenceEqualityComparer.Instance);
+        for (var parts = new Queue<object>([host]); parts.TryDequeue(out object? part);)
+        {
+            if (part is T found)
+                return found;
+            foreach (var field in part.GetType().GetFields(Fields))
+            {
+                if (field.FieldType is { IsClass: true } type && type.Assembly == typeof(ShardHost).Assembly
+                    && field.GetValue(part) is { } child && seen.Add(child))
+                    parts.Enqueue(child);
+            }
+        }
+
+        throw new MissingFieldException($"the shard host has no {typeof(T).Name}");
+    }
+}

@@ -1,0 +1,96 @@
+using Cluster.Actors.Shards;
+using Cluster.Simulation.World;
+using Cluster.Storage;
+using Cluster.Storage.Log;
+using Cluster.Storage.State;
+using Cluster.TestSupport.Storage;
+
+namespace Cluster.Simulation.Nodes;
+
+/// <summary>A node's files, and the speed and faults of the disk that holds them.</summary>
+internal sealed class SimulatedDisk
+{
+    public const string Folder = "/node";
+
+    private const long SyncMicros = 300;
+
+    private readonly SimulatedWorld _world;
+    private readonly SimulationRandom _random;
+    private SimulatedFileLayer? _afterCrash;
+    private int _boots = 1;
+
+    public SimulatedDisk(SimulatedWorld world, SimulationRandom random, Guid node)
+    {
+        (_world, _random) = (world, random);
+        Files.CreateFolder(Folder);
+        Files.SyncFolder("/");
+        NodeStateFile.Create(Offline(), Folder, node, SimulatedWorld.FirstLineage.ClusterId, new Dictionary<int, ShardReplicaState>());
+    }
+
+    public SimulatedFileLayer Files { get; private set; } = new();
+
+    /// <summary>Changes with each power loss.</summary>
+    public Guid BootId => new(_boots, 1, 0, 0, 0, 0, 0, 0, 0, 0, 0);
+
+    /// <summary>Multiplies the time of a sync. 1 for a healthy disk.</summary>
+    public int Slowness { get; set; } = 1;
+
+    public long HangsUntil { get; set; }
+
+    public bool FailsNextSync { get; set; }
+
+    /// <summary>The process crashes at that file operation from now. 0: never.</summary>
+    public int OperationsUntilCrash { get; set; }
+
+    /// <summary>The files are frozen as the crash left them. The running call finishes on a copy that is discarded.</summary>
+    public bool HasCrashed => _afterCrash is not null;
+
+    public static string FolderOf(ShardGroup shard) => $"{Folder}/shard-{ShardId.TextOf(shard.Id)}";
+
+    public long NextAccessMicros() =>
+        50 + Math.Min(_random.Around(SyncMicros * Slowness), 4_000_000) + Math.Max(0, HangsUntil - _world.Loop.Now);
+
+    public StorageEnvironment Environment(IStorageScheduler scheduler, TimeProvider time) =>
+        new() { Files = Files, Scheduler = scheduler, Time = time, RandomId = _random.Next, BootId = BootId };
+
+    /// <summary>For tools that run while the node is down.</summary>
+    public StorageEnvironment Offline() => Environment(new ImmediateScheduler(), new NodeClock(_world.Loop, _random));
+
+    /// <summary>Faults strike only in here, so the checks can read the files undisturbed.</summary>
+    public void WithFaults<T>(T state, Action<T> work)
+    {
+        Files.Fault = FailsNextSync || OperationsUntilCrash > 0 ? Inject : null;
+        work(state);
+        Files.Fault = null;
+    }
+
+    public void Crash()
+    {
+        Files = _afterCrash ?? (_random.Chance(0.5) ? LosePower() : Files.AfterProcessDeath());
+        _afterCrash = null;
+    }
+
+    public void Heal() => (Slowness, HangsUntil, FailsNextSync, OperationsUntilCrash) = (1, 0, false, 0);
+
+    private SimulatedFileLayer LosePower()
+    {
+        _boots++;
+        return Files.AfterPowerLoss(new Random((int)_random.Next()));
+    }
+
+    private StorageFailedException? Inject(FileOperation operation)
+    {
+        if (operation.Name != "read" && OperationsUntilCrash > 0 && --OperationsUntilCrash == 0)
+        {
+            _world.Trace($"crash before {operation.Name} {operation.Path}");
+            _afterCrash = _random.Chance(0.5) ? LosePower() : Files.Fork();
+        }
+
+        if (!FailsNextSync || operation.Name != "sync")
+            return null;
+        FailsNextSync = false;
+        _world.Coverage.SyncFailures++;
+        _world.Trace($"sync of {operation.Path} fails");
+        return new StorageFailedException(StorageFailure.Io, operation.Name, operation.Path, 5);
+    }
+}

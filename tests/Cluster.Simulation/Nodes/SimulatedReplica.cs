@@ -1,0 +1,142 @@
+using Cluster.Actors.Shards;
+using Cluster.Actors.Shards.Core;
+using Cluster.Simulation.Checks;
+using Cluster.Simulation.World;
+using Cluster.Storage;
+using Cluster.Storage.Snapshots;
+
+namespace Cluster.Simulation.Nodes;
+
+/// <summary>Replaces the actor around the product's <see cref="ShardHost"/>: a mailbox that runs as an event, and a log.</summary>
+internal sealed class SimulatedReplica : SimulationEvent, IShardMailbox, IShardJournal
+{
+    private readonly SimulatedWorld _world;
+    private readonly Queue<object> _mailbox = new();
+    private bool _isScheduled;
+    private bool _isStopped;
+
+    public SimulatedReplica(SimulatedWorld world, NodeProcess process, ShardGroup shard, ShardServices services, LocalShard local)
+    {
+        (_world, Process, Shard, Local) = (world, process, shard, local);
+        Checker = shard.Replicas[Node.Index];
+        Host = new ShardHost(services with { AdjustCore = Starting, EffectObserver = Observe }, local, this, this);
+        Host.Start();
+    }
+
+    public NodeProcess Process { get; }
+
+    public SimulatedNode Node => Process.Node;
+
+    public ShardGroup Shard { get; }
+
+    public ShardHost Host { get; }
+
+    public LocalShard Local { get; }
+
+    public ReplicaChecker Checker { get; }
+
+    /// <summary>Null while the store is not open.</summary>
+    public ReplicaCore? Core => Host.Core;
+
+    /// <summary>The message that the host is processing.</summary>
+    public object? Current { get; private set; }
+
+    /// <summary>The dispatcher is busy until then, while timers and links continue.</summary>
+    public long StalledUntil { get; set; }
+
+    public bool HasMessages => _mailbox.Count > 0;
+
+    public void Post(object message)
+    {
+        _mailbox.Enqueue(message);
+        if (!_isScheduled)
+            Schedule();
+    }
+
+    public void Ask(object request, Action<object>? reply = null) => Post(new ShardRequest(request, new ReplyMailbox(reply)));
+
+    public override void Run()
+    {
+        if (_isStopped || !Process.MayRun(this))
+            return;
+        for (int count = _mailbox.Count; count > 0; count--)
+            Receive(_mailbox.Dequeue());
+        _isScheduled = false;
+        if (_mailbox.Count > 0)
+            Schedule();
+    }
+
+    public void Stop()
+    {
+        _isStopped = true;
+        Host.Stop();
+    }
+
+    public void Info(string text) => _world.Trace(this, $"{text}");
+
+    public void Warning(string text) => Info(text);
+
+    /// <summary>Only an injected fault may cause an exception.</summary>
+    public void Error(Exception? cause, string text)
+    {
+        _world.Trace(this, $"error: {text}: {cause?.Message}");
+        bool isExpected = cause is null
+            or StorageFailedException
+            or ShardFolderException { Problem: ShardFolderProblem.Missing or ShardFolderProblem.HalfCreated }
+            or SnapshotException { Problem: SnapshotProblem.NotNewer };
+        if (!isExpected && !Node.Disk.HasCrashed)
+            _world.Fail($"{this}: {cause!.Message} ({text})", cause);
+    }
+
+    public override string ToString() => $"shard {ShardId.TextOf(Shard.Id)}, node {Node.Index}";
+
+    private void Schedule()
+    {
+        _isScheduled = true;
+        long delay = _world.Faults.Sometimes(0.1) ? _world.Random.Around(1_000) : 5;
+        _world.Loop.After(Math.Max(delay, StalledUntil - _world.Loop.Now), this);
+    }
+
+    private void Receive(object message)
+    {
+        Current = message = _world.Bugs?.Receiving(this, message) ?? message;
+        if (_world.Options.TracesMessages)
+            _world.Trace(this, $"< {MessageText.Of(message)}");
+        _world.Coverage.Count(message);
+        Checker.BeforeMessage(message);
+        if (!Host.Receive(message))
+            _world.Fail($"{this}: does not handle {message}");
+        if (Host.Failure is { } failure)
+            _world.Fail($"{this}: is fenced: {failure.Message}", failure);
+        Checker.AfterMessage(this);
+        _world.Bugs?.AfterMessage(this);
+        _world.Mix(this);
+        Current = null;
+    }
+
+    private ReplicaStart Starting(ReplicaStart start)
+    {
+        start = start with { Settings = _world.Settings.Adjust(start.Settings) };
+        start = _world.Bugs?.Starting(this, start) ?? start;
+        Checker.Started(this, start);
+        return start;
+    }
+
+    private void Observe(in Effect effect)
+    {
+        _world.Coverage.Count(effect, this);
+        Checker.BeforeEffect(effect);
+        _world.Bugs?.BeforeEffect(this, effect);
+        if (effect.Kind is EffectKind.CutAfter or EffectKind.InstallSnapshot)
+            _world.Faults.RewritesFiles(Node);
+        if (effect is not { Kind: EffectKind.RoleChanged, Role: ReplicaRole.Leader })
+            return;
+        _world.Faults.LeaderElected(this);
+        _world.Clients.ProbeOldLeaders(this);
+    }
+
+    private sealed class ReplyMailbox(Action<object>? reply) : IShardMailbox
+    {
+        public void Post(object message) => reply?.Invoke(message);
+    }
+}

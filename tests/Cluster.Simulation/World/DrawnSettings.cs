@@ -1,0 +1,80 @@
+using Cluster.Actors.Shards;
+using Cluster.Actors.Shards.Core;
+using Cluster.Actors.Slots;
+using Cluster.Storage;
+using Cluster.Storage.Keys;
+using Cluster.Storage.Slots;
+
+namespace Cluster.Simulation.World;
+
+/// <summary>
+/// The product's settings for one run, drawn from the seed. Sizes are tiny, so a few hundred commands fill segments, leave the log
+/// buffer, cause merges and count as large.
+/// </summary>
+internal sealed class DrawnSettings
+{
+    public const long ElectionTimeoutMicros = 1_000_000;
+    public const long HeartbeatMicros = ElectionTimeoutMicros / 3;
+    public const int LargeBatchBytes = 1024;
+
+    private readonly SimulationRandom _random;
+    private readonly EpochDomain _epochs = new();
+    private readonly PlantedBug _coreBug;
+    private readonly int _timelineEntriesMax;
+    private readonly long _segmentBytes;
+    private readonly bool _hasTightLimits;
+
+    public DrawnSettings(SimulationOptions options, SimulationRandom random)
+    {
+        (_random, _coreBug) = (random, options.CoreBug);
+        bool isWild = options.Scenario == Scenario.AllFaults;
+        _timelineEntriesMax = random.Chance(0.3) ? 2 : 1024;
+        _segmentBytes = random.Between(4, 16) << 10;
+        _hasTightLimits = isWild && random.Chance(0.3);
+        Parks = options.Parks ?? (isWild && random.Chance(0.5));
+        WalKeepBytes = isWild && random.Chance(0.7) ? random.Between(2, 8) << 10 : 1 << 30;
+        Shards = new ShardSettings
+        {
+            ElectionTimeout = TimeSpan.FromMicroseconds(ElectionTimeoutMicros),
+            WriteTimeout = TimeSpan.FromMilliseconds(random.Between(1_500, 4_000)),
+            Reads = options.Reads ?? (random.Chance(0.5) ? ReadMode.Lease : ReadMode.Quorum),
+            AnswerBytesMax = random.Chance(0.7) ? 512 : 4096,
+            LargeBatchBytes = LargeBatchBytes,
+            QueueBatchesMax = _hasTightLimits ? 8 : 1024,
+            ForwardsInFlightMax = _hasTightLimits ? 3 : 256,
+            ParkAfter = TimeSpan.FromMilliseconds(random.Between(30, 500)),
+            BalanceLeadersAfter = TimeSpan.FromSeconds(random.Between(2, 10)),
+            TimeRecordInterval = TimeSpan.FromSeconds(isWild && random.Chance(0.2) ? 1 : 0),
+        };
+        Slots.Current = new SlotPolicy
+        {
+            Others = new ReplicationSlotLimits(random.Between(20, 200), 0, random.Chance(0.5) ? random.Between(2_000_000, 6_000_000) : 0),
+            RecordMicros = random.Between(500_000, 5_000_000),
+            GraceMicros = random.Between(500_000, 2_000_000),
+        };
+    }
+
+    public ShardSettings Shards { get; }
+
+    public SlotPolicies Slots { get; } = new();
+
+    public bool Parks { get; }
+
+    public long WalKeepBytes { get; }
+
+    public ReplicaSettings Adjust(ReplicaSettings core) => core with { TimelineEntriesMax = _timelineEntriesMax, Planted = _coreBug };
+
+    public ShardStoreOptions Adjust(ShardStoreOptions store) => store with
+    {
+        Log = store.Log with
+        {
+            SegmentBytes = _segmentBytes,
+            BufferBytes = 64 << 10,
+            UnflushedBytesMax = _hasTightLimits ? 2 << 10 : store.Log.UnflushedBytesMax,
+        },
+        PendingOperationsMax = _hasTightLimits ? 24 : store.PendingOperationsMax,
+        Merge = new MergeOptions { Ratio = 0.2, MinBytes = 2 << 10, FileBytes = 64 << 10 },
+        Hasher = new SipKeyHasher(_random.Next(), _random.Next()),
+        Epochs = _epochs,
+    };
+}

@@ -99,6 +99,7 @@ internal sealed partial class SqliteRestoreVerb
     {
         var (output, errors) = (parsed.InvocationConfiguration.Output, parsed.InvocationConfiguration.Error);
         var options = ReadOptions(parsed);
+        using var garbageLimit = GarbageLimit.Start();
         await using var store = _source.Open(parsed, out string? database);
         string? path = parsed.GetValue(_output) is { } given ? OutputPath(given) : database;
         if (path is null && !parsed.GetValue(_dryRun)) throw new SettingsException("output path required with a replica URL: add -o PATH");

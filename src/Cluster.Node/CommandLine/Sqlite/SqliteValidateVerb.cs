@@ -15,6 +15,7 @@ internal static class SqliteValidateVerb
         var source = new ReplicaArgument(command);
         command.SetAction(async (parsed, cancellation) =>
         {
+            using var garbageLimit = GarbageLimit.Start();
             await using var store = source.Open(parsed, out _);
             var position = await store.GetPositionAsync(cancellation).ConfigureAwait(false);
             if (position.IsZero) throw new SettingsException($"no LTX files in {store.Address}");

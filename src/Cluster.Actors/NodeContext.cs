@@ -116,7 +116,7 @@ public abstract class NodeShards : IDisposable
     public abstract Props PropsOf(int shard, TopologyContent topology, IShardPeers peers);
 
     /// <summary>Null: this node archives nothing.</summary>
-    public virtual NodeArchive? Archive => null;
+    public virtual ArchiveContext? Archive => null;
 
     /// <summary>The open store of the local replica, or null. Reopening the replica creates a new instance.</summary>
     public virtual ShardStore? StoreOf(int shard) => null;

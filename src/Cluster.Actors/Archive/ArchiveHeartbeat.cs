@@ -5,7 +5,7 @@ namespace Cluster.Actors.Archive;
 /// <summary>
 /// Pings an external monitor while archiving is healthy. The monitor alerts on missing pings, so it also detects a dead node.
 /// </summary>
-internal sealed class ArchiveHeartbeat(NodeArchive archive) : IDisposable
+internal sealed class ArchiveHeartbeat(ArchiveContext archive) : IDisposable
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
 

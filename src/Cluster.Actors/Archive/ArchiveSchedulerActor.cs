@@ -38,7 +38,7 @@ public sealed class ArchiveSchedulerActor : ReceiveActor, IWithTimers
     private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
 
     private readonly NodeContext _node;
-    private readonly NodeArchive _archive;
+    private readonly ArchiveContext _archive;
     private readonly NodeArchiver _archiver;
     private readonly ArchiveRound[] _rounds;
     private readonly ArchiveRound _lease;
@@ -61,7 +61,7 @@ public sealed class ArchiveSchedulerActor : ReceiveActor, IWithTimers
     private bool _failing;
     private bool _missingTold;
 
-    public ArchiveSchedulerActor(NodeContext node, NodeShards shards, NodeArchive archive)
+    public ArchiveSchedulerActor(NodeContext node, NodeShards shards, ArchiveContext archive)
     {
         (_node, _archive, _archiver) = (node, archive, archive.Archiver);
         _clock = new MonotonicClock(node.Time);
@@ -86,8 +86,8 @@ public sealed class ArchiveSchedulerActor : ReceiveActor, IWithTimers
             new("merging", archive.Settings.MergeInterval, Quietly(_archiver.MergeTailsAsync), MayUpload),
             new("checking archived objects",
                 archive.Settings.CheckInterval, Quietly(_archiver.CheckArchivedAsync), MayUpload, _clock.Now + (long)archive.Settings.CheckInterval.TotalMicroseconds),
-            new("writing the cluster info", InfoInterval, Quietly(_archiver.TellOfClusterAsync), SpeaksForAll),
-            new("applying retention", ClearingInterval, Quietly(_archiver.ClearUpAsync), SpeaksForAll, _clock.Now + FirstClearingMicros),
+            new("writing the cluster info", InfoInterval, Quietly(_archiver.UploadClusterInfoAsync), SpeaksForAll),
+            new("applying retention", ClearingInterval, Quietly(_archiver.ApplyRetentionAsync), SpeaksForAll, _clock.Now + FirstClearingMicros),
             new("the heartbeat", archive.Settings.HeartbeatInterval, Quietly(_heartbeat.BeatAsync), () => MayUpload() && _heartbeat.HasGoodNews),
         ];
         (_lease, _takeover, _newest) = (_rounds[0], _rounds[1], _rounds[2]);
@@ -101,7 +101,7 @@ public sealed class ArchiveSchedulerActor : ReceiveActor, IWithTimers
 
     public ITimerScheduler Timers { get; set; } = null!;
 
-    public static Props Props(NodeContext node, NodeShards shards, NodeArchive archive) => Akka.Actor.Props.Create(() => new ArchiveSchedulerActor(node, shards, archive));
+    public static Props Props(NodeContext node, NodeShards shards, ArchiveContext archive) => Akka.Actor.Props.Create(() => new ArchiveSchedulerActor(node, shards, archive));
 
     protected override void PreStart()
     {

@@ -18,7 +18,7 @@ internal sealed class ArchiveSlots(Action<int, SlotRequest> ask)
     private const long AgainMicros = 1_000_000;
 
     /// <summary>The archiver enforces its own limit (cluster.archive.max-behind-bytes), so the slot has none.</summary>
-    private static readonly ReplicationSlotLimits Unlimited = new(SlotStanding.NoLimit, SlotStanding.NoLimit, SlotStanding.NoLimit);
+    private static readonly ReplicationSlotLimits Unlimited = new(SlotStatus.NoLimit, SlotStatus.NoLimit, SlotStatus.NoLimit);
 
     private readonly Dictionary<int, State> _states = [];
 

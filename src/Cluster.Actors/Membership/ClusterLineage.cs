@@ -3,7 +3,7 @@ using Cluster.Actors.Wire;
 namespace Cluster.Actors.Membership;
 
 /// <summary>How another node's lineage relates to this node's.</summary>
-public enum Kinship : byte
+public enum LineageRelation : byte
 {
     /// <summary>Same cluster and recovery. Only then are its pulls, votes, acknowledgements, forwards and heartbeats accepted.</summary>
     Same = 0,
@@ -27,18 +27,18 @@ public enum Kinship : byte
 /// Invariants:
 /// L1 A node's lineage is durable (bootstrap.state) before the node acts under it, and is fixed for the life of a process.
 /// L2 Each recovery raises the generation by one. <see cref="Recovery"/> is unique per recovery, so independent recoveries never match.
-/// L3 Replica messages are processed only if <see cref="Judge"/> returns <see cref="Kinship.Same"/>.
+/// L3 Replica messages are processed only if <see cref="Judge"/> returns <see cref="LineageRelation.Same"/>.
 /// </summary>
 /// <param name="Generation">0 if the cluster was never recovered.</param>
 /// <param name="Recovery">Empty in generation 0.</param>
 public sealed record ClusterLineage(Guid ClusterId, long Generation, Guid Recovery)
 {
-    public Kinship Judge(ClusterLineage other)
+    public LineageRelation Judge(ClusterLineage other)
     {
-        if (other.ClusterId != ClusterId) return Kinship.OtherCluster;
-        if (other.Generation < Generation) return Kinship.GivenUp;
-        if (other.Generation > Generation) return Kinship.Superseded;
-        return other.Recovery == Recovery ? Kinship.Same : Kinship.Parted;
+        if (other.ClusterId != ClusterId) return LineageRelation.OtherCluster;
+        if (other.Generation < Generation) return LineageRelation.GivenUp;
+        if (other.Generation > Generation) return LineageRelation.Superseded;
+        return other.Recovery == Recovery ? LineageRelation.Same : LineageRelation.Parted;
     }
 
     /// <summary>The survivors' lineage after an unsafe recovery.</summary>

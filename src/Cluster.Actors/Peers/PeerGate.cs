@@ -99,12 +99,12 @@ public sealed class PeerGate : ReceiveActor
             return (HelloRefusal.Secret, $"{(_settings.Secrets.AreNeeded ? hello.FromName : _settings.NodeName)} has no shared secret, the other node has one: set the same cluster.secret on both");
         switch (_settings.Lineage.Judge(hello.Lineage))
         {
-            case Kinship.OtherCluster:
+            case LineageRelation.OtherCluster:
                 return (HelloRefusal.Cluster, $"{_settings.NodeName} belongs to cluster {_settings.Lineage.ClusterId}, not {hello.ClusterId}: check addresses and data folders");
-            case Kinship.GivenUp or Kinship.Superseded:
+            case LineageRelation.GivenUp or LineageRelation.Superseded:
                 return (HelloRefusal.Generation, $"{_settings.NodeName} is in recovery generation {_settings.Lineage.Generation}, not "
                     + $"{hello.RecoveryGeneration}: move the older side's data folder away and start it with an empty one, as a new node");
-            case Kinship.Parted:
+            case LineageRelation.Parted:
                 return (HelloRefusal.Generation, $"{_settings.NodeName} belongs to another unsafe recovery: "
                     + "choose which side's data to keep, move the other data folder away and start that node with an empty one, "
                     + "as a new node");

@@ -6,7 +6,7 @@ namespace Cluster.Actors.Slots;
 /// <summary>The log line for a slot that is near or past a limit, with advice.</summary>
 public static class SlotAlarm
 {
-    public static string Describe(SlotStanding standing, int shard)
+    public static string Describe(SlotStatus standing, int shard)
     {
         var slot = standing.Slot;
         bool isLost = standing.State == SlotState.Lost;
@@ -24,7 +24,7 @@ public static class SlotAlarm
         _ => "it is valid",
     };
 
-    private static string Left(SlotStanding standing)
+    private static string Left(SlotStatus standing)
     {
         string left = "";
         if (standing.BytesBeforeLoss >= 0) left += string.Create(CultureInfo.InvariantCulture, $", {standing.BytesBeforeLoss / 1e6:F1} MB");

@@ -103,7 +103,7 @@ public sealed class SlotKeeper
     /// <param name="operations">Receives the operations, if any.</param>
     /// <param name="news">Receives the slots that became at risk or are being invalidated.</param>
     public void Decide(
-        ReplicationSlotTable table, Configuration? members, ISlotLog log, SlotPolicy policy, long now, long time, List<SlotOperation> operations, List<SlotStanding> news)
+        ReplicationSlotTable table, Configuration? members, ISlotLog log, SlotPolicy policy, long now, long time, List<SlotOperation> operations, List<SlotStatus> news)
     {
         if (members is not null)
             DecideMembers(table, members, log, policy, operations);
@@ -199,7 +199,7 @@ public sealed class SlotKeeper
     }
 
     /// <summary>L1, L2.</summary>
-    private SlotInvalidation Judge(ReplicationSlot newest, ISlotLog log, SlotPolicy policy, long now, long time, List<SlotStanding> news)
+    private SlotInvalidation Judge(ReplicationSlot newest, ISlotLog log, SlotPolicy policy, long now, long time, List<SlotStatus> news)
     {
         var heard = Of(newest);
         // Time without a leader is not idle time, so a slot starts as active.
@@ -207,7 +207,7 @@ public sealed class SlotKeeper
             heard.IdleSince = heard.SeenAt == 0 ? now : now - Math.Clamp(time - heard.SeenAt, 0, Math.Max(0, now - _decidedAt));
         heard.HasSpoken = false;
         heard.SeenAt = time - (now - heard.IdleSince);
-        var standing = SlotStanding.Of(newest with { LastSeen = heard.SeenAt }, log, policy, time);
+        var standing = SlotStatus.Of(newest with { LastSeen = heard.SeenAt }, log, policy, time);
         if (standing.State == SlotState.Reserved)
         {
             heard.WasAtRisk = false;

@@ -27,7 +27,7 @@ public sealed record DropSlot(string Name, object? Tag = null) : SlotRequest(Tag
 /// <summary>Answered with <see cref="SlotList"/>, by any replica of the shard; only the leader knows what is not recorded yet.</summary>
 public sealed record ListSlots(object? Tag = null) : SlotRequest(Tag);
 
-public sealed record SlotList(int Shard, bool Leads, IReadOnlyList<SlotStanding> Slots, object? Tag);
+public sealed record SlotList(int Shard, bool Leads, IReadOnlyList<SlotStatus> Slots, object? Tag);
 
 public enum SlotVerdict : byte
 {

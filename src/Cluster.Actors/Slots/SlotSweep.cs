@@ -44,7 +44,7 @@ internal sealed class SlotSweep(Guid self)
         return events;
     }
 
-    private static SlotEventKind? What(Dictionary<string, Seen> before, SlotStanding standing)
+    private static SlotEventKind? What(Dictionary<string, Seen> before, SlotStatus standing)
     {
         var slot = standing.Slot;
         bool isReplica = slot.Kind == ReplicationSlotKind.Replica;

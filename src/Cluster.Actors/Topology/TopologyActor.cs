@@ -125,7 +125,7 @@ public sealed partial class TopologyActor : ReceiveActor, IWithTimers
         try
         {
             var content = TopologyContent.Decode(message.Payload);
-            _recordIsOutdated = _content.Lineage.Judge(content.Lineage) == Kinship.GivenUp;
+            _recordIsOutdated = _content.Lineage.Judge(content.Lineage) == LineageRelation.GivenUp;
             TakeUp(content);
         }
         catch (WireFormatException damaged)

@@ -16,7 +16,7 @@ internal static class ArchiveHosting
     /// <summary>Inside the data folder. Emptied at every start.</summary>
     public const string SpoolFolder = "archive-spool";
 
-    public static NodeArchive Create(ArchiveTarget target, NodeStorage storage, ClusterSettings settings, ClusterLineage lineage, int shards, TimeProvider time)
+    public static ArchiveContext Create(ArchiveTarget target, NodeStorage storage, ClusterSettings settings, ClusterLineage lineage, int shards, TimeProvider time)
     {
         var root = RootOf(target, lineage);
 
@@ -35,7 +35,7 @@ internal static class ArchiveHosting
             Retention = target.Retention,
             Info = Describe(root, settings, shards),
         });
-        return new NodeArchive(archiver, target.Settings);
+        return new ArchiveContext(archiver, target.Settings);
     }
 
     public static ArchiveRoot RootOf(ArchiveTarget target, ClusterLineage lineage) => new(target.Address.Prefix, lineage.ClusterId, lineage.Generation);

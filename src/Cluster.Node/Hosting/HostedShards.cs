@@ -75,7 +75,7 @@ internal sealed class HostedShards : NodeShards
 
     public override ShardRouter Router { get; }
 
-    public override NodeArchive? Archive { get; }
+    public override ArchiveContext? Archive { get; }
 
     public override ShardStore? StoreOf(int shard) => _local.TryGetValue(shard, out var local) && local is { IsOpening: false, Failure: null } ? local.Store : null;
 

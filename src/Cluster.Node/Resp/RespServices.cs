@@ -32,7 +32,7 @@ public sealed record RespBackend(ShardRouter Router, ShardDirectory Directory)
     public SlotManagerClient? Slots { get; init; }
 
     /// <summary>Null: this node archives nothing.</summary>
-    public NodeArchive? Archive { get; init; }
+    public ArchiveContext? Archive { get; init; }
 }
 
 /// <summary>Everything that the connections of a node share.</summary>

@@ -186,7 +186,7 @@ public sealed class SqliteReplicator : IAsyncDisposable
             if (_lease is not null) await _lease.RenewAsync(cancellation).ConfigureAwait(false);
         }
         catch (Exception e)
-            when (e is LeaseException or ObjectStoreException and ({ MayPass: true } or { Problem: ObjectStoreProblem.Full }))
+            when (e is LeaseException or ObjectStoreException and ({ IsTransient: true } or { Problem: ObjectStoreProblem.Full }))
         {
             _options.Logger.LogWarning("{Path}: cannot write to the replica yet: {Reason}", _path, e.Message);
         }

@@ -26,7 +26,7 @@ internal sealed class ResumingDownload(IObjectStore store, string name, RetryPol
                 _offset += count;
                 return count;
             }
-            catch (ObjectStoreException error) when (error.MayPass && attempt < retries.Attempts)
+            catch (ObjectStoreException error) when (error.IsTransient && attempt < retries.Attempts)
             {
                 Disconnect();
                 Task.Delay(retries.DelayAfter(attempt), retries.Time, cancellation).GetAwaiter().GetResult();

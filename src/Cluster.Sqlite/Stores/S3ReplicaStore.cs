@@ -60,7 +60,7 @@ internal sealed class S3ReplicaStore(S3Options options, ReplicaKeys keys, string
                 if (Interlocked.CompareExchange(ref _writer, new RetryingObjectStore(opened, options.Retries), null) is not null)
                     await opened.DisposeAsync().ConfigureAwait(false);
             }
-            catch (ObjectStoreException error) when (error.MayPass && attempt < options.Retries.Attempts)
+            catch (ObjectStoreException error) when (error.IsTransient && attempt < options.Retries.Attempts)
             {
                 await Task.Delay(options.Retries.DelayAfter(attempt), options.Retries.Time, cancellation).ConfigureAwait(false);
             }

@@ -6,18 +6,18 @@ public interface IStorageEvents
     public static readonly IStorageEvents Silent = new SilentEvents();
 
     /// <summary>An unclean shutdown left a torn tail that was never fully synced. It was truncated.</summary>
-    void TornTailCut(int shard, string path, long offset, Lsn firstLost, string reason);
+    void TornTailTruncated(int shard, string path, long offset, Lsn firstLost, string reason);
 
     /// <summary>A diverged suffix was removed after it was saved to a file.</summary>
-    void SuffixCut(int shard, Lsn keep, Lsn last, string tailPath);
+    void SuffixTruncated(int shard, Lsn keep, Lsn last, string tailPath);
 
     /// <summary>A diverged, uncommitted suffix was removed without being saved, because the disk was full or it was unreadable.</summary>
-    void SuffixCutUnsaved(int shard, string folder, Lsn keep, Lsn last, string reason)
+    void SuffixTruncatedUnsaved(int shard, string folder, Lsn keep, Lsn last, string reason)
     {
     }
 
     /// <summary>Records of unknown durability were copied into a new segment after an unclean shutdown.</summary>
-    void DoubtfulRecordsCopied(int shard, Lsn first, Lsn last);
+    void UnsyncedRecordsCopied(int shard, Lsn first, Lsn last);
 
     /// <summary>
     /// Acknowledged records after <paramref name="last"/> may be lost: the fsync mode was weak and the machine rebooted without a clean
@@ -61,15 +61,15 @@ public interface IStorageEvents
 
     private sealed class SilentEvents : IStorageEvents
     {
-        public void TornTailCut(int shard, string path, long offset, Lsn firstLost, string reason)
+        public void TornTailTruncated(int shard, string path, long offset, Lsn firstLost, string reason)
         {
         }
 
-        public void SuffixCut(int shard, Lsn keep, Lsn last, string tailPath)
+        public void SuffixTruncated(int shard, Lsn keep, Lsn last, string tailPath)
         {
         }
 
-        public void DoubtfulRecordsCopied(int shard, Lsn first, Lsn last)
+        public void UnsyncedRecordsCopied(int shard, Lsn first, Lsn last)
         {
         }
     }

@@ -64,7 +64,7 @@ public sealed class StorageFailedException : StorageException
     /// The cause is transient (full disk, quota, read-only file system, no descriptors), so the operation may be retried. Never true for a
     /// failed sync, which may have discarded earlier writes.
     /// </summary>
-    public bool MayPass => Failure is StorageFailure.NoSpace or StorageFailure.NotWritable or StorageFailure.TooManyFiles
+    public bool IsTransient => Failure is StorageFailure.NoSpace or StorageFailure.NotWritable or StorageFailure.TooManyFiles
         && Operation is not (SyncOperation or SyncFolderOperation);
 
     private static string Describe(StorageFailure failure, string operation, string path, int errno, Exception? inner)

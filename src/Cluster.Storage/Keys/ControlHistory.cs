@@ -47,7 +47,7 @@ internal sealed class ControlHistory(RecordKind kind)
     /// <summary>Copies the newest committed records for later use on another thread.</summary>
     public ControlTail Tail() => new(Committed is null ? [] : [.. _older, Committed], !_forgot);
 
-    public void CutAfter(Lsn keep)
+    public void TruncateAfter(Lsn keep)
     {
         while (_pending.Count > 0 && _pending[^1].Lsn > keep)
             _pending.RemoveAt(_pending.Count - 1);

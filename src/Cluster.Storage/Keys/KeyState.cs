@@ -231,15 +231,15 @@ internal sealed class KeyState(ShardStoreOptions options) : IRecordReplay, IDisp
         Volatile.Write(ref _commit, commit.Value);
     }
 
-    public void CutAfter(Lsn keep)
+    public void TruncateAfter(Lsn keep)
     {
-        Overlay.CutAfter(keep);
-        Sessions.CutAfter(keep);
-        Configurations.CutAfter(keep);
-        Topologies.CutAfter(keep);
-        Clocks.CutAfter(keep);
-        Slots.CutAfter(keep);
-        Quiet.CutAfter(keep);
+        Overlay.TruncateAfter(keep);
+        Sessions.TruncateAfter(keep);
+        Configurations.TruncateAfter(keep);
+        Topologies.TruncateAfter(keep);
+        Clocks.TruncateAfter(keep);
+        Slots.TruncateAfter(keep);
+        Quiet.TruncateAfter(keep);
     }
 
     public void Dispose()

@@ -272,7 +272,7 @@ public sealed class ShardLog
     /// read-only disk the truncation waits and resumes automatically. If only the saved copy does not fit, it is skipped and an event
     /// reports that. Any other failure poisons the log. Owner only.
     /// </summary>
-    public void CutAfter(Lsn keep, Action<Exception?> done, Func<long>? mergedTimestamp = null)
+    public void TruncateAfter(Lsn keep, Action<Exception?> done, Func<long>? mergedTimestamp = null)
     {
         CheckAppendable();
         Invariant.Check(keep >= _writer.Commit, "committed records are never truncated");
@@ -300,7 +300,7 @@ public sealed class ShardLog
             var digest = cut.Run();
             _buffer.Clear();
             var terms = _appender.Terms;
-            terms.CutAfter(keep);
+            terms.TruncateAfter(keep);
             // If the last kept record has been released, it is the last merged one.
             _appender.ContinueFrom(keep, terms.TermAt(keep), cut.Timestamp ?? mergedTimestamp?.Invoke() ?? 0, digest, terms, null);
         })));
@@ -450,7 +450,7 @@ public sealed class ShardLog
             {
                 work();
             }
-            catch (StorageFailedException obstacle) when (obstacle.MayPass)
+            catch (StorageFailedException obstacle) when (obstacle.IsTransient)
             {
                 if (mayWait)
                     return obstacle;

@@ -42,7 +42,7 @@ public sealed record StorageEnvironment
                 return;
             }
             catch (StorageFailedException error)
-                when (error is { MayPass: true, Failure: StorageFailure.NoSpace } && Space?.TryRelease(forState) == true)
+                when (error is { IsTransient: true, Failure: StorageFailure.NoSpace } && Space?.TryRelease(forState) == true)
             {
                 // Retry with the freed space.
             }

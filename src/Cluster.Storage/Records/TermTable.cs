@@ -91,7 +91,7 @@ public sealed class TermTable
     }
 
     /// <summary>Forgets all records after <paramref name="lsn"/>.</summary>
-    public void CutAfter(Lsn lsn)
+    public void TruncateAfter(Lsn lsn)
     {
         while (_count > 0 && _entries[_count - 1].First > lsn)
             _count--;

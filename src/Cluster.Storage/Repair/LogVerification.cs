@@ -37,7 +37,7 @@ public sealed record LogVerification
     public required bool IsDoubtful { get; init; }
 
     /// <summary>The next open will complete an interrupted truncation.</summary>
-    public required bool CutUnfinished { get; init; }
+    public required bool TruncationUnfinished { get; init; }
 
     /// <summary>The first damage found, or null. Later records are not verified.</summary>
     public required LogDamage? Damage { get; init; }

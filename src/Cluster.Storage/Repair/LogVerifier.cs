@@ -91,7 +91,7 @@ public sealed class LogVerifier
             Synced = state?.Synced,
             StateDamage = stateDamage,
             IsDoubtful = state?.Doubtful ?? true,
-            CutUnfinished = truncationUnfinished,
+            TruncationUnfinished = truncationUnfinished,
             Damage = damage,
             Manifest = _manifest,
             DataFiles = merged.Files,

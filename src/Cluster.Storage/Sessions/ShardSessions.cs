@@ -122,7 +122,7 @@ public sealed class ShardSessions(SessionTable committed)
     }
 
     /// <summary>Drops the uncommitted writes after <paramref name="lsn"/>.</summary>
-    public void CutAfter(Lsn lsn)
+    public void TruncateAfter(Lsn lsn)
     {
         while (_count > 0 && At(_count - 1).Lsn > lsn)
             _count--;

@@ -37,7 +37,7 @@ public sealed class QuietRecords
         return false;
     }
 
-    public void CutAfter(Lsn keep)
+    public void TruncateAfter(Lsn keep)
     {
         while (_runs.Count > 0 && _runs[^1].Last > keep)
         {

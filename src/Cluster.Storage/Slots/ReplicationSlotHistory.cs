@@ -46,7 +46,7 @@ public sealed class ReplicationSlotHistory(ReplicationSlotTable committed)
         Refloor();
     }
 
-    public void CutAfter(Lsn keep)
+    public void TruncateAfter(Lsn keep)
     {
         var count = _pending.Count;
         while (count > 0 && _pending[count - 1].Lsn > keep)

@@ -37,7 +37,7 @@ public sealed partial class ShardStore
         AppendFlushKeys(term, timestamp, SessionStamp.None, write);
 
     /// <summary>Records the reply to a write that changed nothing, as a stamped no-op, so that its sequence number is in the log.</summary>
-    public AppendResult AppendAnswer(Term term, long timestamp, scoped in SessionWrite write)
+    public AppendResult AppendReply(Term term, long timestamp, scoped in SessionWrite write)
     {
         Invariant.Check(write.IsPresent, "only a session's reply is stored");
         var refusal = Judge(operations: 1, 0);

@@ -279,16 +279,16 @@ public sealed partial class ShardStore : IDisposable
     /// <see cref="LastLsn"/>, <see cref="LastTerm"/>, <see cref="Digest"/> and <see cref="Terms"/> are undefined. After a failure the store
     /// must be reopened. Owner only.
     /// </summary>
-    public void CutAfter(Lsn keep, Action<Exception?> done)
+    public void TruncateAfter(Lsn keep, Action<Exception?> done)
     {
         Invariant.Check(!_truncating, "one truncation at a time");
         Invariant.Check(keep >= CommitLsn, "I2: no truncation below the commit LSN");
         _keep = keep;
         _truncating = true;
-        _state.CutAfter(keep);
+        _state.TruncateAfter(keep);
         try
         {
-            Log.CutAfter(keep, failure =>
+            Log.TruncateAfter(keep, failure =>
             {
                 _truncating = false;
                 done(failure);

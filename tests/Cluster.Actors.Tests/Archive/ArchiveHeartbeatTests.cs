@@ -48,7 +48,7 @@ public sealed class ArchiveHeartbeatTests
         Assert.False(heartbeat.HasGoodNews);
     }
 
-    private static NodeArchive Archive(Uri? url) => new(
+    private static ArchiveContext Archive(Uri? url) => new(
         new NodeArchiver(new ArchiverOptions
         {
             Open = static _ => throw new InvalidOperationException("nothing is archived here"),

@@ -13,19 +13,19 @@ public sealed class ClusterLineageTests
     public void A_newer_recovery_generation_supersedes_an_older_one()
     {
         var recovered = Born.Recovered(Guid.NewGuid());
-        Assert.Equal(Kinship.GivenUp, recovered.Judge(Born));
-        Assert.Equal(Kinship.Superseded, Born.Judge(recovered));
-        Assert.Equal(Kinship.Same, recovered.Judge(recovered with { }));
-        Assert.Equal(Kinship.GivenUp, recovered.Recovered(Guid.NewGuid()).Judge(recovered));
+        Assert.Equal(LineageRelation.GivenUp, recovered.Judge(Born));
+        Assert.Equal(LineageRelation.Superseded, Born.Judge(recovered));
+        Assert.Equal(LineageRelation.Same, recovered.Judge(recovered with { }));
+        Assert.Equal(LineageRelation.GivenUp, recovered.Recovered(Guid.NewGuid()).Judge(recovered));
     }
 
     [Fact]
     public void Independent_recoveries_have_different_lineages() =>
-        Assert.Equal(Kinship.Parted, Born.Recovered(Guid.NewGuid()).Judge(Born.Recovered(Guid.NewGuid())));
+        Assert.Equal(LineageRelation.Parted, Born.Recovered(Guid.NewGuid()).Judge(Born.Recovered(Guid.NewGuid())));
 
     [Fact]
     public void A_recovery_of_another_cluster_does_not_supersede_this_one() =>
-        Assert.Equal(Kinship.OtherCluster, Born.Judge((Born with { ClusterId = Guid.NewGuid() }).Recovered(Guid.NewGuid())));
+        Assert.Equal(LineageRelation.OtherCluster, Born.Judge((Born with { ClusterId = Guid.NewGuid() }).Recovered(Guid.NewGuid())));
 
     [Fact]
     public void A_given_up_topology_is_not_newer_even_with_a_higher_epoch()

@@ -25,7 +25,7 @@ public sealed class RecoveryPlanTests
         Assert.Equal(ShardRecoveryKind.Lost, Fate(plan, 2)); // on 3, 4, 5
         Assert.Single(plan.Content.Placements[2]);
         Assert.Equal([Id(0), Id(1)], plan.Content.Nodes.Select(node => node.Id));
-        Assert.Equal(Kinship.GivenUp, plan.Content.Lineage.Judge(Topology.Lineage));
+        Assert.Equal(LineageRelation.GivenUp, plan.Content.Lineage.Judge(Topology.Lineage));
         Assert.True(plan.Content.Epoch > Topology.Epoch);
     }
 
@@ -95,10 +95,10 @@ public sealed class RecoveryPlanTests
         string[] givenUp = ["node-3", "node-4", "node-5"];
         var here = RecoveryPlan.Make([Report(0), Report(1)], givenUp);
         var there = RecoveryPlan.Make([SurvivorReport.Decode(Report(1).Encode()), Report(0)], givenUp);
-        Assert.Equal(Kinship.Same, here.Content.Lineage.Judge(there.Content.Lineage));
+        Assert.Equal(LineageRelation.Same, here.Content.Lineage.Judge(there.Content.Lineage));
         Assert.Equal(here.Content.Encode(), there.Content.Encode());
         var alone = RecoveryPlan.Make([Report(0)], ["node-2", .. givenUp]);
-        Assert.Equal(Kinship.Parted, here.Content.Lineage.Judge(alone.Content.Lineage));
+        Assert.Equal(LineageRelation.Parted, here.Content.Lineage.Judge(alone.Content.Lineage));
     }
 
     [Theory]

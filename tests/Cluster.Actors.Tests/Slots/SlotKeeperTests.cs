@@ -15,7 +15,7 @@ public sealed class SlotKeeperTests
 
     private readonly SlotKeeper _keeper = new();
     private readonly TableLog _log = new();
-    private readonly List<SlotStanding> _news = [];
+    private readonly List<SlotStatus> _news = [];
     private readonly SlotPolicy _policy = new() { Replicas = new ReplicationSlotLimits(0, 1000, 0), Others = new ReplicationSlotLimits(0, 5000, 60 * Second) };
     private Configuration _configuration = new(Lsn.None, [.. Members], []);
     private ReplicationSlotTable _table = ReplicationSlotTable.Empty;

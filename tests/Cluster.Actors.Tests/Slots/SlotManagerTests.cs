@@ -67,7 +67,7 @@ public sealed class SlotManagerTests : IDisposable
             Invalidation = state == SlotState.Lost ? SlotInvalidation.HorizonBytes : SlotInvalidation.None,
         };
         _directory[1].Leadership = new ShardLeadership(3, Self);
-        _directory[1].Slots = new SlotReport(Leads: true, [new SlotStanding(slot, state, 100, -1, 10, -1)]);
+        _directory[1].Slots = new SlotReport(Leads: true, [new SlotStatus(slot, state, 100, -1, 10, -1)]);
     }
 
     private IActorRef Manager(TestKit kit, SlotPolicies policies) => kit.Sys.ActorOf(SlotManager.Props(Self, _directory, policies, TimeProvider.System));

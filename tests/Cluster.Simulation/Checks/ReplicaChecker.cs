@@ -111,7 +111,7 @@ internal sealed class ReplicaChecker(SimulatedWorld world, ShardGroup shard, Sim
             case EffectKind.CommitAdvanced:
                 Commits(effect.Lsn);
                 break;
-            case EffectKind.CutAfter:
+            case EffectKind.TruncateAfter:
                 (_isTruncating, _durable) = (true, Lsn.Min(_durable, effect.Lsn));
                 Log.MoveTo(Log[effect.Lsn]);
                 break;

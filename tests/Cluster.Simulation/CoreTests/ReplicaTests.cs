@@ -40,7 +40,7 @@ public sealed class ReplicaTests
         TestReplica replica = Following(5, TestReplica.Timeline((1, 1), (2, 4), (4, 7)), new Lsn(9), commit: new Lsn(2));
         Pull pull = replica.Last(EffectKind.SendPull).Pull;
         replica.Do(core => core.Receive(Leader, Diverged(pull, 12, (1, 1), (3, 4), (5, 6)), replica.Now));
-        Assert.Equal(new Lsn(3), replica.Last(EffectKind.CutAfter).Lsn);
+        Assert.Equal(new Lsn(3), replica.Last(EffectKind.TruncateAfter).Lsn);
         Assert.Equal(new Lsn(3), replica.Last(EffectKind.SendPull).Pull.After);
         Assert.Equal(new Term(1), replica.Last(EffectKind.SendPull).Pull.AfterTerm);
     }
@@ -51,7 +51,7 @@ public sealed class ReplicaTests
         TestReplica replica = Following(5, TestReplica.Timeline((1, 1), (2, 4)), new Lsn(6), commit: new Lsn(5));
         Pull pull = replica.Last(EffectKind.SendPull).Pull;
         replica.Do(core => core.Receive(Leader, Diverged(pull, 12, (1, 1), (3, 4), (5, 6)), replica.Now));
-        Assert.Empty(replica.Of(EffectKind.CutAfter));
+        Assert.Empty(replica.Of(EffectKind.TruncateAfter));
         Assert.Equal(new Lsn(3), replica.Last(EffectKind.Diverged).Lsn);
         Assert.Equal(long.MaxValue, replica.Core.NextTickAt);
         replica.TickAfter(100 * TestReplica.ElectionTimeout);
@@ -64,7 +64,7 @@ public sealed class ReplicaTests
         TestReplica replica = Following(5, TestReplica.Timeline((1, 1)), new Lsn(6));
         Pull pull = replica.Last(EffectKind.SendPull).Pull;
         replica.Do(core => core.Receive(Leader, Diverged(pull, 4, (1, 1)), replica.Now));
-        Assert.Empty(replica.Of(EffectKind.CutAfter));
+        Assert.Empty(replica.Of(EffectKind.TruncateAfter));
         Assert.Equal(new Lsn(6), replica.Core.Last);
     }
 

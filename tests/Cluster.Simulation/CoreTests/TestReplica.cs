@@ -148,7 +148,7 @@ internal sealed class TestReplica
         while (Core.TryTakeEffect(out Effect effect))
         {
             Effects.Add(effect);
-            if ((effect.Kind == EffectKind.PersistState && HoldSaves) || (effect.Kind == EffectKind.CutAfter && HoldCuts))
+            if ((effect.Kind == EffectKind.PersistState && HoldSaves) || (effect.Kind == EffectKind.TruncateAfter && HoldCuts))
                 _held.Enqueue(effect);
             else
                 Complete(effect);
@@ -162,7 +162,7 @@ internal sealed class TestReplica
             case EffectKind.PersistState:
                 Core.StatePersisted(effect.State, Now);
                 break;
-            case EffectKind.CutAfter:
+            case EffectKind.TruncateAfter:
                 Core.CutDone(effect.Lsn, Now);
                 break;
             case EffectKind.AppendNoOp:

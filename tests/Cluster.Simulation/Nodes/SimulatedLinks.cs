@@ -114,11 +114,11 @@ internal sealed class SimulatedLinks : IShardPeers
 
     private bool IsOwnLineage(Packet packet)
     {
-        switch (ReferenceEquals(packet.Lineage, Node.Lineage) ? Kinship.Same : Node.Lineage.Judge(packet.Lineage))
+        switch (ReferenceEquals(packet.Lineage, Node.Lineage) ? LineageRelation.Same : Node.Lineage.Judge(packet.Lineage))
         {
-            case Kinship.Same:
+            case LineageRelation.Same:
                 return true;
-            case Kinship.Superseded:
+            case LineageRelation.Superseded:
                 Node.Retire();
                 return false;
             default:

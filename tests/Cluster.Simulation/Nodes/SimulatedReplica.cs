@@ -127,7 +127,7 @@ internal sealed class SimulatedReplica : SimulationEvent, IShardMailbox, IShardJ
         _world.Coverage.Count(effect, this);
         Checker.BeforeEffect(effect);
         _world.Bugs?.BeforeEffect(this, effect);
-        if (effect.Kind is EffectKind.CutAfter or EffectKind.InstallSnapshot)
+        if (effect.Kind is EffectKind.TruncateAfter or EffectKind.InstallSnapshot)
             _world.Faults.RewritesFiles(Node);
         if (effect is not { Kind: EffectKind.RoleChanged, Role: ReplicaRole.Leader })
             return;

@@ -90,7 +90,7 @@ internal sealed class Coverage
 
     public void Count(in Effect effect, SimulatedReplica replica) => _ = effect.Kind switch
     {
-        EffectKind.CutAfter => Truncations++,
+        EffectKind.TruncateAfter => Truncations++,
         EffectKind.StorePart => Parts++,
         EffectKind.TransferFailed => TransfersFailed++,
         EffectKind.AppendConfiguration => ConfigurationChanges++,

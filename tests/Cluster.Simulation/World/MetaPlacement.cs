@@ -98,10 +98,10 @@ internal sealed class MetaPlacement(SimulatedWorld world, ShardGroup[] shards, T
         ? content with { MetaVoters = move.Desired }
         : content with { Placements = content.Placements.SetItem(move.Shard, move.Desired) };
 
-    private NodeStanding StandingOf(SimulatedNode node) =>
-        node.Placement != this ? NodeStanding.Gone
-        : _drainedUntil[node.Index] > world.Loop.Now ? NodeStanding.Draining
-        : node.IsUp ? NodeStanding.Serving
-        : world.Loop.Now - node.DownSince < ReplaceAfterMicros ? NodeStanding.Away
-        : NodeStanding.Gone;
+    private NodeAvailability StandingOf(SimulatedNode node) =>
+        node.Placement != this ? NodeAvailability.Gone
+        : _drainedUntil[node.Index] > world.Loop.Now ? NodeAvailability.Draining
+        : node.IsUp ? NodeAvailability.Serving
+        : world.Loop.Now - node.DownSince < ReplaceAfterMicros ? NodeAvailability.Away
+        : NodeAvailability.Gone;
 }

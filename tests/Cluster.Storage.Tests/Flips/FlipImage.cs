@@ -177,7 +177,7 @@ internal sealed class FlipImage : ILogListener
         var keep = store.CommitLsn;
         for (var i = 0; i < 5; i++)
             store.AppendPut(store.LastTerm, 1, SessionStamp.None, Name(i), new byte[100]);
-        store.CutAfter(keep, static failure => Invariant.Check(failure is null, "the cut is made"));
+        store.TruncateAfter(keep, static failure => Invariant.Check(failure is null, "the cut is made"));
         scheduler.RunAll();
     }
 

@@ -27,13 +27,13 @@ public class PendingOverlayTests
         overlay.AddPut(key, new Lsn(4), KeyDirectoryTests.LocationOf(4), 50);
 
         AssertFinds(overlay, key, found: true, pending: 4);
-        overlay.CutAfter(new Lsn(3));
+        overlay.TruncateAfter(new Lsn(3));
         AssertFinds(overlay, key, found: false, pending: 3);
         Assert.Equal(new Lsn(3), overlay.WholeShardLsn);
-        overlay.CutAfter(new Lsn(2));
+        overlay.TruncateAfter(new Lsn(2));
         AssertFinds(overlay, key, found: false, pending: 2);
         Assert.Equal(Lsn.None, overlay.WholeShardLsn);
-        overlay.CutAfter(new Lsn(1));
+        overlay.TruncateAfter(new Lsn(1));
         AssertFinds(overlay, key, found: true, pending: 1);
         overlay.CommitThrough(new Lsn(1), directory);
         Assert.False(overlay.TryFind(key, out _));
@@ -51,7 +51,7 @@ public class PendingOverlayTests
         overlay.AddPut(key, new Lsn(1), KeyDirectoryTests.LocationOf(1), 50);
         overlay.AddPut(key, new Lsn(2), KeyDirectoryTests.LocationOf(2), 50);
         overlay.CommitThrough(new Lsn(1), directory);
-        overlay.CutAfter(new Lsn(1));
+        overlay.TruncateAfter(new Lsn(1));
         Assert.False(overlay.TryFind(key, out _));
         Assert.Equal(Lsn.None, overlay.LastLsn);
     }
@@ -128,7 +128,7 @@ public class PendingOverlayTests
                     break;
                 case < 16:
                     var keep = commit + step / 100 % (last - commit + 1);
-                    overlay.CutAfter(keep);
+                    overlay.TruncateAfter(keep);
                     records.RemoveRange((int)keep.Value, (int)(last - keep));
                     break;
                 case < 19:

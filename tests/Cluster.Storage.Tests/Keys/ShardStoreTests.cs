@@ -99,7 +99,7 @@ public class ShardStoreTests
         harness.Store.AppendConfiguration(harness.Term, 0, "second"u8);
         Assert.Equal("second"u8, harness.Store.LastConfiguration!.Payload.Span);
         Assert.Equal("first"u8, harness.Store.CommittedConfiguration!.Payload.Span);
-        harness.CutStore(new Lsn(1));
+        harness.TruncateStore(new Lsn(1));
         Assert.Equal("first"u8, harness.Store.LastConfiguration!.Payload.Span);
         Assert.Equal(new Lsn(1), harness.Store.LastConfiguration!.Lsn);
     }
@@ -111,7 +111,7 @@ public class ShardStoreTests
         Put(harness, Alpha, "one");
         Put(harness, Alpha, "two");
         harness.Store.AdvanceCommit(new Lsn(2));
-        Assert.Throws<InvariantViolatedException>(() => harness.Store.CutAfter(new Lsn(1), _ => { }));
+        Assert.Throws<InvariantViolatedException>(() => harness.Store.TruncateAfter(new Lsn(1), _ => { }));
         Assert.True(harness.Store.FindCommitted(Alpha).Found);
     }
 
@@ -126,7 +126,7 @@ public class ShardStoreTests
         Assert.True(reader.MoveNext());
 
         // The reader's slice may well hold the second record already.
-        harness.CutStore(new Lsn(1));
+        harness.TruncateStore(new Lsn(1));
         harness.Term = harness.Term.Next;
         harness.Store.AppendNoOp(harness.Term, 0);
         Assert.False(reader.MoveNext());

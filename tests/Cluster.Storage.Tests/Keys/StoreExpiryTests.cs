@@ -44,7 +44,7 @@ public sealed class StoreExpiryTests
         Put(bench, "prolonged", 70);
         bench.Store.AppendDelete(bench.Bench.Term, 1, SessionStamp.None, "deleted"u8);
         Assert.Equal([10L], Expired(bench, 50));
-        bench.Store.CutAfter(bench.Store.CommitLsn, static _ => { });
+        bench.Store.TruncateAfter(bench.Store.CommitLsn, static _ => { });
         bench.Flush();
         Assert.Equal([10L, 20L, 30L], Expired(bench, 50));
         bench.Store.AppendFlushKeys(bench.Bench.Term, 1, SessionStamp.None);

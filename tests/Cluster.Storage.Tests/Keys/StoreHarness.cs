@@ -122,15 +122,15 @@ internal sealed class StoreHarness : IDisposable, ILogListener
 
     public void Cut(Lsn keep)
     {
-        CutStore(keep);
-        Model.CutAfter(keep);
+        TruncateStore(keep);
+        Model.TruncateAfter(keep);
     }
 
     /// <summary>Truncates only the store, for tests that bypass the model.</summary>
-    public void CutStore(Lsn keep)
+    public void TruncateStore(Lsn keep)
     {
         var done = false;
-        Store.CutAfter(keep, failure =>
+        Store.TruncateAfter(keep, failure =>
         {
             Assert.Null(failure);
             done = true;

@@ -25,12 +25,12 @@ internal sealed class StoreModel
 
     public void CommitThrough(Lsn commit) => Commit = Lsn.Max(Commit, commit);
 
-    public void CutAfter(Lsn keep) => _records.RemoveRange((int)keep.Value, (int)(Last - keep));
+    public void TruncateAfter(Lsn keep) => _records.RemoveRange((int)keep.Value, (int)(Last - keep));
 
     /// <summary>What is left after a crash: a prefix, of which the log proves a part as committed.</summary>
     public void RecoverTo(Lsn last, Lsn commit)
     {
-        CutAfter(last);
+        TruncateAfter(last);
         Commit = commit;
     }
 

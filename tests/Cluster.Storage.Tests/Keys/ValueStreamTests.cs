@@ -100,7 +100,7 @@ public sealed class ValueStreamTests
         {
             var piece = new byte[1000];
             Assert.Equal(1000, stream!.Read(0, piece));
-            bench.Store.CutAfter(bench.Store.CommitLsn, static _ => { });
+            bench.Store.TruncateAfter(bench.Store.CommitLsn, static _ => { });
             bench.Flush();
             var other = new byte[Large];
             Array.Fill(other, (byte)7);

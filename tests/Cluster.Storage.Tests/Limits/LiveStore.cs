@@ -142,17 +142,17 @@ internal sealed class LiveStore : ILogListener, IStorageEvents, IDisposable
 
     void IStorageEvents.SpaceRecovered(string folder, long freeBytes) => Note(() => Recoveries++);
 
-    void IStorageEvents.SuffixCutUnsaved(int shard, string folder, Lsn keep, Lsn last, string reason) => Note(() => Unsaved.Add(reason));
+    void IStorageEvents.SuffixTruncatedUnsaved(int shard, string folder, Lsn keep, Lsn last, string reason) => Note(() => Unsaved.Add(reason));
 
-    void IStorageEvents.TornTailCut(int shard, string path, long offset, Lsn firstLost, string reason)
+    void IStorageEvents.TornTailTruncated(int shard, string path, long offset, Lsn firstLost, string reason)
     {
     }
 
-    void IStorageEvents.SuffixCut(int shard, Lsn keep, Lsn last, string tailPath)
+    void IStorageEvents.SuffixTruncated(int shard, Lsn keep, Lsn last, string tailPath)
     {
     }
 
-    void IStorageEvents.DoubtfulRecordsCopied(int shard, Lsn first, Lsn last)
+    void IStorageEvents.UnsyncedRecordsCopied(int shard, Lsn first, Lsn last)
     {
     }
 

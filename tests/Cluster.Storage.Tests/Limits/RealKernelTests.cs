@@ -101,7 +101,7 @@ public sealed class RealKernelTests
         disk.Fill();
         var done = false;
         Exception? error = new InvalidOperationException("not called");
-        live.Store.CutAfter(new Lsn(20), result =>
+        live.Store.TruncateAfter(new Lsn(20), result =>
         {
             error = result;
             Volatile.Write(ref done, true);
@@ -201,7 +201,7 @@ public sealed class RealKernelTests
         using var file = new PosixFileLayer().Open("/proc/self/mem", FileOpening.Read);
         var error = Assert.Throws<StorageFailedException>(() => file.Read(0, new byte[16]));
         Assert.Equal((StorageFailure.Io, 5, "read"), (error.Failure, error.Errno, error.Operation));
-        Assert.False(error.MayPass);
+        Assert.False(error.IsTransient);
     }
 
     [Theory]
@@ -217,13 +217,13 @@ public sealed class RealKernelTests
     [InlineData(36, StorageFailure.BadPath, false)]
     [InlineData(5, StorageFailure.Io, false)]
     [InlineData(116, StorageFailure.Io, false)]
-    public void Error_numbers_map_to_their_failure_kinds(int errno, StorageFailure failure, bool mayPass)
+    public void Error_numbers_map_to_their_failure_kinds(int errno, StorageFailure failure, bool isTransient)
     {
         var error = Libc.Error("write", "/some/file", errno);
-        Assert.Equal((failure, errno, mayPass), (error.Failure, error.Errno, error.MayPass));
+        Assert.Equal((failure, errno, isTransient), (error.Failure, error.Errno, error.IsTransient));
         Assert.StartsWith("write /some/file: ", error.Message, StringComparison.Ordinal);
-        Assert.False(Libc.Error("sync", "/some/file", errno).MayPass);
-        Assert.False(Libc.Error("sync folder", "/some", errno).MayPass);
+        Assert.False(Libc.Error("sync", "/some/file", errno).IsTransient);
+        Assert.False(Libc.Error("sync folder", "/some", errno).IsTransient);
     }
 
     [Fact]

@@ -127,7 +127,7 @@ internal sealed class CrashModel
         _cutting = keep;
         Exception? error = null;
         var called = false;
-        _bench.Log.CutAfter(keep, result =>
+        _bench.Log.TruncateAfter(keep, result =>
         {
             error = result;
             called = true;

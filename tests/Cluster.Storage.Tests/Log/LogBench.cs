@@ -167,7 +167,7 @@ internal sealed class LogBench : ILogListener, IRecordReplay
 
     public Exception? Cut(Lsn keep)
     {
-        var error = Wait(done => Log.CutAfter(keep, done));
+        var error = Wait(done => Log.TruncateAfter(keep, done));
         ForgetFlushed();
         return error;
     }
@@ -243,12 +243,12 @@ internal sealed class LogBench : ILogListener, IRecordReplay
 
         public void SpaceRecovered(string folder, long freeBytes) => SpaceNotes.Add("recovered");
 
-        public void TornTailCut(int shard, string path, long offset, Lsn firstLost, string reason) => TornFrom.Add(firstLost);
+        public void TornTailTruncated(int shard, string path, long offset, Lsn firstLost, string reason) => TornFrom.Add(firstLost);
 
         /// <summary>Called during each truncation, after the segments have changed and before the log's end is updated.</summary>
         public Action? OnCut { get; set; }
 
-        public void SuffixCut(int shard, Lsn keep, Lsn last, string tailPath)
+        public void SuffixTruncated(int shard, Lsn keep, Lsn last, string tailPath)
         {
             Tails.Add(tailPath);
             OnCut?.Invoke();
@@ -271,8 +271,8 @@ internal sealed class LogBench : ILogListener, IRecordReplay
 
         public List<string> Unsaved { get; } = [];
 
-        public void SuffixCutUnsaved(int shard, string folder, Lsn keep, Lsn last, string reason) => Unsaved.Add(reason);
+        public void SuffixTruncatedUnsaved(int shard, string folder, Lsn keep, Lsn last, string reason) => Unsaved.Add(reason);
 
-        public void DoubtfulRecordsCopied(int shard, Lsn first, Lsn last) => Copied.Add(first);
+        public void UnsyncedRecordsCopied(int shard, Lsn first, Lsn last) => Copied.Add(first);
     }
 }

@@ -15,7 +15,7 @@ public sealed class TruncationOnFullDiskTests
         bench.Files.FreeSpace = 0;
         Exception? result = null;
         var called = 0;
-        bench.Log.CutAfter(new Lsn(25), error =>
+        bench.Log.TruncateAfter(new Lsn(25), error =>
         {
             result = error;
             called++;
@@ -103,7 +103,7 @@ public sealed class TruncationOnFullDiskTests
                 ? new StorageFailedException(failure, operation.Name, operation.Path, 28)
                 : null;
             Exception? result = new InvalidOperationException("not called");
-            bench.Log.CutAfter(new Lsn(25), error => result = error);
+            bench.Log.TruncateAfter(new Lsn(25), error => result = error);
             bench.Scheduler.RunAll();
             NextSecond(bench);
             Assert.True(result is null && bench.Failure is null && bench.StalledBy is null, $"call {refused}: {result}, {bench.Failure}");
@@ -128,7 +128,7 @@ public sealed class TruncationOnFullDiskTests
                 ? new StorageFailedException(StorageFailure.NoSpace, operation.Name, operation.Path, 28)
                 : null;
             var done = false;
-            bench.Log.CutAfter(new Lsn(25), _ => done = true);
+            bench.Log.TruncateAfter(new Lsn(25), _ => done = true);
             bench.Scheduler.RunAll();
             NextSecond(bench);
             bench.Files.Fault = null;
@@ -150,7 +150,7 @@ public sealed class TruncationOnFullDiskTests
         var bench = Filled();
         bench.Files.FreeSpace = 0;
         Exception? cut = null, closed = new InvalidOperationException("not called");
-        bench.Log.CutAfter(new Lsn(25), error => cut = error);
+        bench.Log.TruncateAfter(new Lsn(25), error => cut = error);
         bench.Scheduler.RunAll();
         bench.Log.Close(error => closed = error);
         bench.Scheduler.RunAll();
@@ -203,7 +203,7 @@ public sealed class TruncationOnFullDiskTests
         bench.Log.RequestFlush();
         Exception? result = new InvalidOperationException("not called");
         if (command == "cut")
-            bench.Log.CutAfter(new Lsn(40), error => result = error);
+            bench.Log.TruncateAfter(new Lsn(40), error => result = error);
         else if (command == "close")
             bench.Log.Close(error => result = error);
         else

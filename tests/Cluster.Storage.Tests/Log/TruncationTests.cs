@@ -109,7 +109,7 @@ public sealed class TruncationTests
     {
         var bench = Filled();
         bench.Log.SetCommitLsn(new Lsn(30));
-        Assert.Throws<InvariantViolatedException>(() => bench.Log.CutAfter(new Lsn(29), _ => { }));
+        Assert.Throws<InvariantViolatedException>(() => bench.Log.TruncateAfter(new Lsn(29), _ => { }));
         Assert.Null(bench.Cut(new Lsn(30)));
     }
 
@@ -145,7 +145,7 @@ public sealed class TruncationTests
             {
                 var bench = Filled();
                 bench.Files.CrashAfter = call;
-                bench.Log.CutAfter(new Lsn(keep), _ => { });
+                bench.Log.TruncateAfter(new Lsn(keep), _ => { });
                 bench.Scheduler.RunAll();
                 if (!bench.Files.IsHalted)
                     break;

@@ -57,7 +57,7 @@ internal sealed class LogModel
         return record;
     }
 
-    public void CutAfter(Lsn keep) => _records.RemoveRange((int)keep.Value, (int)(Last - keep));
+    public void TruncateAfter(Lsn keep) => _records.RemoveRange((int)keep.Value, (int)(Last - keep));
 
     /// <summary>The state of a key as of an LSN, and the record that decided it.</summary>
     public (Lsn Lsn, byte[]? Value, long ExpiresAt) Find(int key, Lsn upTo)

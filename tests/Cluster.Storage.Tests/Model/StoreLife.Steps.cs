@@ -179,7 +179,7 @@ internal sealed partial class StoreLife
             Assert.True(damage > 1 || !result.Appended, "damaged records were taken");
             if (!result.Appended)
             {
-                _model.CutAfter(before);
+                _model.TruncateAfter(before);
                 NoteRefusal(result.Refusal);
             }
 
@@ -188,7 +188,7 @@ internal sealed partial class StoreLife
         catch (StorageException error) when (damage <= 1 && error is InvalidRecordException or DigestMismatchException)
         {
             _report.Count("records of a leader refused");
-            _model.CutAfter(before);
+            _model.TruncateAfter(before);
         }
 
         Store.RequestFlush();
@@ -281,7 +281,7 @@ internal sealed partial class StoreLife
         _cutting = keep;
         Exception? error = null;
         var called = false;
-        Store.CutAfter(keep, failure =>
+        Store.TruncateAfter(keep, failure =>
         {
             error = failure;
             called = true;
@@ -297,7 +297,7 @@ internal sealed partial class StoreLife
 
         if (keep < _model.Last)
             _report.Count(keep < sealedThrough ? "cuts inside what is sealed" : "cuts");
-        _model.CutAfter(keep);
+        _model.TruncateAfter(keep);
         _acknowledged = Lsn.Min(_acknowledged, keep);
         _synced = Lsn.Min(_synced, keep);
         _cutting = null;

@@ -319,7 +319,7 @@ internal sealed partial class StoreLife : ILogListener, IDisposable
             Assert.False(Store.Recovery.MayHaveLostAcknowledged);
         _mayBeDoubtful = Store.Recovery.MayHaveLostAcknowledged;
         _report.Count(last < _model.Last ? "openings without the un-synced end" : "openings with everything");
-        _model.CutAfter(last);
+        _model.TruncateAfter(last);
         _model.Commit = Store.CommitLsn;
         _acknowledged = _synced = last;
         _cutting = null;
@@ -355,10 +355,10 @@ internal sealed partial class StoreLife : ILogListener, IDisposable
 
     private sealed class CountingEvents(LifeReport report) : IStorageEvents
     {
-        public void TornTailCut(int shard, string path, long offset, Lsn firstLost, string reason) => report.Count("torn tails cut");
+        public void TornTailTruncated(int shard, string path, long offset, Lsn firstLost, string reason) => report.Count("torn tails cut");
 
-        public void SuffixCut(int shard, Lsn keep, Lsn last, string tailPath) => report.Count("suffixes cut");
+        public void SuffixTruncated(int shard, Lsn keep, Lsn last, string tailPath) => report.Count("suffixes cut");
 
-        public void DoubtfulRecordsCopied(int shard, Lsn first, Lsn last) => report.Count("doubtful records copied");
+        public void UnsyncedRecordsCopied(int shard, Lsn first, Lsn last) => report.Count("doubtful records copied");
     }
 }

@@ -49,7 +49,7 @@ public sealed class SessionTests
         Append(A, 1, "1");
         Append(A, 2, "2");
         _sessions.CommitThrough(new Lsn(1));
-        _sessions.CutAfter(new Lsn(1));
+        _sessions.TruncateAfter(new Lsn(1));
         Assert.Equal(SessionVerdict.Append, Judge(A, 2).Verdict);
         Assert.Equal("1", Judge(A, 1).Reply);
         Assert.Equal(0, _sessions.PendingCount);
@@ -159,7 +159,7 @@ public sealed class SessionTests
             if (random.Next(3) == 0)
             {
                 appended = random.Next(committed, appended + 1);
-                other.CutAfter(new Lsn(appended));
+                other.TruncateAfter(new Lsn(appended));
             }
 
             committed = random.Next(committed, appended + 1);

@@ -112,7 +112,7 @@ public sealed class StoreSessionTests
     {
         using var bench = ReplicaBench.Empty(1).Open();
         var id = SessionId.Create(Start, 1);
-        Assert.True(bench.Store.AppendAnswer(bench.Bench.Term, Start, new SessionWrite(new SessionStamp(id, 1), "nil"u8)).Appended);
+        Assert.True(bench.Store.AppendReply(bench.Bench.Term, Start, new SessionWrite(new SessionStamp(id, 1), "nil"u8)).Appended);
         bench.Flush();
         bench.Commit();
         bench.Close();
@@ -199,7 +199,7 @@ public sealed class StoreSessionTests
             var result = _random.Next(8) switch
             {
                 0 => store.AppendDelete(term(), _now - store.ExpiryOffset, write, key),
-                1 => store.AppendAnswer(term(), _now - store.ExpiryOffset, write),
+                1 => store.AppendReply(term(), _now - store.ExpiryOffset, write),
                 2 => _random.Next(10) == 0
                     ? store.AppendFlushKeys(term(), _now - store.ExpiryOffset, write)
                     : store.AppendPut(term(), _now - store.ExpiryOffset, write, key, new byte[9], 1_000_000),
@@ -257,7 +257,7 @@ public sealed class StoreSessionTests
                     var keep = Store.CommitLsn + _random.NextInt64(Store.LastLsn - Store.CommitLsn + 1);
                     Cuts += keep < Store.LastLsn ? 1 : 0;
                     _bench.Bench.ForgetFlushed(keep);
-                    Store.CutAfter(keep, Assert.Null);
+                    Store.TruncateAfter(keep, Assert.Null);
                     _bench.Bench.Scheduler.RunAll();
                     _bench.Bench.ForgetFlushed(Store.FlushedLsn);
                     _records.RemoveRange((int)keep.Value, _records.Count - (int)keep.Value);

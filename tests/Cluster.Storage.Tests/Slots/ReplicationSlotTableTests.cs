@@ -128,7 +128,7 @@ public sealed class ReplicationSlotTableTests
         Assert.True(quiet.AreAll(new Lsn(7), new Lsn(6)));
         Assert.False(quiet.AreAll(new Lsn(5), new Lsn(7)));
         Assert.False(quiet.AreAll(new Lsn(6), new Lsn(9)));
-        quiet.CutAfter(new Lsn(5));
+        quiet.TruncateAfter(new Lsn(5));
         quiet.Add(new Lsn(8));
         Assert.True(quiet.AreAll(new Lsn(5), new Lsn(5)));
         Assert.False(quiet.AreAll(new Lsn(6), new Lsn(6)));

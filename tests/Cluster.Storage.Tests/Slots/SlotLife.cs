@@ -22,7 +22,7 @@ internal sealed class SlotLife(Random random)
         switch (random.Next(12))
         {
             case 0:
-                _history.CutAfter(Cut());
+                _history.TruncateAfter(Cut());
                 break;
             case <= 3:
                 _commit += random.NextInt64(_last - _commit + 1);

@@ -159,7 +159,7 @@ internal sealed class StoreSlotLife : IDisposable
         var keep = Store.CommitLsn + _random.NextInt64(Store.LastLsn - Store.CommitLsn + 1);
         Cuts += keep < Store.LastLsn ? 1 : 0;
         _bench.Bench.ForgetFlushed(keep);
-        Store.CutAfter(keep, Assert.Null);
+        Store.TruncateAfter(keep, Assert.Null);
         _bench.Bench.Scheduler.RunAll();
         _bench.Bench.ForgetFlushed(Store.FlushedLsn);
         _records.RemoveAll(record => record.Lsn > keep);

@@ -70,7 +70,7 @@ public sealed class SnapshotTests
             var before = ReplicaBench.Chunks(lease, 333);
             var random = new Random(seed);
             source.Append(random, 40);
-            Assert.Null(source.Bench.Wait(done => source.Store.CutAfter(source.Store.CommitLsn + 7, done)));
+            Assert.Null(source.Bench.Wait(done => source.Store.TruncateAfter(source.Store.CommitLsn + 7, done)));
             source.Bench.ForgetFlushed(source.Store.FlushedLsn);
             source.Bench.Term = source.Bench.Term.Next;
             source.Append(random, 100);

@@ -23,22 +23,22 @@ public sealed partial class DiscoveryActor
     }
 
     /// <summary>Handles a node of another lineage. Only its existence is acted on.</summary>
-    private void OnForeignNode(ContactInfo info, ClusterLineage theirs, Kinship kinship, long now)
+    private void OnForeignNode(ContactInfo info, ClusterLineage theirs, LineageRelation kinship, long now)
     {
         var own = Topology!.Lineage;
         string other = $"{info.Node.Name} ({info.Node.Id}) at {info.Node.Remote}";
         switch (kinship)
         {
-            case Kinship.OtherCluster:
+            case LineageRelation.OtherCluster:
                 string line = $"this node's data folder belongs to cluster {own.ClusterId}, but {info.Node.Name} at {info.Node.Remote} belongs to cluster {theirs.ClusterId}: check data-dir and seed-nodes";
                 if (info.Established && HasPrecedence(info) && !SeesMajority(now)) Refuse(line);
                 else LogConflict(line);
                 break;
-            case Kinship.Superseded:
+            case LineageRelation.Superseded:
                 _bootstrap.GivenUpBy(theirs);
                 Refuse(BootstrapState.GivenUpText(own, theirs, _settings.DataFolder));
                 break;
-            case Kinship.GivenUp:
+            case LineageRelation.GivenUp:
                 LogConflict($"{other} is rejected: it was given up by an unsafe recovery (its data is from generation {theirs.Generation}, "
                     + $"this cluster is in generation {own.Generation}). "
                     + "Move its data folder away and start it with an empty one, as a new node");

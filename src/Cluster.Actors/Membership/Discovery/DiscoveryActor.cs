@@ -139,7 +139,7 @@ public sealed partial class DiscoveryActor : ReceiveActor, IWithTimers
             return;
         }
 
-        if (Topology is { } own && info.Lineage is { } theirs && own.Lineage.Judge(theirs) is not Kinship.Same and var kinship)
+        if (Topology is { } own && info.Lineage is { } theirs && own.Lineage.Judge(theirs) is not LineageRelation.Same and var kinship)
         {
             OnForeignNode(info, theirs, kinship, now);
             return;

@@ -29,7 +29,7 @@ internal sealed class ConfigurationHistory
     }
 
     /// <summary>Returns true if the newest changed.</summary>
-    public bool CutAfter(Lsn lsn)
+    public bool TruncateAfter(Lsn lsn)
     {
         int before = _all.Count;
         while (_all.Count > 1 && _all[^1].Lsn > lsn)

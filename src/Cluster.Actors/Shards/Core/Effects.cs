@@ -17,7 +17,7 @@ public enum EffectKind : byte
     /// Truncate the log after <see cref="Effect.Lsn"/> (S9), then call CutDone. Until then the core neither acknowledges nor pulls. Flush
     /// notifications from before the truncation must be delivered before CutDone or dropped.
     /// </summary>
-    CutAfter,
+    TruncateAfter,
 
     /// <summary>
     /// Append the no-op of <see cref="Effect.Term"/> and call NoOpAppended before any other input. Client records may be appended after

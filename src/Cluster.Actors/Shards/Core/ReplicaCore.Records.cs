@@ -70,7 +70,7 @@ public sealed partial class ReplicaCore
         Finish();
     }
 
-    /// <summary>Answer to CutAfter: the log ends at <paramref name="last"/>, and all of it is durable.</summary>
+    /// <summary>Answer to TruncateAfter: the log ends at <paramref name="last"/>, and all of it is durable.</summary>
     public void CutDone(Lsn last, long now)
     {
         if (_stopped)
@@ -79,8 +79,8 @@ public sealed partial class ReplicaCore
         _cutting = false;
         _last = last;
         _flushed = last;
-        _terms.CutAfter(last);
-        if (_configurations.CutAfter(last))
+        _terms.TruncateAfter(last);
+        if (_configurations.TruncateAfter(last))
             ConfigurationChanged();
         TryPull(now);
         Finish();
@@ -165,6 +165,6 @@ public sealed partial class ReplicaCore
         _cutTo = keep;
         _partHeld = 0;
         _flushed = Lsn.Min(_flushed, keep);
-        _effects.Add(EffectKind.CutAfter).Lsn = keep;
+        _effects.Add(EffectKind.TruncateAfter).Lsn = keep;
     }
 }

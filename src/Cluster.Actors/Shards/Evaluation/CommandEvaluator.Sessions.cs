@@ -103,7 +103,7 @@ internal sealed partial class CommandEvaluator
         while (last > batch.RecordedThrough && !HasAnswerToKeep(batch, last)) last--;
         if (last <= batch.RecordedThrough) return ReplyDependency.None;
         EncodeReplies(batch, last);
-        var result = store.AppendAnswer(_term, store.Stamp(clock), new SessionWrite(batch.Stamp, _items.Written));
+        var result = store.AppendReply(_term, store.Stamp(clock), new SessionWrite(batch.Stamp, _items.Written));
         if (result.Appended)
         {
             batch.CommandAt(last).AppendedLsn = result.Lsn.Value;

@@ -172,7 +172,7 @@ public sealed class LocalShard(LocalShardOptions options) : ILogListener
         BeginOperation();
         try
         {
-            Store.CutAfter(keep, error => EndOperation(new CutFinished(error)));
+            Store.TruncateAfter(keep, error => EndOperation(new CutFinished(error)));
         }
         catch
         {

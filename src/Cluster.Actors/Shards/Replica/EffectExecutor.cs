@@ -124,7 +124,7 @@ internal sealed class EffectExecutor(
             case EffectKind.PersistState:
                 local.SaveState(effect.State);
                 break;
-            case EffectKind.CutAfter:
+            case EffectKind.TruncateAfter:
                 long records = _store.LastLsn - effect.Lsn;
                 context.Cell.Counters.Cut(records);
                 context.Journal.Warning($"truncating the log after LSN {effect.Lsn.Value}: {records} records were never committed");

@@ -26,7 +26,7 @@ internal sealed class ReplicaSlots(
     private readonly StoreSlotLog _log = new(context.Store);
     private readonly SlotKeeper _keeper = new();
     private readonly List<SlotOperation> _operations = [];
-    private readonly List<SlotStanding> _alarms = [];
+    private readonly List<SlotStatus> _alarms = [];
     private readonly Queue<(Lsn Lsn, IShardMailbox ReplyTo, SlotAnswer Answer)> _replies = new();
     private long _tickedAt;
     private ReplicationSlotTable? _published;
@@ -173,12 +173,12 @@ internal sealed class ReplicaSlots(
     }
 
     /// <summary>A leader includes progress that it has not recorded yet.</summary>
-    private List<SlotStanding> Standings()
+    private List<SlotStatus> Standings()
     {
-        var standings = new List<SlotStanding>();
+        var standings = new List<SlotStatus>();
         var policy = policies.For(keepBytes);
         foreach (var slot in Table.Committed.Slots)
-            standings.Add(SlotStanding.Of(_leadership.IsLeading ? _keeper.Newest(slot) : slot, _log, policy, context.Stamp()));
+            standings.Add(SlotStatus.Of(_leadership.IsLeading ? _keeper.Newest(slot) : slot, _log, policy, context.Stamp()));
         return standings;
     }
 

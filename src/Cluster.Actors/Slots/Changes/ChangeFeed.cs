@@ -60,7 +60,7 @@ public sealed class ChangeFeed(NodeContext node, SlotClient slots)
             if (records.Verdict == ReadVerdict.Released)
                 throw new ChangeFeedException(string.Create(CultureInfo.InvariantCulture,
                     $"the log of shard {shard} begins with LSN {records.First.Value}, after the requested position: "
-                    + $"see `cluster slot list`, and start again from a snapshot"), mayPass: false);
+                    + $"see `cluster slot list`, and start again from a snapshot"), isTransient: false);
             after = records.Last;
             try
             {
@@ -114,7 +114,7 @@ public sealed class ChangeFeed(NodeContext node, SlotClient slots)
     {
         var reply = await slots.Ask(shard, name, SlotCommand.Advance(0, now: false)).WaitAsync(cancellation).ConfigureAwait(false);
         if (reply.Error is { } error)
-            throw new ChangeFeedException(error, mayPass: !error.StartsWith("NOSLOT", StringComparison.Ordinal) && !error.StartsWith("SLOTLOST", StringComparison.Ordinal));
+            throw new ChangeFeedException(error, isTransient: !error.StartsWith("NOSLOT", StringComparison.Ordinal) && !error.StartsWith("SLOTLOST", StringComparison.Ordinal));
         return new Lsn(reply.Restart - 1);
     }
 
@@ -133,5 +133,5 @@ public sealed class ChangeFeed(NodeContext node, SlotClient slots)
 
     private static ChangeFeedException Unavailable(int shard) =>
         new(string.Create(CultureInfo.InvariantCulture,
-            $"this node has no running replica of shard {shard}: continue on another node, or retry shortly"), mayPass: true);
+            $"this node has no running replica of shard {shard}: continue on another node, or retry shortly"), isTransient: true);
 }

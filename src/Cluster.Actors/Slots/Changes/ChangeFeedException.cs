@@ -1,8 +1,8 @@
 namespace Cluster.Actors.Slots.Changes;
 
 /// <summary>The feed cannot continue on this node. The message says what to do.</summary>
-public sealed class ChangeFeedException(string message, bool mayPass) : Exception(message)
+public sealed class ChangeFeedException(string message, bool isTransient) : Exception(message)
 {
     /// <summary>Whether a retry here or on another node may succeed. If false, the slot is lost or does not exist.</summary>
-    public bool MayPass => mayPass;
+    public bool IsTransient => isTransient;
 }

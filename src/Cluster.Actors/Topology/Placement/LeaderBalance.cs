@@ -14,7 +14,7 @@ internal static class LeaderBalance
             found = false;
             foreach (int node in Enumerable.Range(0, draft.Leads.Length).OrderByDescending(n => draft.Leads[n]).ThenBy(n => n).ToArray())
             {
-                if (draft.Standings[node] != NodeStanding.Serving || !TryRelieve(draft, node)) continue;
+                if (draft.Standings[node] != NodeAvailability.Serving || !TryRelieve(draft, node)) continue;
                 found = true;
                 break;
             }
@@ -34,7 +34,7 @@ internal static class LeaderBalance
                 if (shard.IsMeta || !shard.MayMove || shard.Desired[0] != from) continue;
                 foreach (int to in shard.Desired)
                 {
-                    if (to == fullest || reached[to] is not null || draft.Standings[to] != NodeStanding.Serving) continue;
+                    if (to == fullest || reached[to] is not null || draft.Standings[to] != NodeAvailability.Serving) continue;
                     reached[to] = (shard, from);
                     next.Enqueue(to);
                     if (least < 0 || draft.Leads[to] < draft.Leads[least]) least = to;

@@ -45,20 +45,20 @@ internal sealed class PlacementDraft
         var nodes = input.Nodes.ToDictionary(n => n.Id);
         // A node that is no longer in the topology is treated as draining.
         foreach (var id in input.Shards.SelectMany(s => s.Desired.Concat(s.Voters).Concat(s.Learners)))
-            if (!nodes.ContainsKey(id)) nodes.Add(id, new PlannedNode(id, "", NodeStanding.Draining));
+            if (!nodes.ContainsKey(id)) nodes.Add(id, new PlannedNode(id, "", NodeAvailability.Draining));
         var ordered = nodes.Values.OrderBy(n => n.Id).ToArray();
         _ids = [.. ordered.Select(n => n.Id)];
         Standings = [.. ordered.Select(n => n.Standing)];
         string[] regions = [.. ordered.Select(n => n.Region).Distinct().Order(StringComparer.Ordinal)];
         _regions = [.. ordered.Select(n => Array.IndexOf(regions, n.Region))];
-        _nodes = ordered.Count(n => n.Standing is NodeStanding.Serving or NodeStanding.Away);
+        _nodes = ordered.Count(n => n.Standing is NodeAvailability.Serving or NodeAvailability.Away);
         Loads = new int[_ids.Length];
         Leads = new int[_ids.Length];
         _open = new int[_ids.Length];
         Shards = [.. input.Shards.OrderBy(s => s.Shard).Select(Take)];
     }
 
-    public NodeStanding[] Standings { get; }
+    public NodeAvailability[] Standings { get; }
 
     /// <summary>Replicas of data shards per node, as planned.</summary>
     public int[] Loads { get; }
@@ -70,9 +70,9 @@ internal sealed class PlacementDraft
 
     /// <summary>The desired replica count. A lost node counts only for the shards it holds, because it may return.</summary>
     public int WishOf(DraftShard shard) =>
-        PlacementPlanner.ReplicasOf(shard.Shard, _input.Replicas, _nodes + shard.Desired.Count(n => Standings[n] == NodeStanding.Gone));
+        PlacementPlanner.ReplicasOf(shard.Shard, _input.Replicas, _nodes + shard.Desired.Count(n => Standings[n] == NodeAvailability.Gone));
 
-    public int LiveVoters(DraftShard shard) => shard.Voters.Count(n => Standings[n] is NodeStanding.Serving or NodeStanding.Draining);
+    public int LiveVoters(DraftShard shard) => shard.Voters.Count(n => Standings[n] is NodeAvailability.Serving or NodeAvailability.Draining);
 
     /// <summary>P2: both the receiver and the leader, which sends the snapshot, are below the move limit.</summary>
     public bool HasRoom(DraftShard shard, int to) => _open[to] < _input.MovesPerNode && _open[shard.Leader] < _input.MovesPerNode;
@@ -101,7 +101,7 @@ internal sealed class PlacementDraft
         (int Spread, int Load) rank = default;
         for (int node = 0; node < _ids.Length; node++)
         {
-            if (Standings[node] != NodeStanding.Serving || shard.Desired.Contains(node)) continue;
+            if (Standings[node] != NodeAvailability.Serving || shard.Desired.Contains(node)) continue;
             var own = (SpreadChange(shard, leaving, node), Loads[node]);
             if (best < 0 || own.CompareTo(rank) < 0) (best, rank) = (node, own);
         }
@@ -113,7 +113,7 @@ internal sealed class PlacementDraft
     /// Surplus replicas are removed lowest rank first: dead nodes, then those that share a region, then the fullest. The leader is last.
     /// </summary>
     public (int Live, int Alone, int Load, int Leads) KeepRank(DraftShard shard, int node) => (
-        Standings[node] is NodeStanding.Serving ? 1 : 0,
+        Standings[node] is NodeAvailability.Serving ? 1 : 0,
         -shard.Desired.Count(other => _regions[other] == _regions[node]),
         -Loads[node],
         shard.Desired[0] == node ? 1 : 0);

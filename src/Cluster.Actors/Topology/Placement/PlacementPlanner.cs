@@ -20,9 +20,9 @@ public static class PlacementPlanner
         var draft = new PlacementDraft(input);
         LeaveLostLeaders(draft);
         ReplaceLostNewcomers(draft);
-        Empty(draft, NodeStanding.Gone, MoveReason.Replace);
+        Empty(draft, NodeAvailability.Gone, MoveReason.Replace);
         Grow(draft);
-        Empty(draft, NodeStanding.Draining, MoveReason.Drain);
+        Empty(draft, NodeAvailability.Draining, MoveReason.Drain);
         Shrink(draft);
         Spread(draft);
         Balance(draft);
@@ -42,10 +42,10 @@ public static class PlacementPlanner
     {
         foreach (var shard in draft.Shards)
         {
-            if (!shard.HasLeader || shard.Desired.Count < 2 || draft.Standings[shard.Desired[0]] is not (NodeStanding.Draining or NodeStanding.Gone)) continue;
+            if (!shard.HasLeader || shard.Desired.Count < 2 || draft.Standings[shard.Desired[0]] is not (NodeAvailability.Draining or NodeAvailability.Gone)) continue;
             int best = -1;
             foreach (int node in shard.Desired)
-                if (draft.Standings[node] == NodeStanding.Serving && shard.Voters.Contains(node) && (best < 0 || draft.Leads[node] < draft.Leads[best])) best = node;
+                if (draft.Standings[node] == NodeAvailability.Serving && shard.Voters.Contains(node) && (best < 0 || draft.Leads[node] < draft.Leads[best])) best = node;
             if (best >= 0) draft.Prefer(shard, best);
         }
     }
@@ -58,7 +58,7 @@ public static class PlacementPlanner
             if (shard.IsSettled || !shard.HasLeader) continue;
             foreach (int node in shard.Desired)
             {
-                if (shard.Voters.Contains(node) || draft.Standings[node] is not (NodeStanding.Draining or NodeStanding.Gone)) continue;
+                if (shard.Voters.Contains(node) || draft.Standings[node] is not (NodeAvailability.Draining or NodeAvailability.Gone)) continue;
                 if (draft.BestNewcomer(shard, node) is var other and >= 0) draft.TryExchange(shard, node, other, MoveReason.Replace);
                 else if (shard.Desired.Count > 1) draft.Drop(shard, node, MoveReason.Replace);
                 break;
@@ -67,13 +67,13 @@ public static class PlacementPlanner
     }
 
     /// <summary>Shards with the fewest live replicas first.</summary>
-    private static void Empty(PlacementDraft draft, NodeStanding standing, MoveReason reason)
+    private static void Empty(PlacementDraft draft, NodeAvailability standing, MoveReason reason)
     {
         var affected = draft.Shards.Where(s => s.MayMove && s.Desired.Exists(n => draft.Standings[n] == standing)).OrderBy(draft.LiveVoters).ThenBy(s => s.Shard);
         foreach (var shard in affected.ToArray())
         {
             int node = shard.Desired.Find(n => draft.Standings[n] == standing);
-            if (shard.Desired.Count > draft.WishOf(shard) && standing == NodeStanding.Draining) draft.Drop(shard, node, reason);
+            if (shard.Desired.Count > draft.WishOf(shard) && standing == NodeAvailability.Draining) draft.Drop(shard, node, reason);
             else if (draft.BestNewcomer(shard, node) is var other and >= 0) draft.TryExchange(shard, node, other, reason);
         }
     }
@@ -130,11 +130,11 @@ public static class PlacementPlanner
                 if (shard.IsMeta || !shard.MayMove) continue;
                 foreach (int from in shard.Desired)
                 {
-                    if (draft.Standings[from] != NodeStanding.Serving || draft.Loads[from] <= best.Difference) continue;
+                    if (draft.Standings[from] != NodeAvailability.Serving || draft.Loads[from] <= best.Difference) continue;
                     for (int to = 0; to < draft.Loads.Length; to++)
                     {
                         int difference = draft.Loads[from] - draft.Loads[to];
-                        if (difference <= best.Difference || draft.Standings[to] != NodeStanding.Serving || shard.Desired.Contains(to)) continue;
+                        if (difference <= best.Difference || draft.Standings[to] != NodeAvailability.Serving || shard.Desired.Contains(to)) continue;
                         if (draft.SpreadChange(shard, from, to) <= 0 && draft.HasRoom(shard, to)) best = (difference, shard, from, to);
                     }
                 }

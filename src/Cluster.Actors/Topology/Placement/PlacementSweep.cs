@@ -78,14 +78,14 @@ internal sealed class PlacementSweep(MembershipSettings settings)
             settings.MovesPerNode);
     }
 
-    private NodeStanding StandingOf(TopologyContent content, Guid node, ShardMembersMap members, long now, long time)
+    private NodeAvailability StandingOf(TopologyContent content, Guid node, ShardMembersMap members, long now, long time)
     {
         var mark = content.MarkOf(node);
-        if (mark.Duty == NodeDuty.Draining) return NodeStanding.Draining;
-        if (mark.Duty == NodeDuty.GivenUp) return NodeStanding.Gone;
-        if (mark.AwaySince != 0) return _replaceMicros > 0 && AwayFor(mark, members, now, time) >= _replaceMicros ? NodeStanding.Gone : NodeStanding.Away;
-        if (IsHere(members, node, now)) return NodeStanding.Serving;
-        return content.MetaVoters.Contains(node) || content.Placements.Any(p => p.Contains(node)) ? NodeStanding.Away : NodeStanding.Joining;
+        if (mark.Duty == NodeDuty.Draining) return NodeAvailability.Draining;
+        if (mark.Duty == NodeDuty.GivenUp) return NodeAvailability.Gone;
+        if (mark.AwaySince != 0) return _replaceMicros > 0 && AwayFor(mark, members, now, time) >= _replaceMicros ? NodeAvailability.Gone : NodeAvailability.Away;
+        if (IsHere(members, node, now)) return NodeAvailability.Serving;
+        return content.MetaVoters.Contains(node) || content.Placements.Any(p => p.Contains(node)) ? NodeAvailability.Away : NodeAvailability.Joining;
     }
 
     /// <summary>The time since the mark, capped by the time since the node's last report in case a wrong clock set the mark.</summary>
@@ -94,7 +94,7 @@ internal sealed class PlacementSweep(MembershipSettings settings)
 
     /// <summary>Whether the shard is pinned and none of its nodes is draining or lost.</summary>
     private bool IsHeldByHand(TopologyContent content, int shard, ShardMembersMap members, long now, long time) =>
-        content.IsPinned(shard) && !content.PlacementOf(shard).Any(node => StandingOf(content, node, members, now, time) is NodeStanding.Draining or NodeStanding.Gone);
+        content.IsPinned(shard) && !content.PlacementOf(shard).Any(node => StandingOf(content, node, members, now, time) is NodeAvailability.Draining or NodeAvailability.Gone);
 
     /// <summary>Unpins the shards that must leave a node.</summary>
     private TopologyContent Unpin(TopologyContent content, long now, ShardMembersMap members, long time)

@@ -3,7 +3,7 @@ using System.Collections.Immutable;
 namespace Cluster.Actors.Topology.Placement;
 
 /// <summary>A node's availability for placement.</summary>
-public enum NodeStanding : byte
+public enum NodeAvailability : byte
 {
     /// <summary>Listed but has not reported yet. It gets no replicas and does not count toward the replica target.</summary>
     Joining = 0,
@@ -24,7 +24,7 @@ public enum NodeStanding : byte
 }
 
 /// <param name="Region">May be empty. Nodes without a region count as one region.</param>
-public readonly record struct PlannedNode(Guid Id, string Region, NodeStanding Standing);
+public readonly record struct PlannedNode(Guid Id, string Region, NodeAvailability Standing);
 
 /// <summary>A shard's desired placement and its reported members.</summary>
 /// <param name="Desired">The desired nodes, preferred leader first.</param>

@@ -18,7 +18,7 @@ internal static class ArchiveFindVerb
 
     public static Command Create()
     {
-        var source = new ArchiveSource();
+        var source = new ArchiveArguments();
         var key = new Option<string?>("--key") { Description = "Prints every change of this key.", HelpName = "K" };
         var commandName = new Option<string?>("--command")
         {
@@ -45,7 +45,7 @@ internal static class ArchiveFindVerb
                 var catalog = await ArchiveCatalog.ReadAsync(archive.Store, archive.Root, archive.Retries, token).ConfigureAwait(false);
 
                 // Lists again if the leases of a running cluster are ahead of the listing.
-                var planning = new RestorePlanning(archive.Store, catalog, archive.Identities, archive.Retries);
+                var planning = new RestorePlanSession(archive.Store, catalog, archive.Identities, archive.Retries);
                 var latest = await planning.PlanAsync(RestoreRequest.Latest, exact: false, token).ConfigureAwait(false);
                 var missing = latest.Lacking.Where(
                     static item => item.Kind is ArchiveFindingKind.Unreadable or ArchiveFindingKind.Unconfirmed)
@@ -97,7 +97,7 @@ internal static class ArchiveFindVerb
     }
 
     /// <summary>What follows --time in a restore that ends before the last change. Null if there is no change.</summary>
-    private static async Task<string?> TargetBeforeAsync(List<ArchivedChange> changes, RestorePlanning planning, CancellationToken token)
+    private static async Task<string?> TargetBeforeAsync(List<ArchivedChange> changes, RestorePlanSession planning, CancellationToken token)
     {
         if (changes.Count == 0) return null;
         long time = MomentBefore(changes);

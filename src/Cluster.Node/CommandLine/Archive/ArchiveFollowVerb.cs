@@ -19,7 +19,7 @@ internal static class ArchiveFollowVerb
 
     public static Command Create()
     {
-        var source = new ArchiveSource();
+        var source = new ArchiveArguments();
         var to = new Option<string>("--to")
         {
             Description = "The standby's data folder: new, empty, or from an earlier run.",
@@ -111,7 +111,7 @@ internal static class ArchiveFollowVerb
                 await TellAsync(string.Join("; ", round.Problems)).ConfigureAwait(false);
                 if (once) return round.IsComplete;
             }
-            catch (ObjectStoreException e) when (e.MayPass && !once)
+            catch (ObjectStoreException e) when (e.IsTransient && !once)
             {
                 await TellAsync(e.Message).ConfigureAwait(false);
             }

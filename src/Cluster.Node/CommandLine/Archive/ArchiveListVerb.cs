@@ -12,7 +12,7 @@ internal static class ArchiveListVerb
 {
     public static Command Create()
     {
-        var source = new ArchiveSource();
+        var source = new ArchiveArguments();
         var json = SharedOptions.Json();
         var command = new Command("list", "Lists an archive's restorable time ranges, snapshots and missing records.") { json };
         source.AddTo(command);

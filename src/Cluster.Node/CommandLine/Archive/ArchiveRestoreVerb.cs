@@ -18,7 +18,7 @@ internal static class ArchiveRestoreVerb
 {
     public static Command Create()
     {
-        var source = new ArchiveSource();
+        var source = new ArchiveArguments();
         var to = new Option<string?>("--to")
         {
             Description = "The data folder to create: new, empty, or left by an interrupted run of the same command.",
@@ -78,7 +78,7 @@ internal static class ArchiveRestoreVerb
                 return source.RestoreAsync(parsed, request, "nothing was changed", cancellation, async (archive, token) =>
                 {
                     var catalog = await ArchiveCatalog.ReadAsync(archive.Store, archive.Root, archive.Retries, token).ConfigureAwait(false);
-                    var planning = new RestorePlanning(archive.Store, catalog, archive.Identities, archive.Retries);
+                    var planning = new RestorePlanSession(archive.Store, catalog, archive.Identities, archive.Retries);
                     var plan = await planning.PlanAsync(request, token).ConfigureAwait(false);
                     output.WriteLine(parsed.GetValue(json) ? JsonOutput.Write(writer => RestorePlanJson.Write(writer, request, plan, planning.Damage)) : RestorePlanText.Of(request, plan, planning.Damage));
                     return plan.IsPossible && (plan.Lacking.Count == 0 || parsed.GetValue(acceptGap)) ? ExitCode.Ok : ExitCode.Failed;

@@ -10,7 +10,7 @@ internal static class ArchiveRetentionVerb
 {
     public static Command Create()
     {
-        var source = new ArchiveSource();
+        var source = new ArchiveArguments();
         var days = new Option<double>("--keep-for")
         {
             Description = "Number of days that must remain restorable.",
@@ -36,12 +36,12 @@ internal static class ArchiveRetentionVerb
             RetentionPlan plan;
             if (only)
             {
-                plan = await new ArchiveClearing(archive.Store, archive.Root, archive.Retries).PlanAsync(policy, token).ConfigureAwait(false);
+                plan = await new RetentionRunner(archive.Store, archive.Root, archive.Retries).PlanAsync(policy, token).ConfigureAwait(false);
             }
             else
             {
                 var store = await archive.Address.OpenAsync(archive.Retries, token).ConfigureAwait(false);
-                await using (store.ConfigureAwait(false)) plan = await new ArchiveClearing(store, archive.Root, archive.Retries).RunAsync(policy, token).ConfigureAwait(false);
+                await using (store.ConfigureAwait(false)) plan = await new RetentionRunner(store, archive.Root, archive.Retries).RunAsync(policy, token).ConfigureAwait(false);
             }
 
             var output = parsed.InvocationConfiguration.Output;

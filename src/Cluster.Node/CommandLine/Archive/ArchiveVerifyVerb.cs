@@ -10,7 +10,7 @@ internal static class ArchiveVerifyVerb
 {
     public static Command Create()
     {
-        var source = new ArchiveSource();
+        var source = new ArchiveArguments();
         var http = new Option<string?>("--http")
         {
             Description =

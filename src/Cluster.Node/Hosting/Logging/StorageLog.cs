@@ -34,17 +34,17 @@ internal sealed class StorageLog(ILogger log, TimeProvider time) : IStorageEvent
         log.LogInformation("shard {Shard}: opening, {Phase}, {Done} of {Total} bytes in {Folder}", ShardId.TextOf(progress.Shard), progress.Phase, progress.BytesDone, progress.BytesTotal, progress.Folder);
     }
 
-    public void TornTailCut(int shard, string path, long offset, Lsn firstLost, string reason) =>
+    public void TornTailTruncated(int shard, string path, long offset, Lsn firstLost, string reason) =>
         log.LogWarning("shard {Shard}: truncated the torn tail of {Path} at offset {Offset} (from LSN {Lsn}; {Reason}): "
             + "it was never fully synced",
             ShardId.TextOf(shard), path, offset, firstLost.Value, reason);
 
-    public void SuffixCut(int shard, Lsn keep, Lsn last, string tailPath) =>
+    public void SuffixTruncated(int shard, Lsn keep, Lsn last, string tailPath) =>
         log.LogWarning("shard {Shard}: truncated uncommitted records {First} to {Last}, which conflict with the leader's log; "
             + "saved in {Path} (view with `cluster wal dump FILE --records`)",
             ShardId.TextOf(shard), keep.Value + 1, last.Value, tailPath);
 
-    public void SuffixCutUnsaved(int shard, string folder, Lsn keep, Lsn last, string reason) =>
+    public void SuffixTruncatedUnsaved(int shard, string folder, Lsn keep, Lsn last, string reason) =>
         log.LogWarning("shard {Shard}: truncated uncommitted records {First} to {Last} in {Folder}, which conflict with the leader's log; "
             + "they could not be saved ({Reason})",
             ShardId.TextOf(shard), keep.Value + 1, last.Value, folder, reason);
@@ -58,7 +58,7 @@ internal sealed class StorageLog(ILogger log, TimeProvider time) : IStorageEvent
             + "(docs/operations/repair.md)",
             ShardId.TextOf(shard), folder, last.Value, ShardId.TextOf(shard));
 
-    public void DoubtfulRecordsCopied(int shard, Lsn first, Lsn last) =>
+    public void UnsyncedRecordsCopied(int shard, Lsn first, Lsn last) =>
         log.LogInformation("shard {Shard}: rewrote and synced records {First} to {Last} after an unclean shutdown",
             ShardId.TextOf(shard), first.Value, last.Value);
 

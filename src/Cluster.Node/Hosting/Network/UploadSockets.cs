@@ -39,7 +39,7 @@ internal static class UploadSockets
         }
         catch (SocketException error) when (error.SocketErrorCode is SocketError.ProtocolOption or SocketError.OperationNotSupported)
         {
-            // An emulated kernel may lack the option. UploadPatience covers its buffer like a proxy's.
+            // An emulated kernel may lack the option. UploadStallTimeout covers its buffer like a proxy's.
         }
     }
 }

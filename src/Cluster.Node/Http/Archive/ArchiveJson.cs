@@ -45,7 +45,7 @@ internal static class ArchiveJson
     /// <summary>
     /// off, starting, excluded, failing, behind (a shard is finding its position, needs a snapshot or has a problem) or archiving.
     /// </summary>
-    public static string StateOf(NodeArchive? archive, ArchiveReport report) =>
+    public static string StateOf(ArchiveContext? archive, ArchiveReport report) =>
         archive is null ? "off"
         : report.IsExcluded ? "excluded"
         : report.Failures.Count > 0 ? "failing"

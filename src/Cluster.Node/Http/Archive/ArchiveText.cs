@@ -8,7 +8,7 @@ namespace Cluster.Node.Http;
 /// <summary>A node's archive status in INFO format: one line per field and per shard.</summary>
 internal static class ArchiveText
 {
-    public static string Write(NodeArchive? archive)
+    public static string Write(ArchiveContext? archive)
     {
         var report = archive?.Report ?? ArchiveReport.None;
         var text = new StringBuilder();

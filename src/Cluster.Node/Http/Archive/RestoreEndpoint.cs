@@ -78,7 +78,7 @@ internal sealed class RestoreEndpoint(ArchiveTarget target, ArchiveRoot root, Te
                 var catalog = await ArchiveCatalog.ReadAsync(store, chosen, Retries, cancellation).ConfigureAwait(false);
 
                 // Mapping a time to a record requires reading records. Without an identity the plan is approximate.
-                var planning = new RestorePlanning(store, catalog, target.TestRestoreIdentities, Retries);
+                var planning = new RestorePlanSession(store, catalog, target.TestRestoreIdentities, Retries);
                 var plan = await planning.PlanAsync(wanted, target.Recipients.Count == 0 || target.TestRestoreIdentities.Count > 0, cancellation).ConfigureAwait(false);
                 Write(body, writer =>
                 {

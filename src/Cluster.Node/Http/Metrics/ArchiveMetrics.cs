@@ -6,7 +6,7 @@ namespace Cluster.Node.Http;
 /// <summary>Archiver metrics. Only shards that this node leads have samples.</summary>
 internal static class ArchiveMetrics
 {
-    public static void Write(PrometheusWriter to, NodeArchive archive)
+    public static void Write(PrometheusWriter to, ArchiveContext archive)
     {
         var (report, counters) = (archive.Report, archive.Archiver.Counters);
         to.Gauge("cluster_archive_well", "1 while everything that this node leads is archived and nothing fails.").Sample(report.IsWell ? 1 : 0);

@@ -8,7 +8,7 @@ internal static class SlotMetrics
 {
     public static void Write(PrometheusWriter to, ShardDirectory directory, Guid self)
     {
-        void Each(PrometheusWriter metric, Func<SlotStanding, double> value)
+        void Each(PrometheusWriter metric, Func<SlotStatus, double> value)
         {
             for (int shard = 0; shard < directory.Shards; shard++)
             {

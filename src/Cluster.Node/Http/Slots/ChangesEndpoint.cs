@@ -83,7 +83,7 @@ internal sealed class ChangesEndpoint(RespServices resp)
         {
             if (!response.HasStarted)
             {
-                await Fail(context, e.MayPass ? StatusCodes.Status503ServiceUnavailable : StatusCodes.Status409Conflict, e.Message).ConfigureAwait(false);
+                await Fail(context, e.IsTransient ? StatusCodes.Status503ServiceUnavailable : StatusCodes.Status409Conflict, e.Message).ConfigureAwait(false);
                 return;
             }
 

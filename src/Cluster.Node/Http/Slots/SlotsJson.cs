@@ -55,7 +55,7 @@ internal static class SlotsJson
         json.WriteEndObject();
     }
 
-    private static void Slot(Utf8JsonWriter json, SlotStanding standing, TopologyView topology)
+    private static void Slot(Utf8JsonWriter json, SlotStatus standing, TopologyView topology)
     {
         var slot = standing.Slot;
         json.WriteStartObject();

@@ -81,7 +81,7 @@ internal static class ReplicationSlotCommands
 
         int from = router.Round.LocalLength;
         var output = router.Round.BeginLocal();
-        var slots = new List<(int Shard, SlotStanding Standing)>();
+        var slots = new List<(int Shard, SlotStatus Standing)>();
         for (int shard = 0; shard < backend.Directory.Shards; shard++)
             if (only < 0 || shard == only)
                 foreach (var standing in backend.Directory[shard].Slots.Slots) slots.Add((shard, standing));
@@ -91,7 +91,7 @@ internal static class ReplicationSlotCommands
         router.Round.EndLocal(from);
     }
 
-    private static void Write(ref RespOutput output, int shard, SlotStanding standing)
+    private static void Write(ref RespOutput output, int shard, SlotStatus standing)
     {
         var slot = standing.Slot;
         output.MapHeader(10);

@@ -19,7 +19,7 @@ public static class ArchiveRestore
         using var folder = RestoreFolder.Open(options);
         folder.CheckSame(options.Root, request.ToString(), options.KeepExpired);
         var catalog = await ArchiveCatalog.ReadAsync(options.Store, options.Root, options.Retries, cancellation).ConfigureAwait(false);
-        var planning = new RestorePlanning(options.Store, catalog, options.Identities, options.Retries);
+        var planning = new RestorePlanSession(options.Store, catalog, options.Identities, options.Retries);
         if (folder.Mark is null)
             folder.Write(await BeginAsync(options, planning, request, cancellation).ConfigureAwait(false));
         var mark = folder.Mark!;
@@ -49,7 +49,7 @@ public static class ArchiveRestore
 
     /// <summary>Restores one shard, falling back to other chains while any remain.</summary>
     internal static async Task FillAsync(
-        ShardFeed feed, LocalCopies copies, Lsn through, RestorePlanning planning, RestoreProgress progress, CancellationToken cancellation)
+        ShardFeed feed, LocalCopies copies, Lsn through, RestorePlanSession planning, RestoreProgress progress, CancellationToken cancellation)
     {
         while (true)
         {
@@ -81,7 +81,7 @@ public static class ArchiveRestore
     }
 
     private static async Task<RestoreMark> BeginAsync(
-        RestoreOptions options, RestorePlanning planning, RestoreRequest request, CancellationToken cancellation)
+        RestoreOptions options, RestorePlanSession planning, RestoreRequest request, CancellationToken cancellation)
     {
         var plan = await planning.PlanSoonAsync(request, options.Patience, options.Waiting, cancellation).ConfigureAwait(false);
         if (!plan.IsPossible || plan.Shards.Count == 0)

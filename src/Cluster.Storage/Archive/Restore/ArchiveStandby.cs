@@ -65,7 +65,7 @@ public sealed class ArchiveStandby : IDisposable
             });
         }
 
-        var planning = new RestorePlanning(_options.Store, _catalog, _options.Identities, _options.Retries);
+        var planning = new RestorePlanSession(_options.Store, _catalog, _options.Identities, _options.Retries);
         var problems = new List<string>();
         var ends = _catalog.KnownEnds();
 
@@ -178,7 +178,7 @@ public sealed class ArchiveStandby : IDisposable
 
     /// <summary>Returns the moment up to which the shard is complete, µs.</summary>
     private static async Task<long> FollowAsync(
-        ShardFeed feed, LocalCopies copies, RestorePlanning planning, CancellationToken cancellation)
+        ShardFeed feed, LocalCopies copies, RestorePlanSession planning, CancellationToken cancellation)
     {
         while (true)
         {

@@ -3,7 +3,7 @@ using Cluster.Storage.Archive.Layout;
 
 namespace Cluster.Storage.Archive.Restore;
 
-/// <summary>The user's restore target, before <see cref="RestorePlanning"/> has looked up a record's time.</summary>
+/// <summary>The user's restore target, before <see cref="RestorePlanSession"/> has looked up a record's time.</summary>
 public sealed record RestoreRequest
 {
     private RestoreRequest()

@@ -40,5 +40,5 @@ public sealed class ObjectStoreException(ObjectStoreProblem problem, string oper
     /// Whether a prompt retry may help. A full store, wrong credentials or a wrong clock last longer; the archiver retries those on its own
     /// schedule.
     /// </summary>
-    public bool MayPass => Problem is ObjectStoreProblem.Unavailable or ObjectStoreProblem.Mismatch;
+    public bool IsTransient => Problem is ObjectStoreProblem.Unavailable or ObjectStoreProblem.Mismatch;
 }

@@ -68,7 +68,7 @@ public static class ObjectTransfer
                         }
                     }
                 }
-                catch (ObjectStoreException error) when (error.MayPass && (attempt < policy.Attempts || copied > before))
+                catch (ObjectStoreException error) when (error.IsTransient && (attempt < policy.Attempts || copied > before))
                 {
                     // An attempt that made progress does not count as failed.
                     if (copied > before)

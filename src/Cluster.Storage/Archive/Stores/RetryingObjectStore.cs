@@ -111,7 +111,7 @@ public sealed class RetryingObjectStore(IObjectStore inner, RetryPolicy policy) 
             {
                 return await action(inner.DetectsStalls ? cancellation : both.Token, limit).ConfigureAwait(false);
             }
-            catch (ObjectStoreException error) when (error.MayPass && attempt < policy.Attempts)
+            catch (ObjectStoreException error) when (error.IsTransient && attempt < policy.Attempts)
             {
                 // Retried below.
             }

@@ -9,7 +9,7 @@ internal sealed class S3HttpHandler(HttpMessageHandler transport, RetryPolicy po
     /// <summary>A full page of a listing has less than 2 MiB.</summary>
     private const int DocumentBytesMax = 64 << 20;
 
-    private readonly UploadPatience _patience = new(policy);
+    private readonly UploadStallTimeout _patience = new(policy);
 
     protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
     {

@@ -149,7 +149,7 @@ internal sealed class S3PartUpload(
                 return await step().ConfigureAwait(false);
             }
             catch (Exception error) when (attempt < options.Retries.Attempts && !S3Errors.IsBusy(error) && !S3Errors.IsUploadGone(error)
-                && (error as ObjectStoreException ?? S3Errors.Translate("put", name, error)).MayPass)
+                && (error as ObjectStoreException ?? S3Errors.Translate("put", name, error)).IsTransient)
             {
                 await Task.Delay(options.Retries.DelayAfter(attempt), options.Retries.Time, cancellation).ConfigureAwait(false);
             }

@@ -27,7 +27,7 @@ public sealed class NodeArchiver : IAsyncDisposable
     private TailKeeper? _keeper;
     private TailUploader? _tails;
     private SegmentUploader? _segments;
-    private ArchiveClearing? _clearing;
+    private RetentionRunner? _clearing;
     private ArchiveLease? _lease;
     private LeaseOutcome _leaseOutcome = LeaseOutcome.Waiting;
 
@@ -173,7 +173,7 @@ public sealed class NodeArchiver : IAsyncDisposable
     }
 
     /// <summary>Uploads the cluster description if it has changed. One node is enough; concurrent calls are harmless.</summary>
-    public async Task TellOfClusterAsync(CancellationToken cancellation)
+    public async Task UploadClusterInfoAsync(CancellationToken cancellation)
     {
         if (_options.Info is not { } info)
             return;
@@ -183,7 +183,7 @@ public sealed class NodeArchiver : IAsyncDisposable
     }
 
     /// <summary>Applies the retention policy, reading all metadata objects. One node is enough; concurrent calls are harmless.</summary>
-    public async Task ClearUpAsync(CancellationToken cancellation)
+    public async Task ApplyRetentionAsync(CancellationToken cancellation)
     {
         if (_options.Retention is not { } policy)
             return;
@@ -334,14 +334,14 @@ public sealed class NodeArchiver : IAsyncDisposable
                 Encoding = (_options.Compress ? ArchiveEncoding.Lz4 : 0) | (_options.Recipients.Count > 0 ? ArchiveEncoding.Age : 0),
                 Recipients = _options.Recipients,
                 Retries = _options.Retries,
-                Spool = new Spool(_options.SpoolFolder),
+                UploadSpool = new UploadSpool(_options.SpoolFolder),
                 MayUpload = () => MayUpload,
                 Counters = Counters,
             };
             PreviousProcesses.Write(_options.SpoolFolder, ended, _options.Process);
             _lease = new ArchiveLease(context.Store, context.Root.Path, context.Node, _options.Process, context.Time, ended);
             _sides = new SideReader(context.Store, context.Root.Path, context.Retries);
-            _clearing = new ArchiveClearing(context.Store, context.Root, context.Retries);
+            _clearing = new RetentionRunner(context.Store, context.Root, context.Retries);
             _keeper = new TailKeeper(context);
             _look = new ArchiveInspector(_sides, _keeper, _lock);
             _tails = new TailUploader(context, _keeper);

@@ -32,11 +32,11 @@ internal sealed class PackedObject(ArchiveObject value, ObjectContent content, s
 }
 
 /// <summary>Temporary files for content that awaits upload. Private to this process and deleted at startup.</summary>
-internal sealed class Spool
+internal sealed class UploadSpool
 {
     private readonly string _folder;
 
-    public Spool(string folder)
+    public UploadSpool(string folder)
     {
         _folder = folder;
         if (Directory.Exists(folder))

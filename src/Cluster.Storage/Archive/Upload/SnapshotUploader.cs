@@ -33,7 +33,7 @@ internal static class SnapshotUploader
         while (!plain.IsAtEnd)
         {
             plain.BeginPart(PartBytes);
-            var (file, content, path) = context.Spool.Encode(
+            var (file, content, path) = context.UploadSpool.Encode(
                 plain, ArchiveNames.SnapshotPart(name, files.Count, context.Encoding), context.Encoding, context.Recipients);
             try
             {

@@ -94,7 +94,7 @@ internal sealed class TailKeeper(UploadContext context)
         if (tails.Count < 2)
             return;
         context.CheckLease();
-        using var plain = context.Spool.Scratch();
+        using var plain = context.UploadSpool.Scratch();
         var shards = new List<ShardProgress>();
         var ranges = new List<ArchiveRange>();
         var ends = new List<LogPoint>();
@@ -114,7 +114,7 @@ internal sealed class TailKeeper(UploadContext context)
             return;
         plain.Position = 0;
         var name = ArchiveNames.Tail(context.Node, context.NextTailSequence(), context.Encoding);
-        var (file, content, path) = context.Spool.Encode(plain, name, context.Encoding, context.Recipients);
+        var (file, content, path) = context.UploadSpool.Encode(plain, name, context.Encoding, context.Recipients);
         using var packed = new PackedObject(context.Describe(ArchiveObjectKind.Tail, name, [file], ranges), content, path);
         await packed.PutAsync(context.Store, context.Root.Path, context.Retries, cancellation).ConfigureAwait(false);
         await packed.ReadBackAsync(context.Store, context.Root.Path, context.Retries, cancellation).ConfigureAwait(false);

@@ -22,7 +22,7 @@ internal sealed class UploadContext
 
     public required RetryPolicy Retries { get; init; }
 
-    public required Spool Spool { get; init; }
+    public required UploadSpool UploadSpool { get; init; }
 
     /// <summary>Checked before every upload. False while another process archives for this node.</summary>
     public required Func<bool> MayUpload { get; init; }

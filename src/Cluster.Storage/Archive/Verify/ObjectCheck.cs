@@ -76,7 +76,7 @@ internal sealed class ObjectCheck(IObjectStore store, ArchiveRoot root, ArchiveV
                     return await Task.Run(() => Read(value, file, download.Content, content, cancellation), cancellation).ConfigureAwait(
                         false);
             }
-            catch (ObjectStoreException error) when (error.MayPass && attempt < options.Retries.Attempts)
+            catch (ObjectStoreException error) when (error.IsTransient && attempt < options.Retries.Attempts)
             {
                 await Task.Delay(options.Retries.DelayAfter(attempt), options.Retries.Time, cancellation).ConfigureAwait(false);
             }

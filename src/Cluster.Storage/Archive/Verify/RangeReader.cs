@@ -40,7 +40,7 @@ public static class RangeReader
             {
                 throw new ArchiveException(value.Files[0].Name, "it does not exist", error);
             }
-            catch (ObjectStoreException error) when (error.MayPass && attempt < retries.Attempts)
+            catch (ObjectStoreException error) when (error.IsTransient && attempt < retries.Attempts)
             {
                 await Task.Delay(retries.DelayAfter(attempt), retries.Time, cancellation).ConfigureAwait(false);
             }

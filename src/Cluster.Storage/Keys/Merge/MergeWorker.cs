@@ -183,7 +183,7 @@ internal sealed class MergeWorker : IStorageParticipant
             // The store was disposed without being closed while the merge was reading its directory.
             End(null);
         }
-        catch (StorageFailedException error) when (error.MayPass)
+        catch (StorageFailedException error) when (error.IsTransient)
         {
             Wait();
         }
@@ -201,7 +201,7 @@ internal sealed class MergeWorker : IStorageParticipant
         {
             _job.Output.Sync();
         }
-        catch (StorageFailedException error) when (error.MayPass)
+        catch (StorageFailedException error) when (error.IsTransient)
         {
             // A round is scheduled already.
             Abandon();

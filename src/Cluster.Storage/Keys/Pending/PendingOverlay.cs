@@ -121,7 +121,7 @@ public sealed class PendingOverlay
     }
 
     /// <summary>Undoes the records after <paramref name="keep"/>, newest first.</summary>
-    public void CutAfter(Lsn keep)
+    public void TruncateAfter(Lsn keep)
     {
         while (!_entries.IsEmpty)
         {

@@ -315,7 +315,7 @@ internal sealed class LogOpener(ShardLogOptions options) : IDisposable
             AdoptBeforeCopy(segment, copy);
 
         _tornFrom = damaged;
-        options.Environment.Events.TornTailCut(options.Shard, file.Path, offset, damaged, damage);
+        options.Environment.Events.TornTailTruncated(options.Shard, file.Path, offset, damaged, damage);
         options.Environment.CrashPoints.Reached("open.torn-tail-cut");
         return false;
     }

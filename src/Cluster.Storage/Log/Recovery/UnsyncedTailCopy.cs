@@ -78,7 +78,7 @@ internal sealed class UnsyncedTailCopy(ShardLogOptions options, Lsn synced, Segm
 
         copy.Path = Path.Combine(options.Folder, new SegmentName(copy.First, Lsn.None).ToString());
         segments.Add(copy);
-        options.Environment.Events.DoubtfulRecordsCopied(options.Shard, copy.First, copy.Last);
+        options.Environment.Events.UnsyncedRecordsCopied(options.Shard, copy.First, copy.Last);
     }
 
     /// <summary>Deletes an unfinished copy, which means that recovery failed.</summary>

@@ -48,9 +48,9 @@ internal sealed class LogTruncation(ShardLogOptions options, SegmentTable segmen
         _intent.Apply(_environment.Files, options.Folder, writer.State, _environment.CrashPoints);
         Adopt(keep, _intent);
         if (_tail is not null)
-            _environment.Events.SuffixCut(options.Shard, keep, last, _tail);
+            _environment.Events.SuffixTruncated(options.Shard, keep, last, _tail);
         else
-            _environment.Events.SuffixCutUnsaved(options.Shard, options.Folder, keep, last, _unsavedBecause);
+            _environment.Events.SuffixTruncatedUnsaved(options.Shard, options.Folder, keep, last, _unsavedBecause);
         return _digest;
     }
 
@@ -64,7 +64,7 @@ internal sealed class LogTruncation(ShardLogOptions options, SegmentTable segmen
             _tail = path;
         }
         catch (Exception error)
-            when (error is WalCorruptException or StorageFailedException { MayPass: true } or StorageFailedException { Operation: "read" })
+            when (error is WalCorruptException or StorageFailedException { IsTransient: true } or StorageFailedException { Operation: "read" })
         {
             _unsavedBecause = error.Message;
             DeleteUnfinished(path);

@@ -128,7 +128,7 @@ internal sealed class LogWriter : IStorageParticipant
             _segmentWriter.Write(_taken, this);
             EndStall();
         }
-        catch (StorageFailedException error) when (error.MayPass && !_segmentWriter.SyncFailed)
+        catch (StorageFailedException error) when (error.IsTransient && !_segmentWriter.SyncFailed)
         {
             StallOn(error);
         }
@@ -293,7 +293,7 @@ internal sealed class LogWriter : IStorageParticipant
         {
             SaveState();
         }
-        catch (StorageFailedException error) when (error.MayPass)
+        catch (StorageFailedException error) when (error.IsTransient)
         {
             // The previously stored state is still valid. Retry after the interval.
             Lane.ScheduleAfter(this, StateInterval);

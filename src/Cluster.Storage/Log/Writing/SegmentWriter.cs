@@ -190,7 +190,7 @@ internal sealed unsafe class SegmentWriter(ShardLogOptions options, Segment? act
         {
             _environment.Files.SyncFolder(options.Folder);
         }
-        catch (Exception error) when (error is not StorageFailedException { MayPass: true })
+        catch (Exception error) when (error is not StorageFailedException { IsTransient: true })
         {
             SyncFailed = true;
             throw;

@@ -81,7 +81,7 @@ public sealed class LevelRaiseTests
         int refusals = 0;
         for (int seed = 1; seed <= 200; seed++)
         {
-            var life = new RaisedLife(seed);
+            var life = new LevelRaiseModel(seed);
             for (int step = 0; step < 300; step++) life.Step();
             life.Settle();
             raises += life.Raises;

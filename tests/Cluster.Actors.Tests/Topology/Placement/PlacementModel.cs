@@ -37,13 +37,13 @@ internal sealed class PlacementModel(int shards, int replicas, int movesPerNode,
     public void Join(string region = "")
     {
         var id = new Guid(_nodes.Count + 1, 0, 0, new byte[8]);
-        _nodes.Add(new PlannedNode(id, region, NodeStanding.Serving));
+        _nodes.Add(new PlannedNode(id, region, NodeAvailability.Serving));
         if (_nodes.Count > 1) return;
         for (int shard = ShardId.Meta; shard < shards; shard++)
             _shards.Add(new ModelShard { Shard = shard, Desired = [id], Members = new Configuration(Lsn.None, [new Member(id, 1)], []), Leader = id });
     }
 
-    public void Set(int node, NodeStanding standing)
+    public void Set(int node, NodeAvailability standing)
     {
         _nodes[node] = _nodes[node] with { Standing = standing };
         foreach (var shard in _shards) Elect(shard);
@@ -89,10 +89,10 @@ internal sealed class PlacementModel(int shards, int replicas, int movesPerNode,
             Assert.NotNull(shard.Leader);
             Assert.Distinct(move.Desired);
             if (newcomers.Length + leavers.Length > 0 && !IsSettled(shard))
-                Assert.True(leavers.Length == 1 && !shard.Members.IsVoter(leavers[0]) && StandingOf(leavers[0]) is NodeStanding.Gone or NodeStanding.Draining, $"shard {move.Shard}: a second change while one is open");
+                Assert.True(leavers.Length == 1 && !shard.Members.IsVoter(leavers[0]) && StandingOf(leavers[0]) is NodeAvailability.Gone or NodeAvailability.Draining, $"shard {move.Shard}: a second change while one is open");
             foreach (var node in newcomers)
             {
-                Assert.Equal(NodeStanding.Serving, StandingOf(node));
+                Assert.Equal(NodeAvailability.Serving, StandingOf(node));
                 received[node] = received.GetValueOrDefault(node) + 1;
             }
 
@@ -109,7 +109,7 @@ internal sealed class PlacementModel(int shards, int replicas, int movesPerNode,
         var members = shard.Members;
         foreach (var learner in members.Learners[..members.Promoting])
         {
-            if (StandingOf(learner.Node) is NodeStanding.Away or NodeStanding.Gone || !(catchesUp || _random.Next(3) == 0)) continue;
+            if (StandingOf(learner.Node) is NodeAvailability.Away or NodeAvailability.Gone || !(catchesUp || _random.Next(3) == 0)) continue;
             shard.Members = members.WithVoter(learner.Node);
             return true;
         }
@@ -123,12 +123,12 @@ internal sealed class PlacementModel(int shards, int replicas, int movesPerNode,
                 break;
             case PlacementStepKind.Remove:
                 shard.Members = members.Without(step.Node);
-                int wanted = shard.Desired.Count(n => StandingOf(n) is NodeStanding.Serving or NodeStanding.Draining);
+                int wanted = shard.Desired.Count(n => StandingOf(n) is NodeAvailability.Serving or NodeAvailability.Draining);
                 Assert.True(LiveVoters(shard) >= Math.Min(before, wanted), $"shard {shard.Shard} has fewer live voters than before, and than it is to have");
                 break;
             case PlacementStepKind.HandOver:
                 Assert.True(members.IsVoter(step.Node));
-                if (StandingOf(step.Node) is not (NodeStanding.Away or NodeStanding.Gone)) shard.Leader = step.Node;
+                if (StandingOf(step.Node) is not (NodeAvailability.Away or NodeAvailability.Gone)) shard.Leader = step.Node;
                 else return false;
                 break;
             default:
@@ -150,9 +150,9 @@ internal sealed class PlacementModel(int shards, int replicas, int movesPerNode,
 
     private int LiveVoters(ModelShard shard) => shard.Members.Voters.Count(v => IsLive(v.Node));
 
-    private bool IsLive(Guid node) => StandingOf(node) is NodeStanding.Serving or NodeStanding.Draining or NodeStanding.Joining;
+    private bool IsLive(Guid node) => StandingOf(node) is NodeAvailability.Serving or NodeAvailability.Draining or NodeAvailability.Joining;
 
-    private NodeStanding StandingOf(Guid node) => _nodes.Find(n => n.Id == node).Standing;
+    private NodeAvailability StandingOf(Guid node) => _nodes.Find(n => n.Id == node).Standing;
 
     private static string Text(PlacementMove move) => $"{move.Shard} {move.Reason}: {string.Join(' ', move.Desired)}";
 }

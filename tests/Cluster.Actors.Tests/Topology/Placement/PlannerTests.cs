@@ -35,7 +35,7 @@ public class PlannerTests
         var model = new PlacementModel(shards: 8, replicas: 3, movesPerNode: 2, seed: 1);
         for (int i = 0; i < 3; i++) model.Join();
         Settle(model);
-        model.Set(0, NodeStanding.Draining);
+        model.Set(0, NodeAvailability.Draining);
         Settle(model);
         Assert.False(model.Holds(0));
         Assert.Equal([0, 8, 8], Loads(model));
@@ -47,7 +47,7 @@ public class PlannerTests
         var model = new PlacementModel(shards: 8, replicas: 3, movesPerNode: 2, seed: 1);
         for (int i = 0; i < 3; i++) model.Join();
         Settle(model);
-        model.Set(2, NodeStanding.Gone);
+        model.Set(2, NodeAvailability.Gone);
         Settle(model);
         Assert.True(model.Holds(2));
         model.Join();
@@ -90,16 +90,16 @@ public class PlannerTests
                     model.Join(regions ? $"r{step / 10 % 3}" : "");
                     break;
                 case 2:
-                    model.Set(node, NodeStanding.Away);
+                    model.Set(node, NodeAvailability.Away);
                     break;
-                case 3 when model.Nodes.Count(n => n.Standing == NodeStanding.Gone) < 1:
-                    model.Set(node, NodeStanding.Gone);
+                case 3 when model.Nodes.Count(n => n.Standing == NodeAvailability.Gone) < 1:
+                    model.Set(node, NodeAvailability.Gone);
                     break;
-                case 4 when model.Nodes.Count(n => n.Standing is NodeStanding.Serving) > 1:
-                    model.Set(node, NodeStanding.Draining);
+                case 4 when model.Nodes.Count(n => n.Standing is NodeAvailability.Serving) > 1:
+                    model.Set(node, NodeAvailability.Draining);
                     break;
                 case 5 or 6:
-                    model.Set(node, NodeStanding.Serving);
+                    model.Set(node, NodeAvailability.Serving);
                     break;
                 default:
                     for (int i = step / 10 % 8; i >= 0; i--) model.Round(everybodyCatchesUp: false);
@@ -108,11 +108,11 @@ public class PlannerTests
         }
 
         for (int node = 0; node < model.Nodes.Count; node++)
-            if (model.Nodes[node].Standing is NodeStanding.Away or NodeStanding.Gone) model.Set(node, NodeStanding.Serving);
-        if (model.Nodes.All(n => n.Standing == NodeStanding.Draining)) model.Set(0, NodeStanding.Serving);
+            if (model.Nodes[node].Standing is NodeAvailability.Away or NodeAvailability.Gone) model.Set(node, NodeAvailability.Serving);
+        if (model.Nodes.All(n => n.Standing == NodeAvailability.Draining)) model.Set(0, NodeAvailability.Serving);
         Settle(model);
 
-        int[] serving = [.. Enumerable.Range(0, model.Nodes.Count).Where(n => model.Nodes[n].Standing == NodeStanding.Serving)];
+        int[] serving = [.. Enumerable.Range(0, model.Nodes.Count).Where(n => model.Nodes[n].Standing == NodeAvailability.Serving)];
         Assert.All(Enumerable.Range(0, model.Nodes.Count).Except(serving), node => Assert.False(model.Holds(node), "a drained node holds something"));
         int replicas = 1 + first / 20 % 5;
         Assert.All(model.VotersOfShards(), shard => Assert.Equal(PlacementPlanner.ReplicasOf(shard.Shard, replicas, serving.Length), shard.Voters));

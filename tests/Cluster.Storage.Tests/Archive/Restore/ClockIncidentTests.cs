@@ -123,7 +123,7 @@ public sealed class ClockIncidentTests
         life.Archive.UploadAgain();
         foreach (var name in catalog.Objects.SelectMany(static tail => new[] { tail.SideName, tail.Name }))
             await store.DeleteAsync(RealArchive.Root.Path + name);
-        Assert.False(await new RestorePlanning(store, catalog, [], retries).HasFrozenStampsAsync(life.Moments[0].Time, default));
+        Assert.False(await new RestorePlanSession(store, catalog, [], retries).HasFrozenStampsAsync(life.Moments[0].Time, default));
     }
 
     [Fact]
@@ -244,7 +244,7 @@ public sealed class ClockIncidentTests
         {
             Archive.Upload(asTail: true);
             var retries = Archive.Options("").Retries;
-            var planning = new RestorePlanning(
+            var planning = new RestorePlanSession(
                 Archive.Store, await ArchiveCatalog.ReadAsync(Archive.Store, Archive.Place, retries), [], retries);
             foreach (var (time, writes) in Moments)
             {

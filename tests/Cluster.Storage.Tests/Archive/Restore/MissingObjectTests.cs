@@ -37,7 +37,7 @@ public sealed class MissingObjectTests
                 store.Place(name, null);
             var where = $"without {string.Join(' ', lost)}";
             var catalog = await ArchiveCatalog.ReadAsync(store, RealArchive.Root, ArchiveBench.Retries);
-            var planning = new RestorePlanning(store, catalog, [], ArchiveBench.Retries);
+            var planning = new RestorePlanSession(store, catalog, [], ArchiveBench.Retries);
             var plan = await planning.PlanAsync(RestoreRequest.Latest);
             var isWhole = plan.Shards.Count(shard => shard.Through == archive.LastOf(shard.Shard)) == 3;
             Assert.True(isWhole || !plan.IsPossible || plan.Lacking.Count > 0, where);

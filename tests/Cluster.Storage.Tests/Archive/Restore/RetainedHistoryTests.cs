@@ -197,5 +197,5 @@ public sealed class RetainedHistoryTests
 
     /// <summary>On a machine whose clock is years ahead.</summary>
     private static Task<RetentionPlan> ClearAsync(MemoryObjectStore store, ArchiveRoot root) =>
-        new ArchiveClearing(store, root, ArchiveBench.Retries with { Time = new ManualTimeProvider() }).RunAsync(Policy, default);
+        new RetentionRunner(store, root, ArchiveBench.Retries with { Time = new ManualTimeProvider() }).RunAsync(Policy, default);
 }

@@ -66,7 +66,7 @@ public sealed class SlowLineTests : IDisposable
     public void The_stall_timeout_grows_until_a_part_passes_a_buffering_proxy()
     {
         const int Part = 16 << 20;
-        var patience = new UploadPatience(new RetryPolicy { AttemptTimeout = TimeSpan.FromSeconds(20) });
+        var patience = new UploadStallTimeout(new RetryPolicy { AttemptTimeout = TimeSpan.FromSeconds(20) });
         Assert.Equal(80, patience.After(Part, TimeSpan.Zero).TotalSeconds);
         for (var failure = 0; failure < 2; failure++)
         {

@@ -59,7 +59,7 @@ internal sealed class ReplicatedShard : IDisposable
     {
         var next = (Leader + 1) % _replicas.Length;
         if (Store.LastLsn > Store.CommitLsn)
-            _replicas[Leader].CutStore(Store.CommitLsn);
+            _replicas[Leader].TruncateStore(Store.CommitLsn);
         Leader = next;
         _term = _term.Next;
         Commit();

@@ -28,7 +28,7 @@ public sealed class RetentionTests
 
         shard.Write(20);
         await bench.CatchUpAsync(archiver, shard);
-        var clearing = new ArchiveClearing(bench.Store, UploadBench.Root, ArchiveBench.Retries with { Time = bench.Time });
+        var clearing = new RetentionRunner(bench.Store, UploadBench.Root, ArchiveBench.Retries with { Time = bench.Time });
         var policy = new RetentionPolicy { KeepFor = TimeSpan.FromHours(3.5), SnapshotsMin = 2 };
         var before = bench.Store.Objects.Count;
         var plan = await clearing.PlanAsync(policy, CancellationToken.None);
@@ -57,7 +57,7 @@ public sealed class RetentionTests
         shard.Write(150);
         await bench.CatchUpAsync(archiver, shard);
         var policy = new RetentionPolicy { KeepFor = TimeSpan.Zero, SnapshotsMin = 1 };
-        var clearing = new ArchiveClearing(bench.Store, UploadBench.Root, ArchiveBench.Retries with { Time = bench.Time });
+        var clearing = new RetentionRunner(bench.Store, UploadBench.Root, ArchiveBench.Retries with { Time = bench.Time });
         await bench.AdvanceAsync(archiver, TimeSpan.FromDays(400));
         Assert.DoesNotContain(
             (await clearing.PlanAsync(policy, CancellationToken.None)).Deletions, static value => value.Kind != ArchiveObjectKind.Tail);
@@ -74,7 +74,7 @@ public sealed class RetentionTests
         await using var bench = new UploadBench();
         var name = ArchiveNames.Tail(Guid.NewGuid(), 5, ArchiveEncoding.Plain);
         bench.Store.Place(UploadBench.Root.Path + name, [1]);
-        var clearing = new ArchiveClearing(bench.Store, UploadBench.Root, ArchiveBench.Retries with { Time = bench.Time });
+        var clearing = new RetentionRunner(bench.Store, UploadBench.Root, ArchiveBench.Retries with { Time = bench.Time });
         var policy = new RetentionPolicy { KeepFor = TimeSpan.Zero, SnapshotsMin = 1 };
         await clearing.RunAsync(policy, CancellationToken.None);
         Assert.Single(bench.Store.Objects);
@@ -113,7 +113,7 @@ public sealed class RetentionTests
 
     private static async Task ClearDailyAsync(UploadBench bench, int days, Action? before = null)
     {
-        var clearing = new ArchiveClearing(bench.Store, UploadBench.Root, ArchiveBench.Retries with { Time = bench.Time });
+        var clearing = new RetentionRunner(bench.Store, UploadBench.Root, ArchiveBench.Retries with { Time = bench.Time });
         for (var day = 0; day < days; day++)
         {
             before?.Invoke();

@@ -29,7 +29,7 @@ public sealed class TailFailureTests
                 Encoding = ArchiveEncoding.Plain,
                 Recipients = [],
                 Retries = ArchiveBench.Retries,
-                Spool = new Spool(Path.Combine(folder, "spool")),
+                UploadSpool = new UploadSpool(Path.Combine(folder, "spool")),
                 MayUpload = static () => true,
             };
             ShardProgress[] shards = [new(broken.Source, default, Lsn.None, []), new(sound.Source, default, Lsn.None, [])];

@@ -126,7 +126,7 @@ public class MergeGarbageTests
         Assert.True(bench.Store.Manifest.MergedThrough <= commit);
         // Records that were pending during the merge can still be truncated.
         Exception? failure = null;
-        bench.Store.CutAfter(commit, error => failure = error);
+        bench.Store.TruncateAfter(commit, error => failure = error);
         bench.Bench.Scheduler.RunAll();
         Assert.Null(failure);
         Assert.Equal(10, bench.Store.Count);

@@ -8,7 +8,7 @@ namespace Cluster.Actors.Tests.Topology.Levels;
 /// A seeded model in which nodes restart with one of three builds while others request raises. The meta shard is a list of committed
 /// topologies that any running node may extend (T2). Topologies and reports may be delayed or lost.
 /// </summary>
-internal sealed class RaisedLife
+internal sealed class LevelRaiseModel
 {
     private static readonly FeatureRange[] Builds = [new(1, 1), new(1, 2), new(1, 3)];
 
@@ -17,7 +17,7 @@ internal sealed class RaisedLife
     private readonly List<Node> _nodes = [];
     private TopologyContent _newest;
 
-    public RaisedLife(int seed)
+    public LevelRaiseModel(int seed)
     {
         _seed = seed;
         _random = new Random(seed);

@@ -21,7 +21,7 @@ public enum SlotState : byte
 /// <param name="RecordsBeforeLoss">Records left until the limit; -1 without a limit.</param>
 /// <param name="BytesBeforeLoss">Bytes left until the limit; -1 without a limit.</param>
 /// <param name="IdleBeforeLoss">µs left until the limit; -1 without a limit or while the slot retains nothing.</param>
-public sealed record SlotStanding(ReplicationSlot Slot, SlotState State, long RetainedBytes, long RecordsBeforeLoss, long BytesBeforeLoss, long IdleBeforeLoss)
+public sealed record SlotStatus(ReplicationSlot Slot, SlotState State, long RetainedBytes, long RecordsBeforeLoss, long BytesBeforeLoss, long IdleBeforeLoss)
 {
     /// <summary>Disables a per-slot limit, where 0 would mean the configured default.</summary>
     public const long NoLimit = long.MaxValue / 4;
@@ -29,10 +29,10 @@ public sealed record SlotStanding(ReplicationSlot Slot, SlotState State, long Re
     /// <summary>The limit that the slot has exceeded, if any.</summary>
     public SlotInvalidation Passed { get; private init; }
 
-    public static SlotStanding Of(ReplicationSlot slot, ISlotLog log, SlotPolicy policy, long time)
+    public static SlotStatus Of(ReplicationSlot slot, ISlotLog log, SlotPolicy policy, long time)
     {
         if (!slot.IsValid)
-            return new SlotStanding(slot, SlotState.Lost, 0, -1, -1, -1);
+            return new SlotStatus(slot, SlotState.Lost, 0, -1, -1, -1);
         var limits = policy.LimitsOf(slot);
         bool holds = slot.Restart <= log.Last;
         long records = Math.Max(0, log.Last - slot.Restart + 1);
@@ -44,7 +44,7 @@ public sealed record SlotStanding(ReplicationSlot Slot, SlotState State, long Re
             : limits.IdleMicros > 0 && idle > limits.IdleMicros ? SlotInvalidation.IdleTimeout
             : SlotInvalidation.None;
         bool atRisk = passed != SlotInvalidation.None || IsNear(records, limits.Records, policy) || IsNear(bytes, limits.Bytes, policy) || IsNear(idle, limits.IdleMicros, policy);
-        return new SlotStanding(
+        return new SlotStatus(
             slot, atRisk ? SlotState.AtRisk : SlotState.Reserved, bytes, Left(records, limits.Records), Left(bytes, limits.Bytes), holds ? Left(idle, limits.IdleMicros) : -1)
         {
             Passed = passed,

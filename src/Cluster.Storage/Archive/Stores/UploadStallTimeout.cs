@@ -4,7 +4,7 @@ namespace Cluster.Storage.Archive.Stores;
 /// An adaptive stall timeout for uploads. Bytes waiting in a proxy's buffer look like a hung server, so the allowance for buffering starts
 /// short and doubles with each upload that times out. Any thread.
 /// </summary>
-internal sealed class UploadPatience(RetryPolicy policy)
+internal sealed class UploadStallTimeout(RetryPolicy policy)
 {
     private readonly Lock _lock = new();
     private readonly TimeSpan _first = policy.AttemptTimeout * 3;

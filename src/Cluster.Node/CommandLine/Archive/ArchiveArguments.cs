@@ -8,7 +8,7 @@ using Cluster.Storage.Archive.Verify;
 namespace Cluster.Node.CommandLine.Archive;
 
 /// <summary>The options that select and open an archive, shared by every verb that reads one.</summary>
-internal sealed class ArchiveSource
+internal sealed class ArchiveArguments
 {
     private readonly Option<string> _from = new("--from")
     {

@@ -16,7 +16,7 @@ public sealed record ArchiveReport(string? Address, bool IsExcluded, IReadOnlyLi
 }
 
 /// <summary>The archiving state that outlives an ActorSystem. The host creates and disposes it. Any thread may read it.</summary>
-public sealed class NodeArchive(NodeArchiver archiver, ArchiveSettings settings) : IAsyncDisposable
+public sealed class ArchiveContext(NodeArchiver archiver, ArchiveSettings settings) : IAsyncDisposable
 {
     /// <summary>How long a graceful stop waits for the last upload.</summary>
     private static readonly TimeSpan LastRoundTimeout = TimeSpan.FromSeconds(5);

@@ -6,7 +6,7 @@ namespace Cluster.Bench.Storage;
 /// <summary>What the device gives a plain loop of system calls: the measure of every row that ends there.</summary>
 internal static class RawDevice
 {
-    /// <summary>The store writes zeros so far ahead of small writes (docs/decisions/0001).</summary>
+    /// <summary>The store writes zeros so far ahead of small writes (docs/decisions/0001-log-files-and-shard-count.md).</summary>
     private const int ZeroStep = 256 << 10;
 
     /// <summary>

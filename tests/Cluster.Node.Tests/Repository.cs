@@ -16,6 +16,19 @@ internal static class Repository
             .Where(file => !file.Contains("/obj/", StringComparison.Ordinal) && !file.Contains("/bin/", StringComparison.Ordinal));
     }
 
+    /// <summary>Sources, scripts, settings and documents, without golden files.</summary>
+    public static IEnumerable<string> Files()
+    {
+        string[] folders = [".ci", "bench", "deploy", "docs", "examples", "hocon", "src", "tests"];
+        string[] extensions = ["", ".conf", ".cs", ".md", ".props", ".service", ".yaml"];
+        return folders.SelectMany(folder => Directory.EnumerateFiles(Path(folder), "*", SearchOption.AllDirectories))
+            .Concat(Directory.EnumerateFiles(Root))
+            .Where(file => extensions.Contains(System.IO.Path.GetExtension(file)))
+            .Where(file => !file[Root.Length..].Split('/').Any(part => part is "bin" or "obj" or "fixtures"));
+    }
+
+    public static IEnumerable<string> Documents() => Files().Where(file => file.EndsWith(".md", StringComparison.Ordinal));
+
     private static string Find()
     {
         for (var folder = new DirectoryInfo(AppContext.BaseDirectory); folder is not null; folder = folder.Parent)

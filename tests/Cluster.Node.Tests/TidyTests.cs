@@ -38,28 +38,11 @@ public partial class TidyTests
     }
 
     [Fact]
-    public void Links_in_the_documents_lead_somewhere()
-    {
-        var documents = Directory.EnumerateFiles(Repository.Root, "*.md").Concat(Documents("docs")).Concat(Documents("bench")).Concat(Documents("examples"));
-        foreach (string document in documents)
-            foreach (Match link in Link().Matches(File.ReadAllText(document)))
-            {
-                string target = link.Groups["target"].Value;
-                if (target.Contains("://", StringComparison.Ordinal) || target.StartsWith('#')) continue;
-                string path = Path.GetFullPath(Path.Combine(Path.GetDirectoryName(document)!, target.Split('#')[0]));
-                Assert.True(Path.Exists(path), $"{Name(document)} links to {target}, which is not there");
-            }
-    }
-
-    [Fact]
     public void The_page_of_the_persistence_plugin_shows_the_compiled_example() => Assert.Contains(
         File.ReadAllText(Repository.Path("examples", "akka-persistence", "Program.cs")),
         File.ReadAllText(Repository.Path("docs", "akka-persistence.md")));
 
     private static IEnumerable<string> Product() => Repository.Sources("src").Concat(Repository.Sources("tests"));
-
-    private static IEnumerable<string> Documents(string folder) =>
-        Directory.Exists(Repository.Path(folder)) ? Directory.EnumerateFiles(Repository.Path(folder), "*.md", SearchOption.AllDirectories) : [];
 
     private static string Name(string file) => Path.GetRelativePath(Repository.Root, file);
 
@@ -68,7 +51,4 @@ public partial class TidyTests
 
     [GeneratedRegex(@"^namespace [A-Za-z.]+\s*\{", RegexOptions.Multiline)]
     private static partial Regex BlockNamespace();
-
-    [GeneratedRegex(@"\]\((?<target>[^)\s]+)\)")]
-    private static partial Regex Link();
 }

@@ -6,7 +6,9 @@ using Xunit.Abstractions;
 
 namespace Cluster.Scenarios;
 
-/// <summary>Why people have archives: something was deleted, or the cluster is gone. By the command line alone, as in docs/operations.md.</summary>
+/// <summary>
+/// Why people have archives: something was deleted, or the cluster is gone. By the command line alone, as in docs/operations/restore.md.
+/// </summary>
 public sealed class ArchiveRescueScenarios(ITestOutputHelper output) : IDisposable
 {
     private const string Password = "open-sesame";

@@ -8,7 +8,7 @@ namespace Cluster.Scenarios;
 
 /// <summary>
 /// What a cluster with as many shards as there may be costs, and how fast it acts: the long form measures it, the short one shows with fewer that it acts at all.
-/// The figures are in docs/reports/many-shards.md.
+/// docs/testing.md lists the limits.
 /// </summary>
 public class ManyShardsScenarios(ITestOutputHelper output)
 {

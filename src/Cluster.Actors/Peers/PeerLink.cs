@@ -21,7 +21,7 @@ namespace Cluster.Actors.Peers;
 /// P3 A message larger than a frame is sent as consecutive parts. A gap drops the parts received so far.
 /// P4 Snapshot chunks wait until nothing else is queued, and only a few are unacknowledged at a time.
 /// P5 With a shared secret, only frames sealed with the keys of a mutually authenticated handshake are delivered.
-/// Links exist only within one lineage (L3), so messages need not carry it.
+/// Links exist only within one lineage (ClusterLineage.L3), so messages need not carry it.
 /// </summary>
 public sealed partial class PeerLink : ReceiveActor, IWithTimers
 {

@@ -7,7 +7,7 @@ namespace Cluster.Actors.Peers;
 /// <summary>This node's identity toward its peers, and the limits of a link.</summary>
 public sealed record PeerSettings
 {
-    /// <summary>Only nodes of the same lineage link (L3).</summary>
+    /// <summary>Only nodes of the same lineage link (ClusterLineage.L3).</summary>
     public required ClusterLineage Lineage { get; init; }
 
     public required Guid Node { get; init; }

@@ -194,7 +194,7 @@ public sealed class SlotKeeper
             operations.Add(SlotOperation.Drop(existing));
         }
 
-        // The table raises this to the oldest record that every replica retains (K2 of the table).
+        // The table raises this to the oldest record that every replica retains (ReplicationSlotTable.K2).
         operations.Add(SlotOperation.CreateReplica(member.Node, member.Incarnation, restart));
     }
 

@@ -3,8 +3,8 @@ using Cluster.Storage.Slots;
 
 namespace Cluster.Actors.Slots;
 
-// Local slot requests to a shard's actor. The reply is a SlotAnswer unless noted, and carries the request's tag. For usage see DESIGN.md
-// here.
+// Local slot requests to a shard's actor. The reply is a SlotAnswer unless noted, and carries the request's tag. For usage see
+// docs/design/slots.md.
 
 public abstract record SlotRequest(object? Tag);
 

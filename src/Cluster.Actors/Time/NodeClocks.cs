@@ -5,7 +5,8 @@ using Cluster.Storage.Time;
 namespace Cluster.Actors.Time;
 
 /// <summary>
-/// Keeps this node's <see cref="HybridClock"/> on the time that the nodes agree on (docs/time.md). No I/O. Any thread; one per process.
+/// Keeps this node's <see cref="HybridClock"/> on the time that the nodes agree on (docs/design/time.md). No I/O. Any thread; one per
+/// process.
 ///
 /// Invariants:
 /// K2. A node learns cluster time from its own past on this boot, from a peer that knows it, or from a majority of wall clocks.

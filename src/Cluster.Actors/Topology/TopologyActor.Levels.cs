@@ -4,8 +4,8 @@ using Cluster.Actors.Membership;
 
 namespace Cluster.Actors.Topology;
 
-// Raising the feature level (Levels/DESIGN.md): a request makes the next level required, each node stores and reports that, and the meta
-// shard's current leader then enables it.
+// Raising the feature level (docs/design/membership.md#feature-levels): a request makes the next level required, each node stores and
+// reports that, and the meta shard's current leader then enables it.
 public sealed partial class TopologyActor
 {
     /// <summary>What the topology on this node's disk requires.</summary>

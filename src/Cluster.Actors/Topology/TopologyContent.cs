@@ -11,7 +11,7 @@ namespace Cluster.Actors.Topology;
 /// I1 Node ids and names are unique.
 /// I2 The placements and the meta voters contain only known nodes. No placement is empty.
 /// I3 The cluster id and shard count never change. Only an unsafe recovery changes the recovery generation.
-/// I4 Levels never fall, and the required level is never below the level in use (Levels/DESIGN.md).
+/// I4 Levels never fall, and the required level is never below the level in use (docs/design/membership.md#feature-levels).
 /// </summary>
 /// <param name="ClusterId">Never empty.</param>
 /// <param name="Epoch">The version, from 1. Consumers reject one that is not newer than theirs.</param>

@@ -30,7 +30,7 @@ public sealed class ReplicationSlotHistory(ReplicationSlotTable committed)
     {
         var table = Newest.Apply(lsn, timestamp, payload);
         if (table == Newest)
-            return; // already included in the manifest's table (K3)
+            return; // already included in the manifest's table (ReplicationSlotTable.K3)
         _pending.Add((lsn, table));
         Refloor();
     }

@@ -79,7 +79,7 @@ public sealed class ReplicationSlotTable
         return table.Through == lsn ? table : new ReplicationSlotTable(lsn, slots);
     }
 
-    /// <summary>Builds a decoded table. Throws unless the slots are sorted and satisfy P1 and K5.</summary>
+    /// <summary>Builds a decoded table. Throws unless the slots are sorted and satisfy ReplicationSlot.P1 and K5.</summary>
     internal static ReplicationSlotTable Restore(Lsn through, ImmutableArray<ReplicationSlot> slots)
     {
         if (slots.Length > CountMax)
@@ -146,7 +146,10 @@ public sealed class ReplicationSlotTable
         };
     }
 
-    /// <summary>P1, P2: an LSN that is too high is clamped to the record before this one. One that is too low is ignored.</summary>
+    /// <summary>
+    /// ReplicationSlot.P1, ReplicationSlot.P2: an LSN that is too high is clamped to the record before this one. One that is too low is
+    /// ignored.
+    /// </summary>
     private static ReplicationSlot Advance(ReplicationSlot slot, Lsn lsn, long timestamp, SlotOperation operation)
     {
         var end = lsn - 1;

@@ -6,7 +6,7 @@ using Cluster.Storage.State;
 namespace Cluster.Storage.Snapshots;
 
 /// <summary>
-/// The intent to replace a shard with the received snapshot (N8). It is stored next to the shard folder and is durable before any rename
+/// The intent to replace a shard with the received snapshot (S19). It is stored next to the shard folder and is durable before any rename
 /// (docs/formats/snapshot.md). The folders that exist show which renames are done.
 /// </summary>
 internal sealed record InstallIntent(Guid Snapshot, Lsn Last, ulong Evidence)

@@ -7,7 +7,7 @@ using Cluster.Storage.State;
 namespace Cluster.Storage.Snapshots;
 
 /// <summary>
-/// The two state files of an incoming snapshot (docs/formats/snapshot.md): the manifest, written once, and the durable position (N5).
+/// The two state files of an incoming snapshot (docs/formats/snapshot.md): the manifest, written once, and the durable position (S16).
 /// </summary>
 internal static class ReceiveState
 {

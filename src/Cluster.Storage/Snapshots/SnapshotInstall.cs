@@ -28,11 +28,11 @@ public enum SnapshotUse
 
 /// <summary>
 /// Replaces a shard with a received snapshot. The durable intent is the commit point: after a crash, recovery finds either the old replica
-/// or the new one (N8, and the table in DESIGN.md). The shard's store must be closed. Blocks.
+/// or the new one (S19, and the table in docs/design/storage.md#snapshots). The shard's store must be closed. Blocks.
 /// </summary>
 public static class SnapshotInstall
 {
-    /// <summary>Decides whether to install, while the store is still open (N7). Owner only.</summary>
+    /// <summary>Decides whether to install, while the store is still open (S18). Owner only.</summary>
     public static SnapshotUse Judge(ShardStore store, SnapshotManifest manifest)
     {
         if (manifest.Last <= store.CommitLsn)

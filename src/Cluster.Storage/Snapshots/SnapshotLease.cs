@@ -3,7 +3,7 @@ using Cluster.Storage.Log;
 namespace Cluster.Storage.Snapshots;
 
 /// <summary>
-/// The sender's side of a snapshot. Keeps all files of the manifest readable until disposed (N2), even if the shard releases or rewrites
+/// The sender's side of a snapshot. Keeps all files of the manifest readable until disposed (S13), even if the shard releases or rewrites
 /// them. One lease serves any number of concurrent readers.
 /// </summary>
 public sealed class SnapshotLease : IDisposable

@@ -1,8 +1,8 @@
 namespace Cluster.Storage.Snapshots;
 
 /// <summary>
-/// Reads a leased snapshot as a stream of chunks, in order, from any position on (N4). The caller owns the buffer; nothing is allocated per
-/// chunk. One thread at a time, any thread that may block.
+/// Reads a leased snapshot as a stream of chunks, in order, from any position on (S15). The caller owns the buffer; nothing is allocated
+/// per chunk. One thread at a time, any thread that may block.
 /// </summary>
 public sealed class SnapshotReader
 {

@@ -3,7 +3,7 @@ using Cluster.Storage.Files;
 namespace Cluster.Storage.Snapshots;
 
 /// <summary>
-/// Receives a snapshot next to the shard folder, chunk by chunk in order (N5), while the old replica keeps serving. To resume after a lost
+/// Receives a snapshot next to the shard folder, chunk by chunk in order (S16), while the old replica keeps serving. To resume after a lost
 /// connection or a restart, request <see cref="Position"/> of <see cref="Snapshot"/>. A restart loses only unsynced data. Once
 /// <see cref="Accept"/> has thrown, open a new receiver. One thread at a time. Blocks.
 /// </summary>
@@ -53,7 +53,7 @@ public sealed class SnapshotReceiver : IDisposable
     {
         if (options.Environment.Files.FileExists(SnapshotFolder.Intent(options.Folder)))
             throw new SnapshotException(SnapshotProblem.InstallPending, SnapshotFolder.Intent(options.Folder), 0,
-                "an earlier snapshot is being installed"); // N8
+                "an earlier snapshot is being installed"); // S19
         var receiver = new SnapshotReceiver(options);
         if (!receiver.TryResume())
             receiver.Reset();
@@ -187,7 +187,7 @@ public sealed class SnapshotReceiver : IDisposable
                 $"it belongs to shard {manifest.Shard}, cluster {manifest.ClusterId}, recovery generation {manifest.RecoveryGeneration}");
         if (manifest.Last <= _options.OwnCommit)
             throw new SnapshotException(SnapshotProblem.NotNewer, SnapshotFolder.ManifestName, 64,
-                $"it ends at LSN {manifest.Last}, but this replica has already committed {_options.OwnCommit}"); // N7
+                $"it ends at LSN {manifest.Last}, but this replica has already committed {_options.OwnCommit}"); // S18
     }
 
     private SnapshotAcceptance TakeContent(ReadOnlySpan<byte> content)
@@ -244,7 +244,7 @@ public sealed class SnapshotReceiver : IDisposable
         _file.Truncate(_position.Offset);
     }
 
-    /// <summary>Syncs in this order: file content, file names, position (N5).</summary>
+    /// <summary>Syncs in this order: file content, file names, position (S16).</summary>
     private void Save()
     {
         _file?.Sync();

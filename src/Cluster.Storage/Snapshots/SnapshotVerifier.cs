@@ -5,7 +5,7 @@ using Cluster.Storage.State;
 namespace Cluster.Storage.Snapshots;
 
 /// <summary>
-/// Verifies every byte of a received snapshot without changing it (N6). A snapshot that passes opens as this shard, with the manifest's
+/// Verifies every byte of a received snapshot without changing it (S17). A snapshot that passes opens as this shard, with the manifest's
 /// last LSN, digest and configuration.
 /// </summary>
 public sealed class SnapshotVerifier

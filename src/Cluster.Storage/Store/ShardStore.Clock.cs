@@ -2,7 +2,7 @@ using Cluster.Storage.Time;
 
 namespace Cluster.Storage;
 
-// Clock records: how the shard's timestamps relate to its expiry times (docs/time.md). Owner only.
+// Clock records: how the shard's timestamps relate to its expiry times (docs/design/time.md). Owner only.
 public sealed partial class ShardStore
 {
     /// <summary>The newest clock record in the log, committed or not; null if there is none.</summary>

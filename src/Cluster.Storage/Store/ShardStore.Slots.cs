@@ -2,7 +2,7 @@ using Cluster.Storage.Slots;
 
 namespace Cluster.Storage;
 
-/// <summary>Replication slots, which retain log on every replica (S10). See <c>Slots/DESIGN.md</c>.</summary>
+/// <summary>Replication slots, which retain log on every replica (S10). See <c>docs/design/slots.md</c>.</summary>
 public sealed partial class ShardStore
 {
     /// <summary>The committed and pending slot tables. Owner only, except for the committed table and the floor.</summary>

@@ -3,7 +3,7 @@ using Cluster.Storage.Snapshots;
 
 namespace Cluster.Storage;
 
-/// <summary>Snapshots (S8): <c>Snapshots/DESIGN.md</c>.</summary>
+/// <summary>Snapshots (S8): <c>docs/design/storage.md#snapshots</c>.</summary>
 public sealed partial class ShardStore
 {
     /// <summary>

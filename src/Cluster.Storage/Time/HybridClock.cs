@@ -1,8 +1,9 @@
 namespace Cluster.Storage.Time;
 
 /// <summary>
-/// Cluster time on one node, in µs (docs/time.md). It starts at the wall clock's reading and then follows the monotonic clock, so wall
-/// clock steps do not affect it. Only <see cref="Set"/> adjusts it. The time of day is cluster time plus <see cref="Leaps"/>. Any thread.
+/// Cluster time on one node, in µs (docs/design/time.md). It starts at the wall clock's reading and then follows the monotonic clock, so
+/// wall clock steps do not affect it. Only <see cref="Set"/> adjusts it. The time of day is cluster time plus <see cref="Leaps"/>. Any
+/// thread.
 /// Invariant H1: no value is ahead of <see cref="Now"/> by more than twice the permitted skew, whatever was issued or observed before.
 /// </summary>
 public sealed class HybridClock

@@ -7,7 +7,7 @@ using Xunit;
 
 namespace Cluster.Actors.Tests.Shards;
 
-/// <summary>What outlives a shard's actor, and what the next one finds (O1).</summary>
+/// <summary>What outlives a shard's actor, and what the next one finds (Reopening.O1).</summary>
 public sealed class LocalShardTests : IDisposable
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);

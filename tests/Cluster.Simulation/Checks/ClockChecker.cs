@@ -5,7 +5,7 @@ using Cluster.Simulation.World;
 namespace Cluster.Simulation.Checks;
 
 /// <summary>
-/// Compares cluster time with the true time (docs/time.md). Wrong wall clocks must not move it, even if all of them are wrong.
+/// Compares cluster time with the true time (docs/design/time.md). Wrong wall clocks must not move it, even if all of them are wrong.
 /// The exception is a start from wall clocks alone after a majority was wrong: then the downtime cannot be known.
 /// </summary>
 internal sealed class ClockChecker(SimulatedWorld world)

@@ -52,7 +52,7 @@ internal sealed class SlotLife(Random random)
         Assert.Equal(bytes, ReplicationSlotTableCodec.Encode(_history.Committed));
         Assert.Equal(bytes, ReplicationSlotTableCodec.Encode(ReplicationSlotTableCodec.Decode(bytes)));
 
-        // From a table of the middle, over the records before it as well (K3).
+        // From a table of the middle, over the records before it as well (ReplicationSlotTable.K3).
         var middle = _log.Count == 0 ? 0 : random.Next(_log.Count);
         var table = ReplicationSlotTable.Empty;
         var floor = Lsn.None;

@@ -25,9 +25,9 @@ public sealed record ShardOutcome(int Shard, ShardRecoveryKind Fate, Guid Holder
 /// The plan of an unsafe recovery: the survivors, and the replica that each shard continues from. Pure and deterministic: every survivor
 /// derives the same plan from the same reports and executes its own part.
 /// Invariants:
-/// R1 A shard whose survivors can elect a leader is never touched.
-/// R2 The replica with the highest (last term, last LSN) continues. It has every committed record that any survivor has.
-/// R3 Every node of the topology is either a survivor or explicitly given up.
+/// I1 A shard whose survivors can elect a leader is never touched.
+/// I2 The replica with the highest (last term, last LSN) continues. It has every committed record that any survivor has.
+/// I3 Every node of the topology is either a survivor or explicitly given up.
 /// </summary>
 public sealed record RecoveryPlan(TopologyContent Content, ImmutableArray<ShardOutcome> Shards)
 {
@@ -75,7 +75,7 @@ public sealed record RecoveryPlan(TopologyContent Content, ImmutableArray<ShardO
 
     private static (ShardOutcome Outcome, ImmutableArray<Guid> Placement) Decide(int shard, IReadOnlyList<SurvivorReport> reports, ImmutableArray<Guid> survivors)
     {
-        // R2: a learner or a replica in doubt holds a prefix of a leader's log like any other.
+        // I2: a learner or a replica in doubt holds a prefix of a leader's log like any other.
         var newestFirst = reports.Where(report => report.Find(shard) is not null)
             .Select(report => (report.Node, Held: report.Find(shard)!))
             .OrderByDescending(replica => (replica.Held.LastTerm, replica.Held.LastLsn, replica.Held.Counts, MayStand(replica)))
@@ -87,7 +87,7 @@ public sealed record RecoveryPlan(TopologyContent Content, ImmutableArray<ShardO
             return (new ShardOutcome(shard, ShardRecoveryKind.Lost, next, null), [next]);
         }
 
-        // R1: the best candidate gets the votes of those of its voters whose logs are not newer than its own.
+        // I1: the best candidate gets the votes of those of its voters whose logs are not newer than its own.
         if (newestFirst.FindIndex(MayStand) is >= 0 and var at)
         {
             var candidate = newestFirst[at].Held;
@@ -127,7 +127,7 @@ public sealed record RecoveryPlan(TopologyContent Content, ImmutableArray<ShardO
         throw new RecoveryRefusedException($"there is no node {name}; the cluster's nodes are {string.Join(", ", topology.Nodes.Select(node => node.Name))}{done}");
     }
 
-    /// <summary>R3.</summary>
+    /// <summary>I3.</summary>
     private static void CheckNodes(TopologyContent topology, IReadOnlyList<SurvivorReport> reports, IReadOnlyList<NodeEntry> givenUp)
     {
         for (int i = 0; i < reports.Count; i++)

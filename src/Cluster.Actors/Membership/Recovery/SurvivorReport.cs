@@ -63,7 +63,7 @@ public sealed record SurvivorReport(Guid Node, TopologyContent Topology, Immutab
     }
 
     /// <summary>
-    /// The recovery id: equal exactly for survivors that use the same reports, so independent recoveries never match (L2).
+    /// The recovery id: equal exactly for survivors that use the same reports, so independent recoveries never match (ClusterLineage.L2).
     /// </summary>
     public static Guid RecoveryOf(IEnumerable<SurvivorReport> reports)
     {

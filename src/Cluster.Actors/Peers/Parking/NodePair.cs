@@ -13,7 +13,7 @@ public readonly record struct ParkedContact(long HeardAt, long EchoedAt);
 /// N2 A heartbeat counts only if its hash matches the copy, so a lost heartbeat never validates an outdated list.
 /// N3 It counts for a shard only if the copy has had the shard in the local term since that heartbeat or earlier.
 /// N4 An echoed stamp counts for a shard only if both the original and the echoing heartbeat vouched for it. So after the stamp was sent,
-/// the peer's replica made the same promise as for a message from its leader (P1, P2 of ReplicaCore.Parking).
+/// the peer's replica made the same promise as for a message from its leader (ReplicaCore.P1, ReplicaCore.P2).
 /// Nothing is persisted. A new process starts with empty lists.
 /// </summary>
 internal sealed partial class NodePair(Action news)

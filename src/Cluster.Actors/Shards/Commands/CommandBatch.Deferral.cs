@@ -1,6 +1,7 @@
 namespace Cluster.Actors.Shards;
 
-// A batch with large replies is answered in parts (DESIGN.md, "Large replies"). Deferred commands are always a suffix of the batch.
+// A batch with large replies is answered in parts (docs/design/commands.md#large-replies). Deferred commands are always a suffix of the
+// batch.
 public sealed partial class CommandBatch
 {
     private ReplyMemory.Account? _account;

@@ -89,7 +89,7 @@ public enum CommandKind : byte
     RemoveVoter = 202,
 
     /// <summary>
-    /// No key → bulk `shard:lsn:term` of the leader's newest record, once that is committed and the leadership confirmed (DESIGN C3).
+    /// No key → bulk `shard:lsn:term` of the leader's newest record, once that is committed and the leadership confirmed (C3).
     /// </summary>
     Bookmark = 203,
 
@@ -182,7 +182,7 @@ public enum CommandFlags : byte
     Joined = 128,
 }
 
-/// <summary>When a write is answered (DESIGN R10). Values travel between nodes: append only.</summary>
+/// <summary>When a write is answered (R10). Values travel between nodes: append only.</summary>
 public enum CommitPolicy : byte
 {
     /// <summary>What the node that evaluates the command has configured.</summary>

@@ -1,6 +1,6 @@
 namespace Cluster.Actors.Shards.Core;
 
-// A node whose peers report its wall clock as wrong should not lead (docs/time.md). None of this state is durable.
+// A node whose peers report its wall clock as wrong should not lead (docs/design/time.md). None of this state is durable.
 // Invariant W1: the wall clock affects only the choice of leader, never safety. Leases use the monotonic clock, and records use cluster
 // time. So a leader continues until another replica has taken over.
 // Invariant W2: a replica whose node does not know cluster time votes and replicates, but starts no election.

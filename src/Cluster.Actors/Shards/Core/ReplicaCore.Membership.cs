@@ -38,11 +38,11 @@ public enum MembershipVerdict : byte
 }
 
 // Membership on the leader's side (R9).
-// Invariant M1: a configuration is appended only after the previous one and a record of this term are committed. So two configurations in
+// Invariant V1: a configuration is appended only after the previous one and a record of this term are committed. So two configurations in
 // effect differ by one voter, and their majorities overlap.
-// Invariant M2: an incarnation is issued once, because the configuration stores the highest. A replica learns its incarnation only after
+// Invariant V2: an incarnation is issued once, because the configuration stores the highest. A replica learns its incarnation only after
 // the commit, so no truncation can revoke it.
-// Invariant M3: the voters change only while a majority of the resulting voters is reachable and intact. So removing a healthy voter
+// Invariant V3: the voters change only while a majority of the resulting voters is reachable and intact. So removing a healthy voter
 // never leaves the shard dependent on a dead or empty one.
 // Crashes: an uncommitted record may be truncated, which restores the previous configuration. A new leader that has the record commits it
 // with its no-op. A replica that crashes before saving its incarnation receives it again.
@@ -82,7 +82,7 @@ public sealed partial class ReplicaCore
         return Change(Configuration.Without(node), now);
     }
 
-    /// <summary>M1.</summary>
+    /// <summary>V1.</summary>
     private MembershipVerdict MayChange()
     {
         if (!IsLeading)
@@ -112,7 +112,7 @@ public sealed partial class ReplicaCore
         return verdict;
     }
 
-    /// <summary>M3. Always true for a change that affects only learners.</summary>
+    /// <summary>V3. Always true for a change that affects only learners.</summary>
     private bool IsMajorityHeard(Configuration next, long now)
     {
         if (next.Voters.SequenceEqual(Configuration.Voters))
@@ -197,7 +197,7 @@ public sealed partial class ReplicaCore
         long issued = 0;
         if (Configuration.TryFind(from, out Member member))
         {
-            // M2: a higher incarnation is meant for this replica. One that it has lost must be replaced.
+            // V2: a higher incarnation is meant for this replica. One that it has lost must be replaced.
             if (member.Incarnation > Math.Abs(pull.Incarnation))
                 issued = committed ? member.Incarnation : 0;
             else if (pull.Incarnation < 0)

@@ -2,7 +2,8 @@ using Cluster.Storage;
 
 namespace Cluster.Actors.Shards.Core;
 
-// Parking of idle shards (DESIGN section 8). Timers stop, and one heartbeat between two nodes covers all their parked shards.
+// Parking of idle shards (docs/design/replication.md#parking). Timers stop, and one heartbeat between two nodes covers all their parked
+// shards.
 // Invariant P1: a parked replica grants no vote, except in a transfer. That lasts for the minimum election timeout after the last
 // heartbeat that listed the shard. The owner reports that heartbeat (NodeContact) before it unparks.
 // Invariant P2: the owner reports a heartbeat's echo only if the peer listed this shard and term in it. The echo then proves that the

@@ -219,7 +219,7 @@ public sealed partial class ReplicaCore
         };
     }
 
-    /// <summary>A replica that is not pulling still echoes the leader's stamp, for check-quorum and reads (S2).</summary>
+    /// <summary>A replica that is not pulling still echoes the leader's stamp, for check-quorum and reads (F2).</summary>
     private void SendEcho()
     {
         if (_leader is not { } leader || _role is not (ReplicaRole.Follower or ReplicaRole.Learner) || !PromisesDurable || _incarnation <= 0)

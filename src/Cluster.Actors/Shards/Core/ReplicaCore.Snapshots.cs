@@ -39,9 +39,9 @@ public enum BootstrapState : byte
 }
 
 // Decides when a snapshot is needed and when it may replace the log (S8). The owner fetches, verifies and installs it.
-// Invariant S1: a snapshot is installed only above the commit LSN, and only if the log lacks its last record. So neither committed
+// Invariant F1: a snapshot is installed only above the commit LSN, and only if the log lacks its last record. So neither committed
 // records nor records after a matching one are discarded.
-// Invariant S2: a replica that needs a snapshot still votes and acknowledges, because its log is intact. During the installation it does
+// Invariant F2: a replica that needs a snapshot still votes and acknowledges, because its log is intact. During the installation it does
 // neither and only echoes the leader's stamps.
 // A crash leaves the old data or the snapshot. Term, vote and incarnation are stored elsewhere and survive.
 public sealed partial class ReplicaCore

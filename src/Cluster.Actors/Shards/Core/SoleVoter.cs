@@ -9,7 +9,7 @@ namespace Cluster.Actors.Shards.Core;
 /// V1 The log only grows. Uncommitted records stay and commit with the first record of the next term.
 /// V2 The term is beyond the reach of the excluded voters, so bookmarks and archives can distinguish the two histories.
 /// V3 The incarnation was never issued before, so no earlier acknowledgement or promise counts.
-/// The excluded nodes must be rejected by their recovery generation (ClusterLineage, L3). Otherwise there would be two leaders.
+/// The excluded nodes must be rejected by their recovery generation (ClusterLineage.L3). Otherwise there would be two leaders.
 /// </summary>
 public sealed record SoleVoter(ReplicaState State, Configuration Configuration)
 {

@@ -12,8 +12,8 @@ namespace Cluster.Actors.Shards;
 // - Commands with a stored reply get that reply.
 // - Reads between them are not evaluated again, because a later command was applied.
 // - Later commands are evaluated only if no later sequence of the session was applied.
-// A new batch has a higher sequence than any that its session appended, by C1 and the order of forward streams. Sequences that write
-// nothing leave gaps. Explicit sessions (CLUSTER SESSION) may not skip one, and each leaves a record.
+// A new batch has a higher sequence than any that its session appended, by ConnectionSession.I1 and the order of forward streams. Sequences
+// that write nothing leave gaps. Explicit sessions (CLUSTER SESSION) may not skip one, and each leaves a record.
 // The reply to a retry waits until the whole log at its evaluation is committed. Only then can no other leader find a record of an earlier
 // attempt.
 internal sealed partial class CommandEvaluator

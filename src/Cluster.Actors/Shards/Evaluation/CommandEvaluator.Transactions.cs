@@ -4,7 +4,7 @@ using Cluster.Storage.Keys;
 
 namespace Cluster.Actors.Shards;
 
-// MULTI … EXEC within the shard: evaluated at one point, one record (DESIGN.md, "Transactions").
+// MULTI … EXEC within the shard: evaluated at one point, one record (docs/design/commands.md#transactions).
 internal sealed partial class CommandEvaluator
 {
     /// <summary>Bytes of all replies of one transaction.</summary>

@@ -3,7 +3,9 @@ using Cluster.Storage.Keys;
 
 namespace Cluster.Actors.Shards;
 
-/// <summary>Decides where a batch stops for the size of its replies (DESIGN.md, "Large replies"). Owned by the shard's actor.</summary>
+/// <summary>
+/// Decides where a batch stops for the size of its replies (docs/design/commands.md#large-replies). Owned by the shard's actor.
+/// </summary>
 internal sealed class ReplyLimiter(ShardStore store, ReplyMemory memory)
 {
     /// <summary>Up to this size the keys of one MGET in a batch are read at one point.</summary>

@@ -3,7 +3,7 @@ using Cluster.Storage;
 namespace Cluster.Actors.Shards;
 
 /// <summary>
-/// Definite rejections (DESIGN C1): the command was not appended. For an unknown outcome see <see cref="CommandBatch.SetUnknown"/>.
+/// Definite rejections (C1): the command was not appended. For an unknown outcome see <see cref="CommandBatch.SetUnknown"/>.
 /// </summary>
 internal static class ShardErrors
 {

@@ -101,7 +101,7 @@ public sealed class LocalShard(LocalShardOptions options) : ILogListener
         }
     }
 
-    /// <summary>Creates an empty replica of a vacant shard. It counts in no quorum until it gets an incarnation (O2).</summary>
+    /// <summary>Creates an empty replica of a vacant shard. It counts in no quorum until it gets an incarnation (Reopening.O2).</summary>
     internal Task FillAsync()
     {
         lock (_opening)
@@ -252,7 +252,7 @@ public sealed class LocalShard(LocalShardOptions options) : ILogListener
         }
 
         var saved = SavedState();
-        options.StateFile.Save(Shard, saved with { Incarnation = -Math.Abs(saved.Incarnation) }, steps.Then(() => // O2
+        options.StateFile.Save(Shard, saved with { Incarnation = -Math.Abs(saved.Incarnation) }, steps.Then(() => // Reopening.O2
         {
             _createEmpty = true;
             reopening.Prepare(this);

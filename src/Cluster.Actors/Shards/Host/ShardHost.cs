@@ -237,7 +237,7 @@ internal sealed class ShardHost
     {
         if (_phase == Phase.Attaching) TryStartReplica();
         else if (_phase == Phase.Lost && now >= _nextAttemptAt) ReportLoss(now);
-        else if (_phase == Phase.Reopening && now >= _nextAttemptAt && _local.IsQuiet) AwaitOpening(_local.ReopenAsync(_reopening!)); // O1
+        else if (_phase == Phase.Reopening && now >= _nextAttemptAt && _local.IsQuiet) AwaitOpening(_local.ReopenAsync(_reopening!)); // Reopening.O1
     }
 
     private void AwaitOpening(Task opening)

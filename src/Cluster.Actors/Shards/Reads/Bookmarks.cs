@@ -6,7 +6,7 @@ using Cluster.Storage;
 
 namespace Cluster.Actors.Shards;
 
-/// <summary>Lets a client that wrote through one node read its writes on another replica (DESIGN C3).</summary>
+/// <summary>Lets a client that wrote through one node read its writes on another replica (C3).</summary>
 /// <remarks>
 /// Invariant: OK means that the committed state here includes the record (LSN, term). The record is lost if that LSN is committed
 /// in another term, or if a later term is committed before it. Nothing is durable.

@@ -8,9 +8,9 @@ namespace Cluster.Actors.Shards;
 /// <summary>
 /// What makes the writes of one client connection repeatable (R11): towards each shard it is a session of its own, and each of its batches with writes is the next sequence.
 /// Invariants:
-///   C1 a batch gets its sequence when the shard's actor on this node takes it from the queue, so sequences are in the order of submission;
-///   C2 a (session, sequence) names one batch for ever, whoever leads: it is evaluated once, or found by its records;
-///   C3 a read is not evaluated again once a later write of its connection was answered: it would see that.
+///   I1 a batch gets its sequence when the shard's actor on this node takes it from the queue, so sequences are in the order of submission;
+///   I2 a (session, sequence) names one batch for ever, whoever leads: it is evaluated once, or found by its records;
+///   I3 a read is not evaluated again once a later write of its connection was answered: it would see that.
 /// Any number of shards at once; of one shard only its actor.
 /// </summary>
 public sealed class ConnectionSession

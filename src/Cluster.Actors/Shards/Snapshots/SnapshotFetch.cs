@@ -340,7 +340,7 @@ internal sealed class SnapshotFetch(LocalShard local, ShardServices services, IS
         }
     }
 
-    /// <summary>Checks every byte while the old replica still serves (N6).</summary>
+    /// <summary>Checks every byte while the old replica still serves (S17).</summary>
     private void Verify()
     {
         var options = Options();

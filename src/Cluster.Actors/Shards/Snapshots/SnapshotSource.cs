@@ -10,7 +10,7 @@ namespace Cluster.Actors.Shards;
 /// </summary>
 /// <remarks>
 /// Invariants:
-/// Q1 The log is pinned before the snapshot's files are held (N3 of the storage engine). The pin ends when the receiver acknowledges the
+/// Q1 The log is pinned before the snapshot's files are held (S14). The pin ends when the receiver acknowledges the
 /// snapshot's end, after <see cref="SilenceMicros"/> without a request, or when it holds more than `cluster.wal-keep-bytes`.
 /// Q2 A crash of the source leaves nothing behind. The receiver gets Gone and starts over.
 /// </remarks>
@@ -144,7 +144,7 @@ internal sealed class SnapshotSource(int shard, ShardServices services, ShardSto
         }
     }
 
-    /// <summary>The transfer with the most bytes left; null if none is active (B1 of <see cref="ResyncThrottle"/>).</summary>
+    /// <summary>The transfer with the most bytes left; null if none is active (ResyncThrottle.B1).</summary>
     public TransferPace? PaceAt(long now)
     {
         TransferPace? slowest = null;

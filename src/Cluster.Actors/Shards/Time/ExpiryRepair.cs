@@ -5,7 +5,7 @@ using Cluster.Storage.Time;
 namespace Cluster.Actors.Shards;
 
 /// <summary>
-/// Writes keys again whose time to live was counted from a future time (docs/time.md). The leader does it in the background.
+/// Writes keys again whose time to live was counted from a future time (docs/design/time.md). The leader does it in the background.
 /// The newest clock record says that it is due, and another one ends it. A new leader starts over. That changes no key twice, because
 /// a key is written only while it has the wrong expiry time.
 /// </summary>

@@ -6,7 +6,7 @@ using Cluster.Storage.Time;
 namespace Cluster.Actors.Shards;
 
 /// <summary>
-/// Keeps the shard's timestamps on the time of day, by clock records (docs/time.md). Expiry does not wait for them: it counts in
+/// Keeps the shard's timestamps on the time of day, by clock records (docs/design/time.md). Expiry does not wait for them: it counts in
 /// cluster time. If a clock record is lost with its leader, the next leader writes it again.
 /// </summary>
 internal sealed class ShardClock(ShardStore store, HybridClock hybrid, NodeClocks? clocks, ExpiryRepair repair)

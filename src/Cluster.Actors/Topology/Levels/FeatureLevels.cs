@@ -3,7 +3,7 @@ namespace Cluster.Actors.Topology;
 /// <summary>
 /// The cumulative levels of formats and messages that a cluster may use. Append only. Anything that an older build cannot read needs a new
 /// level, and its writer must check <see cref="TopologyContent.Level"/>. So a mixed cluster writes only what its oldest build reads
-/// (DESIGN.md).
+/// (docs/design/membership.md#feature-levels).
 /// </summary>
 public static class FeatureLevels
 {

@@ -5,7 +5,9 @@ namespace Cluster.Actors.Topology;
 /// <param name="Stored">The level that its stored topology requires. A build without that level cannot start on its folder.</param>
 public readonly record struct NodeLevels(FeatureRange Range, int Stored);
 
-/// <summary>The two steps by which the leader of the meta shard raises the level. Pure; DESIGN.md has the invariants.</summary>
+/// <summary>
+/// The two steps by which the leader of the meta shard raises the level. Pure; docs/design/membership.md#feature-levels has the invariants.
+/// </summary>
 internal static class LevelRules
 {
     /// <summary>The reply prefix while the second step is pending. Other nodes match this text and retry, so it must not change.</summary>

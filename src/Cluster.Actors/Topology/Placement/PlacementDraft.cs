@@ -26,7 +26,7 @@ internal sealed class DraftShard
 
     public bool HasLeader => Leader >= 0;
 
-    /// <summary>P1, P4.</summary>
+    /// <summary>PlacementPlanner.P1, PlacementPlanner.P4.</summary>
     public bool MayMove => IsSettled && HasLeader && !IsMoving;
 }
 
@@ -74,7 +74,7 @@ internal sealed class PlacementDraft
 
     public int LiveVoters(DraftShard shard) => shard.Voters.Count(n => Standings[n] is NodeAvailability.Serving or NodeAvailability.Draining);
 
-    /// <summary>P2: both the receiver and the leader, which sends the snapshot, are below the move limit.</summary>
+    /// <summary>PlacementPlanner.P2: both the receiver and the leader, which sends the snapshot, are below the move limit.</summary>
     public bool HasRoom(DraftShard shard, int to) => _open[to] < _input.MovesPerNode && _open[shard.Leader] < _input.MovesPerNode;
 
     /// <summary>

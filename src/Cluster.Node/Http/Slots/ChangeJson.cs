@@ -7,7 +7,7 @@ using Cluster.Storage;
 
 namespace Cluster.Node.Http;
 
-/// <summary>A change as one line of JSON (docs/operations.md). Fields may be added but never changed.</summary>
+/// <summary>A change as one line of JSON (docs/operations/slots.md). Fields may be added but never changed.</summary>
 internal static class ChangeJson
 {
     private static readonly JsonWriterOptions Options = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };

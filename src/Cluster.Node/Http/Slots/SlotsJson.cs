@@ -6,7 +6,7 @@ using Cluster.Actors.Topology;
 
 namespace Cluster.Node.Http;
 
-/// <summary>The /api/slots document (docs/operations.md). Fields may be added but never changed.</summary>
+/// <summary>The /api/slots document (docs/operations/slots.md). Fields may be added but never changed.</summary>
 internal static class SlotsJson
 {
     /// <param name="leads">Whether this node leads the shard.</param>

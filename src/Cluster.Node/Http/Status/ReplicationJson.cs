@@ -8,8 +8,8 @@ using Cluster.Node.Resp;
 namespace Cluster.Node.Http;
 
 /// <summary>
-/// The /replication document: this node's replica registry (docs/operations.md). Fields may be added but never changed. It is complete for
-/// shards that this node leads. For others it has each replica's last report.
+/// The /replication document: this node's replica registry (docs/operations/monitoring.md). Fields may be added but never changed. It is
+/// complete for shards that this node leads. For others it has each replica's last report.
 /// </summary>
 internal static class ReplicationJson
 {

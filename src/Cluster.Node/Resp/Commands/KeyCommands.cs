@@ -3,7 +3,7 @@ using Cluster.Actors.Shards;
 namespace Cluster.Node.Resp;
 
 /// <summary>
-/// Key commands. A multi-key command is split by shard (DESIGN C2) into one entry per key, and the round combines the replies.
+/// Key commands. A multi-key command is split by shard (C2) into one entry per key, and the round combines the replies.
 /// </summary>
 internal static class KeyCommands
 {

@@ -4,10 +4,11 @@ namespace Cluster.Node.Resp;
 
 /// <summary>
 /// The shards that a SCAN visits. A client in <see cref="KeyScope.Node"/> scans the nodes of its slot map one after the other, and no
-/// shard may fall between them when leaders change. In doubt a node therefore scans more than it leads:
-///   S1 it includes shards without a known leader, and those that the client's map may still show as its own;
-///   S2 a node that leads nothing scans all shards: it may have restarted and forgotten what it led;
-///   S3 a scan during which any term changes starts again over all shards. The cursor's scope is a checksum of the terms.
+/// shard may fall between them when leaders change. In doubt a node therefore scans more than it leads.
+/// Invariants:
+///   I1 it includes shards without a known leader, and those that the client's map may still show as its own;
+///   I2 a node that leads nothing scans all shards: it may have restarted and forgotten what it led;
+///   I3 a scan during which any term changes starts again over all shards. The cursor's scope is a checksum of the terms.
 /// </summary>
 internal readonly struct ScanRoute(CommandRouter router)
 {
@@ -20,7 +21,7 @@ internal readonly struct ScanRoute(CommandRouter router)
     public (ScanCursor At, ScanCursor AfterShard) From(ScanCursor given)
     {
         var at = given == default ? First() : given;
-        if (at.Scope != 0 && at.Scope != TermChecksum()) at = default; // S3
+        if (at.Scope != 0 && at.Scope != TermChecksum()) at = default; // I3
         return (at, StartOf(at.Shard + 1, at.Scope));
     }
 
@@ -29,7 +30,7 @@ internal readonly struct ScanRoute(CommandRouter router)
         if (!router.Session.HasNodeScope) return default;
         for (int shard = 0; shard < Directory.Shards; shard++)
             if (router.Leads(shard)) return StartOf(0, TermChecksum());
-        return default; // S2
+        return default; // I2
     }
 
     private ScanCursor StartOf(int firstShard, int scope)
@@ -39,7 +40,7 @@ internal readonly struct ScanRoute(CommandRouter router)
         return default;
     }
 
-    private bool Includes(int shard) => // S1
+    private bool Includes(int shard) => // I1
         router.Leads(shard)
         || Directory[shard].Leadership.Leader is null
         || Directory[shard].LedUntil >= router.Session.MapSeenAt - (Directory[shard].HasLedKeys ? MapAgeMillisMax : 0);

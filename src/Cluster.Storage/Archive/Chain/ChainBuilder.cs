@@ -5,10 +5,10 @@ namespace Cluster.Storage.Archive.Chain;
 /// <summary>
 /// Builds a shard's chains from its side objects and reports what is missing. A pure function, independent of input order.
 /// Invariants:
-/// C1 Objects are linked only where both list the same digest for the same record. Anything else is a hole or a fork.
-/// C2 If an object or head refers to a record beyond the end of a chain that no chain reaches, a hole is reported. The hole names the gap
+/// I1 Objects are linked only where both list the same digest for the same record. Anything else is a hole or a fork.
+/// I2 If an object or head refers to a record beyond the end of a chain that no chain reaches, a hole is reported. The hole names the gap
 ///   recorded for exactly those records, if any.
-/// C3 Adding objects never shortens a chain, unless they contradict each other, which is reported.
+/// I3 Adding objects never shortens a chain, unless they contradict each other, which is reported.
 /// </summary>
 public static class ChainBuilder
 {

@@ -178,7 +178,7 @@ public static class ArchiveObjectCodec
         return items;
     }
 
-    /// <summary>Describes a violation of A3 or of the ordering rules, or returns null.</summary>
+    /// <summary>Describes a violation of ArchiveObject.A3 or of the ordering rules, or returns null.</summary>
     private static string? Flaw(ArchiveObject value)
     {
         if (!ObjectName.IsValid(value.Name) || value.PlainBytes < 0 || value.Generation < 0)

@@ -6,7 +6,7 @@ namespace Cluster.Storage.Archive.Restore;
 /// <summary>
 /// Finds the records that a restore of the latest state would lack. A chain that has lost its last object looks complete, so only other
 /// references to those records reveal the loss. Explicit targets need no such check: they are out of range if the chain does not reach them
-/// (P3).
+/// (RestorePlanner.P3).
 /// </summary>
 internal static class RestoreShortfall
 {

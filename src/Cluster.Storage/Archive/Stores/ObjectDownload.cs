@@ -31,7 +31,8 @@ public sealed class ObjectDownload : IAsyncDisposable
 }
 
 /// <summary>
-/// Enforces a download's length (O4). An early end or a broken connection is a transient error. Excess bytes never reach the reader.
+/// Enforces a download's length (IObjectStore.O4). An early end or a broken connection is a transient error. Excess bytes never reach the
+/// reader.
 /// </summary>
 internal sealed class ExactStream(string name, Stream inner, long length) : ForwardStream
 {

@@ -7,8 +7,8 @@ namespace Cluster.Storage.Archive.Stores;
 
 /// <summary>
 /// Stores objects in a bucket. <see cref="S3Probe"/> tests the server on open, because many servers accept a condition or checksum and then
-/// ignore it. A multipart object appears only on completion, so O1 holds for it too. A crash leaves an incomplete upload, which a bucket
-/// lifecycle rule should remove.
+/// ignore it. A multipart object appears only on completion, so IObjectStore.O1 holds for it too. A crash leaves an incomplete upload,
+/// which a bucket lifecycle rule should remove.
 /// </summary>
 public sealed class S3ObjectStore : IObjectStore
 {
@@ -224,7 +224,7 @@ public sealed class S3ObjectStore : IObjectStore
         },
         cancellation);
 
-    /// <summary>O2: content that no longer matches its declared hash is not sent.</summary>
+    /// <summary>IObjectStore.O2: content that no longer matches its declared hash is not sent.</summary>
     private static byte[] CheckedMd5(string name, ObjectContent content)
     {
         using var body = content.Open();

@@ -7,7 +7,7 @@ namespace Cluster.Storage.Keys.Merge;
 /// <summary>
 /// Collects a shard's garbage in small steps on the background lane, so that no commit waits for it. A merge copies the live values, waits
 /// until the records that superseded the others are synced, and replaces the manifest. It then passes the new locations to the directory's
-/// writer, and only then deletes the sources. For the crash behaviour of each step see Keys/DESIGN.md.
+/// writer, and only then deletes the sources. For the crash behaviour of each step see docs/design/storage.md#merge.
 /// The store closes its log after <see cref="Stop"/> completes. The owner calls Offer, Apply and Stop. Any thread may call
 /// <see cref="SetFloor"/> and <see cref="Status"/>. Everything else runs on the lane.
 /// </summary>

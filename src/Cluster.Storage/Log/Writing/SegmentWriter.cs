@@ -10,7 +10,8 @@ namespace Cluster.Storage.Log;
 internal sealed unsafe class SegmentWriter(ShardLogOptions options, Segment? active)
 {
     /// <summary>
-    /// Small writes also zero-fill ahead, so that most syncs overwrite existing blocks and need no journal commit (docs/decisions/0001).
+    /// Small writes also zero-fill ahead, so that most syncs overwrite existing blocks and need no journal commit
+    /// (docs/decisions/0001-log-files-and-shard-count.md).
     /// This is skipped for writes of half a step or more, and on a nearly full disk.
     /// </summary>
     private const int ZeroStepBytes = 256 << 10;

@@ -6,7 +6,7 @@ namespace Cluster.Actors.Tests.Topology.Levels;
 
 /// <summary>
 /// A seeded model in which nodes restart with one of three builds while others request raises. The meta shard is a list of committed
-/// topologies that any running node may extend (T2). Topologies and reports may be delayed or lost.
+/// topologies that any running node may extend (TopologyActor.T2). Topologies and reports may be delayed or lost.
 /// </summary>
 internal sealed class LevelRaiseModel
 {
@@ -90,15 +90,15 @@ internal sealed class LevelRaiseModel
         int used = _nodes.Where(node => node.Runs).Max(node => (int?)node.Content.Level) ?? 1;
         foreach (var node in _nodes)
         {
-            Assert.True(node.Disk.RequiredLevel >= used, $"seed {_seed}: {node.Entry.Name} may receive what begins at {used}, and its folder requires {node.Disk.RequiredLevel}"); // V2
-            Assert.True(!node.Runs || node.Build.Highest >= used, $"seed {_seed}: {node.Entry.Name} runs at {node.Build}, and {used} is used"); // V3
+            Assert.True(node.Disk.RequiredLevel >= used, $"seed {_seed}: {node.Entry.Name} may receive what begins at {used}, and its folder requires {node.Disk.RequiredLevel}"); // M9
+            Assert.True(!node.Runs || node.Build.Highest >= used, $"seed {_seed}: {node.Entry.Name} runs at {node.Build}, and {used} is used"); // M10
         }
     }
 
     private void Propose(Node leader, TopologyContent? next)
     {
         if (next is null || leader.Content.Epoch != _newest.Epoch) return;
-        Assert.True(next.Level >= _newest.Level && next.RequiredLevel >= _newest.RequiredLevel, $"seed {_seed}: lowered"); // V4
+        Assert.True(next.Level >= _newest.Level && next.RequiredLevel >= _newest.RequiredLevel, $"seed {_seed}: lowered"); // M11
         if (next.Level > _newest.Level) Raises++;
         _newest = next;
         TakeUp(leader, storesIt: _random.Next(2) > 0);

@@ -73,7 +73,7 @@ public sealed class LevelRaiseTests
         Assert.Contains("`cluster level raise`", state.Refusal("data", Content.ClusterId, new FeatureRange(3, 4)));
     }
 
-    /// <summary>V2 and V3 hold after every step, under any loss, failover or restart. The raise completes once the faults end.</summary>
+    /// <summary>M9 and M10 hold after every step, under any loss, failover or restart. The raise completes once the faults end.</summary>
     [Fact]
     public void No_node_receives_a_level_above_its_stored_one_despite_failovers_and_build_changes()
     {

@@ -3,7 +3,7 @@ using Xunit;
 
 namespace Cluster.Storage.Tests.Archive.Stores;
 
-/// <summary>The contract of every object store (O1 to O6 of <see cref="IObjectStore"/>). Each kind of store has a subclass.</summary>
+/// <summary>The contract of every object store (the invariants of <see cref="IObjectStore"/>). Each kind of store has a subclass.</summary>
 public abstract class ObjectStoreConformance
 {
     private static readonly RetryPolicy Fast = new() { Delay = TimeSpan.FromMilliseconds(1), DelayMax = TimeSpan.FromMilliseconds(5) };

@@ -68,7 +68,7 @@ void Append(string name, int payload, int inFlight)
 
         for (; room > 0; room--, appended++)
         {
-            log.Append(RecordKind.Keys, new Term(1), 0, SessionStamp.None, payload);
+            log.Append(RecordKind.Keys, new Term(1), 0, payload);
             log.Commit(out _);
         }
 

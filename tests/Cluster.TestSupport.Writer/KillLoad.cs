@@ -46,7 +46,7 @@ public static class KillLoad
     {
         var lsn = store.LastLsn.Next;
         if (IsFlush(lsn, term))
-            return store.AppendFlushKeys(term, 0, SessionStamp.None);
+            return store.AppendFlushKeys(term, 0, session: default);
         var changes = ChangesAt(lsn, term);
         var operations = new KeyOperation[changes.Length];
         var source = new byte[changes.Sum(static change => 4 + change.ValueLength)];
@@ -59,7 +59,7 @@ public static class KillLoad
             at += 4 + changes[i].ValueLength;
         }
 
-        return store.AppendKeys(term, 0, SessionStamp.None, source, operations);
+        return store.AppendKeys(term, 0, session: default, source, operations);
     }
 
     private static int Seed(Lsn lsn, Term term) => (int)(((lsn.Value * 1_000_003) + (term.Value * 7919)) & 0x7FFFFFFF);

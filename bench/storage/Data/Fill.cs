@@ -52,7 +52,7 @@ internal static class Fill
         var store = open.Store;
         while (true)
         {
-            var result = store.AppendPut(new Term(1), 0, SessionStamp.None, key, value, expiresAt);
+            var result = store.AppendPut(new Term(1), 0, session: default, key, value, expiresAt);
             if (result.Refusal == AppendRefusal.None)
                 return;
             if (result.Refusal is not (AppendRefusal.PendingFull or AppendRefusal.LogFull))

@@ -68,7 +68,7 @@ internal sealed class LogPump : ILogListener, IRecordReplay
 
             for (var n = Math.Min(room, burst); n > 0; n--, appended++)
             {
-                var target = log.Append(RecordKind.Keys, term, 0, SessionStamp.None, payload);
+                var target = log.Append(RecordKind.Keys, term, 0, payload);
                 _data.AsSpan((int)(appended & 1023), payload).CopyTo(target);
                 log.Commit(out _);
             }

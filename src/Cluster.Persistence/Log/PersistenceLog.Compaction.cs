@@ -67,7 +67,7 @@ internal sealed partial class PersistenceLog
             ThrowIfFailed();
             if (entry.IsRemoved) return 0;
             int head = EntryFormat.HeadLength(history.PersistenceId);
-            Span<byte> payload = _log.Append(RecordKind.Persistence, OnlyTerm, Now(), SessionStamp.None, head + 12 + bytes.Length);
+            Span<byte> payload = _log.Append(RecordKind.Persistence, OnlyTerm, Now(), head + 12 + bytes.Length);
             Span<byte> rest = EntryFormat.WriteHead(payload, PersistenceRecordType.Copy, 1, history.PersistenceId);
             BinaryPrimitives.WriteInt64LittleEndian(rest, entry.Origin.Lsn);
             BinaryPrimitives.WriteInt32LittleEndian(rest[8..], entry.Origin.Index);

@@ -205,7 +205,7 @@ internal sealed partial class PersistenceLog : ILogListener
     private void Append(EntryBatch batch)
     {
         int length = checked((int)EntryFormat.WriteLength(batch));
-        Span<byte> payload = _log.Append(RecordKind.Persistence, OnlyTerm, Now(), SessionStamp.None, length);
+        Span<byte> payload = _log.Append(RecordKind.Persistence, OnlyTerm, Now(), length);
         Span<byte> rest = EntryFormat.WriteHead(payload, PersistenceRecordType.Write, batch.Entries.Count, batch.PersistenceId);
         foreach (EntryContent entry in batch.Entries) rest = rest[EntryFormat.WriteEntry(rest, entry)..];
         Lsn lsn = _log.Commit(out RecordLocation location);
@@ -225,7 +225,7 @@ internal sealed partial class PersistenceLog : ILogListener
     private void AppendFloor(History history, long deletedTo)
     {
         int head = EntryFormat.HeadLength(history.PersistenceId);
-        Span<byte> payload = _log.Append(RecordKind.Persistence, OnlyTerm, Now(), SessionStamp.None, head + 16);
+        Span<byte> payload = _log.Append(RecordKind.Persistence, OnlyTerm, Now(), head + 16);
         Span<byte> rest = EntryFormat.WriteHead(payload, PersistenceRecordType.Floor, 0, history.PersistenceId);
         BinaryPrimitives.WriteInt64LittleEndian(rest, deletedTo);
         BinaryPrimitives.WriteInt64LittleEndian(rest[8..], history.Highest);
@@ -237,7 +237,7 @@ internal sealed partial class PersistenceLog : ILogListener
     private void AppendRemoval(History history, List<LogEntry> removed)
     {
         int head = EntryFormat.HeadLength(history.PersistenceId);
-        Span<byte> payload = _log.Append(RecordKind.Persistence, OnlyTerm, Now(), SessionStamp.None, head + (removed.Count * 20));
+        Span<byte> payload = _log.Append(RecordKind.Persistence, OnlyTerm, Now(), head + (removed.Count * 20));
         Span<byte> rest = EntryFormat.WriteHead(payload, PersistenceRecordType.Removal, removed.Count, history.PersistenceId);
         foreach (LogEntry entry in removed)
         {

@@ -140,18 +140,12 @@ public sealed class ShardLog
     /// <summary>
     /// Begins a record and returns its payload buffer. Fill it immediately, then call <see cref="Commit"/>. A timestamp older than the
     /// previous record's is raised to match it. Owner only.
+    /// <paramref name="stamp"/> is an encoded <see cref="Sessions.RecordStamp"/>, if a session writes the record.
     /// </summary>
-    public Span<byte> Append(RecordKind kind, Term term, long timestamp, in SessionStamp session, int payloadLength)
+    public Span<byte> Append(RecordKind kind, Term term, long timestamp, int payloadLength, scoped ReadOnlySpan<byte> stamp = default)
     {
         CheckAppendable();
-        return _appender.Begin(kind, term, timestamp, session, payloadLength);
-    }
-
-    /// <summary>Begins a record with an encoded <see cref="Sessions.RecordStamp"/>, which may be empty.</summary>
-    public Span<byte> Append(RecordKind kind, Term term, long timestamp, scoped ReadOnlySpan<byte> stamp, int payloadLength)
-    {
-        CheckAppendable();
-        return _appender.Begin(kind, term, timestamp, stamp, payloadLength);
+        return _appender.Begin(kind, term, timestamp, payloadLength, stamp);
     }
 
     /// <summary>Adds the record in progress to the log and makes it visible to readers. Owner only.</summary>

@@ -27,6 +27,4 @@ public static class RecordFormat
     public const int RecordBytesMax = 128 << 20;
 
     public static bool IsKnown(RecordKind kind) => kind is (>= RecordKind.NoOp and <= RecordKind.Clock) or RecordKind.Persistence;
-
-    public static int LengthOf(bool hasSession, int payloadLength) => HeaderBytes + (hasSession ? SessionBytes : 0) + payloadLength;
 }

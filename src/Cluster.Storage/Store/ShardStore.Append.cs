@@ -16,12 +16,7 @@ public sealed partial class ShardStore
 
     /// <summary>Appends the write of one key; <paramref name="expiresAt"/> in µs since 1970, 0 for never.</summary>
     public AppendResult AppendPut(
-        Term term, long timestamp, in SessionStamp session, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long expiresAt = 0) =>
-        AppendPut(term, timestamp, session, default, key, value, expiresAt);
-
-    private AppendResult AppendPut(
-        Term term, long timestamp, in SessionStamp session, scoped in SessionWrite write, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value,
-        long expiresAt)
+        Term term, long timestamp, scoped in SessionWrite session, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long expiresAt = 0)
     {
         var length = KeyOperationWriter.Length(key.Length, value.Length, expiresAt);
         var refusal = Judge(operations: 1, length);
@@ -30,19 +25,16 @@ public sealed partial class ShardStore
         if (refusal != AppendRefusal.None)
             return AppendResult.Refused(refusal);
 
-        var payload = Begin(RecordKind.Keys, term, timestamp, session, write, (int)length, out var opening);
+        var payload = Begin(RecordKind.Keys, term, timestamp, session, (int)length, out var opening);
         KeyOperationWriter.Write(payload, KeyOperationKind.Put, key, value, expiresAt);
-        var lsn = Commit(write, opening, out var record);
+        var lsn = Commit(session, opening, out var record);
         var place = KeyState.Locate(record, record.Length - (int)length, (int)length, expiresAt != 0);
         _state.Overlay.AddPut(_state.Hash(key), lsn, place, record.Length, expiresAt);
         return AppendResult.At(lsn);
     }
 
-    public AppendResult AppendDelete(Term term, long timestamp, in SessionStamp session, ReadOnlySpan<byte> key) =>
-        AppendDelete(term, timestamp, session, default, key);
-
-    private AppendResult AppendDelete(
-        Term term, long timestamp, in SessionStamp session, scoped in SessionWrite write, ReadOnlySpan<byte> key)
+    public AppendResult AppendDelete(
+        Term term, long timestamp, scoped in SessionWrite session, ReadOnlySpan<byte> key)
     {
         var length = KeyOperationWriter.Length(key.Length, 0, 0);
         var refusal = Judge(operations: 1, length);
@@ -51,20 +43,16 @@ public sealed partial class ShardStore
         if (refusal != AppendRefusal.None)
             return AppendResult.Refused(refusal);
 
-        var payload = Begin(RecordKind.Keys, term, timestamp, session, write, (int)length, out var opening);
+        var payload = Begin(RecordKind.Keys, term, timestamp, session, (int)length, out var opening);
         KeyOperationWriter.Write(payload, KeyOperationKind.Delete, key, default, 0);
-        var lsn = Commit(write, opening, out var record);
+        var lsn = Commit(session, opening, out var record);
         _state.Overlay.AddDelete(_state.Hash(key), lsn, record.Length);
         return AppendResult.At(lsn);
     }
 
     /// <summary>Appends several operations as one atomic record; keys and values are ranges of <paramref name="source"/>.</summary>
     public AppendResult AppendKeys(
-        Term term, long timestamp, in SessionStamp session, ReadOnlySpan<byte> source, ReadOnlySpan<KeyOperation> operations) =>
-        AppendKeys(term, timestamp, session, default, source, operations);
-
-    private AppendResult AppendKeys(
-        Term term, long timestamp, in SessionStamp session, scoped in SessionWrite write,
+        Term term, long timestamp, scoped in SessionWrite session,
         ReadOnlySpan<byte> source, ReadOnlySpan<KeyOperation> operations)
     {
         ArgumentOutOfRangeException.ThrowIfZero(operations.Length);
@@ -80,7 +68,7 @@ public sealed partial class ShardStore
         if (refusal != AppendRefusal.None)
             return AppendResult.Refused(refusal);
 
-        var payload = Begin(RecordKind.Keys, term, timestamp, session, write, (int)length, out var opening);
+        var payload = Begin(RecordKind.Keys, term, timestamp, session, (int)length, out var opening);
         foreach (ref readonly var operation in operations)
         {
             var isPut = operation.Kind == KeyOperationKind.Put;
@@ -93,22 +81,19 @@ public sealed partial class ShardStore
             payload = payload[written..];
         }
 
-        var lsn = Commit(write, opening, out var record);
+        var lsn = Commit(session, opening, out var record);
         AddToOverlay(lsn, record, record.Length - (int)length, source, operations);
         return AppendResult.At(lsn);
     }
 
     /// <summary>Empties the shard: one record, whatever the number of keys.</summary>
-    public AppendResult AppendFlushKeys(Term term, long timestamp, in SessionStamp session) =>
-        AppendFlushKeys(term, timestamp, session, default);
-
-    private AppendResult AppendFlushKeys(Term term, long timestamp, in SessionStamp session, scoped in SessionWrite write)
+    public AppendResult AppendFlushKeys(Term term, long timestamp, scoped in SessionWrite session)
     {
         var refusal = Judge(operations: 1, 0);
         if (refusal != AppendRefusal.None)
             return AppendResult.Refused(refusal);
-        Begin(RecordKind.FlushKeys, term, timestamp, session, write, 0, out var opening);
-        var lsn = Commit(write, opening, out var record);
+        Begin(RecordKind.FlushKeys, term, timestamp, session, 0, out var opening);
+        var lsn = Commit(session, opening, out var record);
         _state.Overlay.AddFlushKeys(lsn, record.Length);
         return AppendResult.At(lsn);
     }
@@ -184,7 +169,7 @@ public sealed partial class ShardStore
     private Lsn AppendControl(RecordKind kind, Term term, long timestamp, ReadOnlySpan<byte> payload, out long written)
     {
         Invariant.Check(!_truncating, "nothing is appended during a truncation");
-        payload.CopyTo(Log.Append(kind, term, timestamp, SessionStamp.None, payload.Length));
+        payload.CopyTo(Log.Append(kind, term, timestamp, payload.Length));
         var lsn = Log.Commit(out _);
         written = Log.LastTimestamp;
         return lsn;

@@ -1,4 +1,3 @@
-using Cluster.Storage.Keys;
 using Cluster.Storage.Sessions;
 
 namespace Cluster.Storage;
@@ -19,23 +18,6 @@ public sealed partial class ShardStore
     /// </summary>
     public ShardSessions Sessions => _state.Sessions;
 
-    /// <summary>
-    /// As <see cref="AppendPut(Term, long, in SessionStamp, ReadOnlySpan{byte}, ReadOnlySpan{byte}, long)"/>, by a session.
-    /// </summary>
-    public AppendResult AppendPut(
-        Term term, long timestamp, scoped in SessionWrite write, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long expiresAt = 0) =>
-        AppendPut(term, timestamp, SessionStamp.None, write, key, value, expiresAt);
-
-    public AppendResult AppendDelete(Term term, long timestamp, scoped in SessionWrite write, ReadOnlySpan<byte> key) =>
-        AppendDelete(term, timestamp, SessionStamp.None, write, key);
-
-    public AppendResult AppendKeys(
-        Term term, long timestamp, scoped in SessionWrite write, ReadOnlySpan<byte> source, ReadOnlySpan<KeyOperation> operations) =>
-        AppendKeys(term, timestamp, SessionStamp.None, write, source, operations);
-
-    public AppendResult AppendFlushKeys(Term term, long timestamp, scoped in SessionWrite write) =>
-        AppendFlushKeys(term, timestamp, SessionStamp.None, write);
-
     /// <summary>Records the reply to a write that changed nothing, as a stamped no-op, so that its sequence number is in the log.</summary>
     public AppendResult AppendReply(Term term, long timestamp, scoped in SessionWrite write)
     {
@@ -46,21 +28,19 @@ public sealed partial class ShardStore
             refusal = AppendRefusal.PendingFull;
         if (refusal != AppendRefusal.None)
             return AppendResult.Refused(refusal);
-        Begin(RecordKind.NoOp, term, timestamp, SessionStamp.None, write, 0, out var opening);
+        Begin(RecordKind.NoOp, term, timestamp, write, 0, out var opening);
         return AppendResult.At(Commit(write, opening, out _));
     }
 
-    private Span<byte> Begin(
-        RecordKind kind, Term term, long timestamp, in SessionStamp session, scoped in SessionWrite write, int payloadLength,
-        out Lsn opening)
+    private Span<byte> Begin(RecordKind kind, Term term, long timestamp, scoped in SessionWrite write, int payloadLength, out Lsn opening)
     {
         opening = Lsn.None;
         if (!write.IsPresent)
-            return Log.Append(kind, term, timestamp, session, payloadLength);
+            return Log.Append(kind, term, timestamp, payloadLength);
         opening = _state.Sessions.OpeningOf(write.Stamp.Id);
         Span<byte> stamp = stackalloc byte[RecordStamp.BytesMax];
         var length = RecordStamp.Write(stamp, LastLsn.Next, write, opening);
-        return Log.Append(kind, term, timestamp, stamp[..length], payloadLength);
+        return Log.Append(kind, term, timestamp, payloadLength, stamp[..length]);
     }
 
     private Lsn Commit(scoped in SessionWrite write, Lsn opening, out RecordLocation record)

@@ -168,7 +168,7 @@ public sealed class RepeatedEvaluationTests : IDisposable
     {
         const long Minute = 60_000_000;
         long now = new HybridClock(_time).Now;
-        _store.AppendPut(Term, now + 60 * Minute, SessionStamp.None, "key"u8, "value"u8);
+        _store.AppendPut(Term, now + 60 * Minute, session: default, "key"u8, "value"u8);
         Assert.Equal(now + 61 * Minute, ExpireInAMinute());
         _store.AppendClock(Term, now, default);
         Assert.Equal(now + Minute, ExpireInAMinute());

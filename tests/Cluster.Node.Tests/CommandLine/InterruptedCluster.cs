@@ -133,7 +133,7 @@ internal sealed class InterruptedCluster : ILogListener
             bool doubtful = node == 2 && shard == Doubtful;
             using var store = Open(state, path, shard, environment, doubtful ? FsyncMode.Os : FsyncMode.Always);
             store.AppendNoOp(new Term(1), 1_000);
-            for (int i = 1; i < Records; i++) store.AppendPut(new Term(i < Records / 2 ? 1 : 2), 1_000 + i, SessionStamp.None, Encoding.ASCII.GetBytes($"key{i}"), "value"u8);
+            for (int i = 1; i < Records; i++) store.AppendPut(new Term(i < Records / 2 ? 1 : 2), 1_000 + i, session: default, Encoding.ASCII.GetBytes($"key{i}"), "value"u8);
             if (learns) AddLearner(store, IdOf(node));
             store.AdvanceCommit(new Lsn(Records - 3));
             store.RequestFlush();

@@ -125,7 +125,7 @@ public sealed class RepairVerbTests : IDisposable, ILogListener, IRecordReplay
         using var closed = new ManualResetEventSlim();
         for (int i = 0; i < records; i++)
         {
-            log.Append(RecordKind.NoOp, new Term(1), 0, new SessionStamp(Guid.NewGuid(), 1), 0);
+            log.Append(RecordKind.NoOp, new Term(1), 0, payloadLength: 0);
             log.Commit(out _);
             if (i % 100 > 0 && i < records - 1) continue;
             log.RequestFlush();

@@ -204,7 +204,7 @@ public sealed class VerifyVerbTests : IDisposable, ILogListener, IRecordReplay
             this);
         for (int i = 0; i < 300; i++)
         {
-            log.Append(RecordKind.NoOp, new Term(1), 0, new SessionStamp(Guid.NewGuid(), 1), 0);
+            log.Append(RecordKind.NoOp, new Term(1), 0, payloadLength: 0);
             log.Commit(out _);
         }
 

@@ -137,12 +137,12 @@ internal sealed class FlipImage : ILogListener
                 var value = new byte[random.Next(4) == 0 ? random.Next(40) : random.Next(500, 1000)];
                 random.NextBytes(value);
                 store.AppendPut(
-                    new Term(1 + (written / 200_000)), 1, SessionStamp.None, Name(key), value, random.Next(5) == 0 ? 1 << 20 : 0);
+                    new Term(1 + (written / 200_000)), 1, session: default, Name(key), value, random.Next(5) == 0 ? 1 << 20 : 0);
                 Values[key] = value;
                 written += value.Length + 50;
                 if (random.Next(30) != 0)
                     continue;
-                store.AppendDelete(store.LastTerm, 1, SessionStamp.None, Name(key));
+                store.AppendDelete(store.LastTerm, 1, session: default, Name(key));
                 Values.Remove(key);
             }
 
@@ -165,7 +165,7 @@ internal sealed class FlipImage : ILogListener
         for (var i = 0; i < 2; i++)
         {
             LastBatch = store.LastLsn.Next;
-            store.AppendPut(store.LastTerm, 1, SessionStamp.None, Name(1), Values[1] = new byte[1500]);
+            store.AppendPut(store.LastTerm, 1, session: default, Name(1), Values[1] = new byte[1500]);
             store.RequestFlush();
             scheduler.RunAll();
         }
@@ -176,7 +176,7 @@ internal sealed class FlipImage : ILogListener
     {
         var keep = store.CommitLsn;
         for (var i = 0; i < 5; i++)
-            store.AppendPut(store.LastTerm, 1, SessionStamp.None, Name(i), new byte[100]);
+            store.AppendPut(store.LastTerm, 1, session: default, Name(i), new byte[100]);
         store.TruncateAfter(keep, static failure => Invariant.Check(failure is null, "the cut is made"));
         scheduler.RunAll();
     }

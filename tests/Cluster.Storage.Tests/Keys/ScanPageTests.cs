@@ -18,13 +18,13 @@ public sealed class ScanPageTests
         var store = harness.Store;
         string[] keys = [.. Enumerable.Range(1000, 3000).Select(static i => $"key:{i}")];
         foreach (var key in keys)
-            Assert.True(store.AppendPut(harness.Term, 1, SessionStamp.None, StoreHarness.Bytes(key), "v"u8).Appended);
+            Assert.True(store.AppendPut(harness.Term, 1, session: default, StoreHarness.Bytes(key), "v"u8).Appended);
         store.AdvanceCommit(new Lsn(committed));
 
         List<ScanPage> pages = [store.TakeScanPage(0, 10, withPending: true, step)];
         while (pages[^1].Next != 0)
             pages.Add(store.TakeScanPage(pages[^1].Next, 10, withPending: true, step));
-        store.AdvanceCommit(store.AppendFlushKeys(harness.Term, 2, SessionStamp.None).Lsn);
+        store.AdvanceCommit(store.AppendFlushKeys(harness.Term, 2, session: default).Lsn);
 
         var found = new List<string>();
         var name = new byte[8];

@@ -30,11 +30,11 @@ public sealed class ShardStoreConcurrencyTests : IDisposable, ILogListener
             var number = random.Next(Keys);
             BinaryPrimitives.WriteInt32LittleEndian(key, number);
             if (step % 3_000 == 0)
-                Assert.True(store.AppendFlushKeys(new Term(1), step, SessionStamp.None).Appended);
+                Assert.True(store.AppendFlushKeys(new Term(1), step, session: default).Appended);
             else if (step % 10 == 0)
-                Assert.True(store.AppendDelete(new Term(1), step, SessionStamp.None, key).Appended);
+                Assert.True(store.AppendDelete(new Term(1), step, session: default, key).Appended);
             else
-                Assert.True(store.AppendPut(new Term(1), step, SessionStamp.None, key, ValueOf(number, step)).Appended);
+                Assert.True(store.AppendPut(new Term(1), step, session: default, key, ValueOf(number, step)).Appended);
             if (step % 16 != 0)
                 continue;
             store.RequestFlush();

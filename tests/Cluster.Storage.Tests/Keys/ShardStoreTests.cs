@@ -33,14 +33,14 @@ public class ShardStoreTests
         Put(harness, Beta, "2");
         Put(harness, Alpha, "3");
         var full = AppendResult.Refused(AppendRefusal.PendingFull);
-        Assert.Equal(full, store.AppendPut(harness.Term, 0, SessionStamp.None, Alpha, "4"u8));
-        Assert.Equal(full, store.AppendDelete(harness.Term, 0, SessionStamp.None, Beta));
-        Assert.Equal(full, store.AppendFlushKeys(harness.Term, 0, SessionStamp.None));
+        Assert.Equal(full, store.AppendPut(harness.Term, 0, session: default, Alpha, "4"u8));
+        Assert.Equal(full, store.AppendDelete(harness.Term, 0, session: default, Beta));
+        Assert.Equal(full, store.AppendFlushKeys(harness.Term, 0, session: default));
         Assert.Equal(new Lsn(3), store.LastLsn);
         Assert.Equal(new Lsn(4), store.AppendNoOp(harness.Term, 0));
 
         store.AdvanceCommit(new Lsn(1));
-        Assert.Equal(AppendResult.At(new Lsn(5)), store.AppendDelete(harness.Term, 0, SessionStamp.None, Beta));
+        Assert.Equal(AppendResult.At(new Lsn(5)), store.AppendDelete(harness.Term, 0, session: default, Beta));
     }
 
     [Fact]
@@ -49,12 +49,12 @@ public class ShardStoreTests
         using var harness = new StoreHarness(1);
         var large = AppendResult.Refused(AppendRefusal.TooLarge);
         var key = new byte[KeyOperationFormat.KeyBytesMax + 1];
-        Assert.Equal(large, harness.Store.AppendPut(harness.Term, 0, SessionStamp.None, key, default));
-        Assert.Equal(large, harness.Store.AppendDelete(harness.Term, 0, SessionStamp.None, key));
+        Assert.Equal(large, harness.Store.AppendPut(harness.Term, 0, session: default, key, default));
+        Assert.Equal(large, harness.Store.AppendDelete(harness.Term, 0, session: default, key));
         var value = new byte[KeyOperationFormat.ValueBytesMax + 1];
-        Assert.Equal(large, harness.Store.AppendPut(harness.Term, 0, SessionStamp.None, Alpha, value));
+        Assert.Equal(large, harness.Store.AppendPut(harness.Term, 0, session: default, Alpha, value));
         var operation = new KeyOperation(KeyOperationKind.Put, 0, 1, 0, KeyOperationFormat.ValueBytesMax);
-        Assert.Equal(large, harness.Store.AppendKeys(harness.Term, 0, SessionStamp.None, value, [operation, operation]));
+        Assert.Equal(large, harness.Store.AppendKeys(harness.Term, 0, session: default, value, [operation, operation]));
         Assert.Equal(Lsn.None, harness.Store.LastLsn);
     }
 
@@ -68,7 +68,7 @@ public class ShardStoreTests
         Assert.Equal(1, harness.Store.CountWithPending());
         harness.Store.AdvanceCommit(new Lsn(1));
         Assert.True(harness.Store.FindCommitted(Alpha).Found);
-        Assert.True(harness.Store.AppendFlushKeys(harness.Term, 0, SessionStamp.None).Appended);
+        Assert.True(harness.Store.AppendFlushKeys(harness.Term, 0, session: default).Appended);
         Assert.True(harness.Store.FindCommitted(Alpha).Found);
         var lookup = harness.Store.Find(Alpha);
         Assert.False(lookup.Found);
@@ -80,7 +80,7 @@ public class ShardStoreTests
     public void A_read_with_a_time_reports_an_expired_key()
     {
         using var harness = new StoreHarness(1);
-        Assert.True(harness.Store.AppendPut(harness.Term, 0, SessionStamp.None, Alpha, "one"u8, expiresAt: 500).Appended);
+        Assert.True(harness.Store.AppendPut(harness.Term, 0, session: default, Alpha, "one"u8, expiresAt: 500).Appended);
         var location = harness.Store.Find(Alpha).Location;
         Assert.True(location.HasExpiry);
         var value = new byte[3];
@@ -164,7 +164,7 @@ public class ShardStoreTests
             {
                 foreach (var name in names)
                 {
-                    store.AppendPut(harness.Term, round, SessionStamp.None, name, value);
+                    store.AppendPut(harness.Term, round, session: default, name, value);
                     store.ReadFromMemory(store.Find(name).Location, name, value);
                 }
 
@@ -177,5 +177,5 @@ public class ShardStoreTests
     }
 
     private static void Put(StoreHarness harness, byte[] key, string value) =>
-        Assert.True(harness.Store.AppendPut(harness.Term, 0, SessionStamp.None, key, StoreHarness.Bytes(value)).Appended);
+        Assert.True(harness.Store.AppendPut(harness.Term, 0, session: default, key, StoreHarness.Bytes(value)).Appended);
 }

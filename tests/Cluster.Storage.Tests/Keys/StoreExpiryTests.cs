@@ -42,12 +42,12 @@ public sealed class StoreExpiryTests
 
         // Pending records take precedence, so a key that is about to change is not reported.
         Put(bench, "prolonged", 70);
-        bench.Store.AppendDelete(bench.Bench.Term, 1, SessionStamp.None, "deleted"u8);
+        bench.Store.AppendDelete(bench.Bench.Term, 1, session: default, "deleted"u8);
         Assert.Equal([10L], Expired(bench, 50));
         bench.Store.TruncateAfter(bench.Store.CommitLsn, static _ => { });
         bench.Flush();
         Assert.Equal([10L, 20L, 30L], Expired(bench, 50));
-        bench.Store.AppendFlushKeys(bench.Bench.Term, 1, SessionStamp.None);
+        bench.Store.AppendFlushKeys(bench.Bench.Term, 1, session: default);
         Assert.Empty(Expired(bench, 50));
         Commit(bench);
         Assert.Equal((0, 0L), (bench.Store.Count, bench.Store.ExpiringCount));
@@ -71,7 +71,7 @@ public sealed class StoreExpiryTests
             foreach (var expired in found)
             {
                 Assert.Equal(ValueReadOutcome.Expired, bench.Store.ReadKeyFromMemory(expired.Location, key, out var length, now: 1000));
-                bench.Store.AppendDelete(bench.Bench.Term, 1, SessionStamp.None, key[..length]);
+                bench.Store.AppendDelete(bench.Bench.Term, 1, session: default, key[..length]);
                 deleted++;
             }
         }
@@ -107,7 +107,7 @@ public sealed class StoreExpiryTests
     private static HintBench Opened() => new HintBench(new LogBench(1) { SegmentBytes = 6000 }).Open();
 
     private static void Put(HintBench bench, string key, long expiresAt) =>
-        Assert.True(bench.Store.AppendPut(bench.Bench.Term, 1, SessionStamp.None, System.Text.Encoding.ASCII.GetBytes(key), new byte[50],
+        Assert.True(bench.Store.AppendPut(bench.Bench.Term, 1, session: default, System.Text.Encoding.ASCII.GetBytes(key), new byte[50],
             expiresAt).Appended);
 
     private static void Commit(HintBench bench)

@@ -72,7 +72,7 @@ internal sealed class StoreHarness : IDisposable, ILogListener
     }
 
     public void FlushKeys() =>
-        Assert.Equal(AppendResult.At(Model.Append(RecordKind.FlushKeys)), Store.AppendFlushKeys(Term, Now, SessionStamp.None));
+        Assert.Equal(AppendResult.At(Model.Append(RecordKind.FlushKeys)), Store.AppendFlushKeys(Term, Now, session: default));
 
     /// <summary>Appends one of the records that change no key.</summary>
     public void AppendControl(int seed)
@@ -256,8 +256,8 @@ internal sealed class StoreHarness : IDisposable, ILogListener
     }
 
     private AppendResult AppendOne(ModelOperation operation) => operation.Value == null
-        ? Store.AppendDelete(Term, Now, SessionStamp.None, Bytes(operation.Key))
-        : Store.AppendPut(Term, Now, SessionStamp.None, Bytes(operation.Key), operation.Value, operation.ExpiresAt);
+        ? Store.AppendDelete(Term, Now, session: default, Bytes(operation.Key))
+        : Store.AppendPut(Term, Now, session: default, Bytes(operation.Key), operation.Value, operation.ExpiresAt);
 
     private AppendResult AppendList(ModelOperation[] operations)
     {
@@ -273,8 +273,7 @@ internal sealed class StoreHarness : IDisposable, ILogListener
             source.AddRange(value);
         }
 
-        var session = new SessionStamp(new Guid(1, 2, 3, new byte[8]), Model.Last.Value);
-        return Store.AppendKeys(Term, Now, session, source.ToArray(), list.ToArray());
+        return Store.AppendKeys(Term, Now, session: default, source.ToArray(), list.ToArray());
     }
 
     private ShardStore Open() => ShardStore.Open(new ShardStoreOptions

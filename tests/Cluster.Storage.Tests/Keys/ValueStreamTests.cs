@@ -58,7 +58,7 @@ public sealed class ValueStreamTests
                 AssertPiece(stream, piece, copied, value);
 
             // The stream keeps its segment readable after it is unlinked.
-            bench.Store.AppendPut(bench.Bench.Term, 1, SessionStamp.None, "large"u8, "new"u8);
+            bench.Store.AppendPut(bench.Bench.Term, 1, session: default, "large"u8, "new"u8);
             bench.Flush();
             bench.Store.AdvanceCommit(bench.Store.LastLsn);
             var before = bench.SealedSegments.Length;
@@ -93,7 +93,7 @@ public sealed class ValueStreamTests
     public void A_stream_over_a_truncated_value_never_returns_newer_bytes()
     {
         using var bench = Filled(out _);
-        bench.Store.AppendPut(bench.Bench.Term, 1, SessionStamp.None, "pending"u8, new byte[Large]);
+        bench.Store.AppendPut(bench.Bench.Term, 1, session: default, "pending"u8, new byte[Large]);
         bench.Flush();
         Assert.Equal(ValueReadOutcome.Copied, bench.Store.OpenValue(bench.Store.Find("pending"u8).Location, "pending"u8, out var stream));
         using (stream)
@@ -104,7 +104,7 @@ public sealed class ValueStreamTests
             bench.Flush();
             var other = new byte[Large];
             Array.Fill(other, (byte)7);
-            bench.Store.AppendPut(bench.Bench.Term, 1, SessionStamp.None, "pending"u8, other);
+            bench.Store.AppendPut(bench.Bench.Term, 1, session: default, "pending"u8, other);
             bench.Flush();
             try
             {
@@ -131,11 +131,11 @@ public sealed class ValueStreamTests
         var bench = new HintBench(new LogBench(1) { SegmentBytes = 6000 }).Open();
         value = new byte[Large];
         new Random(3).NextBytes(value);
-        Assert.True(bench.Store.AppendPut(bench.Bench.Term, 1, SessionStamp.None, "large"u8, value, expiresAt: 1000).Appended);
+        Assert.True(bench.Store.AppendPut(bench.Bench.Term, 1, session: default, "large"u8, value, expiresAt: 1000).Appended);
         bench.Flush();
         for (var i = 0; i < 60; i++)
         {
-            bench.Store.AppendPut(bench.Bench.Term, 1, SessionStamp.None, BitConverter.GetBytes(i), new byte[1000]);
+            bench.Store.AppendPut(bench.Bench.Term, 1, session: default, BitConverter.GetBytes(i), new byte[1000]);
             bench.Flush();
         }
 

@@ -55,7 +55,7 @@ internal sealed class LiveStore : ILogListener, IStorageEvents, IDisposable
     });
 
     public AppendResult Put(int number, int bytes) =>
-        Store.AppendPut(new Term(1), 0, SessionStamp.None, Key(number), Value(number, bytes));
+        Store.AppendPut(new Term(1), 0, session: default, Key(number), Value(number, bytes));
 
     public static byte[] Key(int number) => BitConverter.GetBytes(number);
 

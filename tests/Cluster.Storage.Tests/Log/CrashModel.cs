@@ -110,7 +110,7 @@ internal sealed class CrashModel
             _records.Add((_bench.Term, payload));
             if (_random.Next(10) == 0)
             {
-                _bench.Log.Append(RecordKind.Keys, _bench.Term, 0, SessionStamp.None, _random.Next(1000));
+                _bench.Log.Append(RecordKind.Keys, _bench.Term, 0, _random.Next(1000));
                 _bench.Log.Abandon();
             }
         }

@@ -178,7 +178,7 @@ public sealed class FolderAndModeTests
         var bench = new LogBench().Open();
         foreach (var time in new long[] { 100, 50, 200, 0 })
         {
-            bench.Log.Append(RecordKind.Time, bench.Term, time, SessionStamp.None, 0);
+            bench.Log.Append(RecordKind.Time, bench.Term, time, 0);
             bench.Log.Commit(out _);
         }
 

@@ -20,8 +20,8 @@ public sealed class FullDiskTests
         bench.Files.FreeSpace = 19_999;
         NextSecond(bench);
         Assert.Equal(AppendRefusal.DiskFull, Put(store).Refusal);
-        Assert.Equal(AppendRefusal.DiskFull, store.AppendDelete(new Term(1), 0, SessionStamp.None, "k"u8).Refusal);
-        Assert.Equal(AppendRefusal.DiskFull, store.AppendFlushKeys(new Term(1), 0, SessionStamp.None).Refusal);
+        Assert.Equal(AppendRefusal.DiskFull, store.AppendDelete(new Term(1), 0, session: default, "k"u8).Refusal);
+        Assert.Equal(AppendRefusal.DiskFull, store.AppendFlushKeys(new Term(1), 0, session: default).Refusal);
         Assert.Contains("no space", store.Log.Shortage!.Message, StringComparison.Ordinal);
 
         // Nothing has failed: control records are still written, and reads still work.
@@ -278,7 +278,7 @@ public sealed class FullDiskTests
         Epochs = new EpochDomain(),
     });
 
-    private static AppendResult Put(ShardStore store) => store.AppendPut(new Term(1), 0, SessionStamp.None, "k"u8, "v"u8);
+    private static AppendResult Put(ShardStore store) => store.AppendPut(new Term(1), 0, session: default, "k"u8, "v"u8);
 
     private static void NextSecond(LogBench bench)
     {

@@ -136,7 +136,7 @@ internal sealed class LogBench : ILogListener, IRecordReplay
 
     public Lsn Append(ReadOnlySpan<byte> payload)
     {
-        payload.CopyTo(Log.Append(RecordKind.Keys, Term, 0, SessionStamp.None, payload.Length));
+        payload.CopyTo(Log.Append(RecordKind.Keys, Term, 0, payload.Length));
         return Log.Commit(out _);
     }
 

@@ -62,7 +62,7 @@ public sealed class LogCountTests
             {
                 for (var i = 0; i < 64; i++)
                 {
-                    payload.CopyTo(log.Append(RecordKind.Keys, new Term(1), 0, SessionStamp.None, payload.Length));
+                    payload.CopyTo(log.Append(RecordKind.Keys, new Term(1), 0, payload.Length));
                     log.Commit(out _);
                 }
 
@@ -89,7 +89,7 @@ public sealed class LogCountTests
         var key = BitConverter.GetBytes(7);
         var value = new byte[256];
         var missed = 0;
-        store.AppendPut(filled.Bench.Term, 1, SessionStamp.None, key, new byte[100]);
+        store.AppendPut(filled.Bench.Term, 1, session: default, key, new byte[100]);
         filled.Flush();
         store.AdvanceCommit(store.LastLsn);
         Assert.Equal(0, Allocations.During(() =>
@@ -117,7 +117,7 @@ public sealed class LogCountTests
         using (var writing = ShardStore.Open(options))
         {
             for (var i = 0; i < 500; i++)
-                writing.AppendPut(new Term(1), 1, SessionStamp.None, BitConverter.GetBytes(i), new byte[100]);
+                writing.AppendPut(new Term(1), 1, session: default, BitConverter.GetBytes(i), new byte[100]);
             writing.RequestFlush();
             lane.Round();
             writing.AdvanceCommit(writing.LastLsn);

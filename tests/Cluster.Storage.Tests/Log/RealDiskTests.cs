@@ -31,7 +31,7 @@ public sealed class RealDiskTests : IDisposable
         for (var i = 0; i < Count; i++)
         {
             var payload = LogBench.Payload(i + 1, 1, i % 97);
-            payload.CopyTo(log.Append(RecordKind.Keys, new Term(1), 0, SessionStamp.None, payload.Length));
+            payload.CopyTo(log.Append(RecordKind.Keys, new Term(1), 0, payload.Length));
             log.Commit(out _);
             if (i % 50 == 49)
                 log.RequestFlush();

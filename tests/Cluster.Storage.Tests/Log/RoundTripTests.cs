@@ -133,7 +133,7 @@ public sealed class RoundTripTests
         for (var i = 0; i < 2000; i++)
         {
             var payload = LogBench.Payload(i + 1, 1, 100);
-            payload.CopyTo(bench.Log.Append(RecordKind.Keys, bench.Term, 0, new SessionStamp(Guid.NewGuid(), i), payload.Length));
+            payload.CopyTo(bench.Log.Append(RecordKind.Keys, bench.Term, 0, payload.Length));
             bench.Log.Commit(out var location);
             locations.Add(location);
             if (i % 9 == 0)

@@ -163,7 +163,7 @@ public sealed class TornTailOrCorruptionTests
     public void An_unknown_record_kind_fails_the_open()
     {
         var bench = Large();
-        bench.Log.Append((RecordKind)99, bench.Term, 0, SessionStamp.None, 10).Clear();
+        bench.Log.Append((RecordKind)99, bench.Term, 0, 10).Clear();
         bench.Log.Commit(out _);
         bench.Flush();
         var error = Assert.Throws<InvalidRecordException>(() => bench.Restart(1, powerLoss: false).Open());

@@ -43,7 +43,7 @@ public sealed class TruncationTests
         var deposed = Filled();
         successor.Term = new Term(7);
         successor.AppendFlushed(3);
-        deposed.Log.Append(RecordKind.Keys, deposed.Term, 1_000_000, SessionStamp.None, 10).Clear();
+        deposed.Log.Append(RecordKind.Keys, deposed.Term, 1_000_000, 10).Clear();
         deposed.Log.Commit(out _);
         deposed.Flush();
         Assert.Null(deposed.Cut(new Lsn(60)));

@@ -99,7 +99,7 @@ internal sealed partial class StoreLife
     private void MeetFailure(Random random)
     {
         _report.Count("poisoned");
-        Assert.Equal(AppendRefusal.Failed, Store.AppendDelete(_term, Now, SessionStamp.None, [1]).Refusal);
+        Assert.Equal(AppendRefusal.Failed, Store.AppendDelete(_term, Now, session: default, [1]).Refusal);
         _files.Fault = null;
         _files.FreeSpace = long.MaxValue;
         try
@@ -126,7 +126,6 @@ internal sealed partial class StoreLife
         {
             var kind = ChooseKind(random);
             var timestamp = Now - random.Next(2000);
-            var session = random.Next(4) == 0 ? new SessionStamp(new Guid(1, 2, 3, new byte[8]), random.Next(1, 100)) : SessionStamp.None;
             if (kind is not (RecordKind.Keys or RecordKind.FlushKeys))
             {
                 AppendControl(kind, timestamp, random);
@@ -134,11 +133,11 @@ internal sealed partial class StoreLife
             }
 
             var changes = kind == RecordKind.Keys ? Changes(random) : [];
-            var result = kind == RecordKind.FlushKeys ? Store.AppendFlushKeys(_term, timestamp, session)
-                : changes is [var only] && random.Next(3) > 0 ? AppendOne(only, timestamp, session)
-                : AppendList(changes, timestamp, session);
+            var result = kind == RecordKind.FlushKeys ? Store.AppendFlushKeys(_term, timestamp, session: default)
+                : changes is [var only] && random.Next(3) > 0 ? AppendOne(only, timestamp)
+                : AppendList(changes, timestamp);
             if (result.Appended)
-                Assert.Equal(result.Lsn, _model.Append(kind, _term, Store.Log.LastTimestamp, session, changes, []).Lsn);
+                Assert.Equal(result.Lsn, _model.Append(kind, _term, Store.Log.LastTimestamp, SessionStamp.None, changes, []).Lsn);
             else
                 NoteRefusal(result.Refusal);
         }
@@ -163,7 +162,9 @@ internal sealed partial class StoreLife
             var payload = ControlPayload(kind, random);
             if (kind == RecordKind.Clock)
                 timestamp = Leapt(Now, random);
-            bytes.AddRange(_model.Append(kind, _term, timestamp += random.Next(3), SessionStamp.None, changes, payload).Bytes);
+            // Only version 1 of the record format has this field. It still arrives from logs of that version.
+            var session = random.Next(4) == 0 ? new SessionStamp(new Guid(1, 2, 3, new byte[8]), random.Next(1, 100)) : SessionStamp.None;
+            bytes.AddRange(_model.Append(kind, _term, timestamp += random.Next(3), session, changes, payload).Bytes);
         }
 
         var records = bytes.ToArray();
@@ -399,11 +400,11 @@ internal sealed partial class StoreLife
         return changes;
     }
 
-    private AppendResult AppendOne(in ModelChange change, long timestamp, in SessionStamp session) => change.Value is null
-        ? Store.AppendDelete(_term, timestamp, session, ModelChange.NameOf(change.Key))
-        : Store.AppendPut(_term, timestamp, session, ModelChange.NameOf(change.Key), change.Value, change.ExpiresAt);
+    private AppendResult AppendOne(in ModelChange change, long timestamp) => change.Value is null
+        ? Store.AppendDelete(_term, timestamp, session: default, ModelChange.NameOf(change.Key))
+        : Store.AppendPut(_term, timestamp, session: default, ModelChange.NameOf(change.Key), change.Value, change.ExpiresAt);
 
-    private AppendResult AppendList(ModelChange[] changes, long timestamp, in SessionStamp session)
+    private AppendResult AppendList(ModelChange[] changes, long timestamp)
     {
         var source = new List<byte>();
         var list = new KeyOperation[changes.Length];
@@ -418,7 +419,7 @@ internal sealed partial class StoreLife
             source.AddRange(value);
         }
 
-        return Store.AppendKeys(_term, timestamp, session, source.ToArray(), list);
+        return Store.AppendKeys(_term, timestamp, session: default, source.ToArray(), list);
     }
 
     private void Harm(Random random)

@@ -203,7 +203,7 @@ public sealed class StoreSessionTests
                 2 => _random.Next(10) == 0
                     ? store.AppendFlushKeys(term(), _now - store.ExpiryOffset, write)
                     : store.AppendPut(term(), _now - store.ExpiryOffset, write, key, new byte[9], 1_000_000),
-                3 => store.AppendPut(term(), _now - store.ExpiryOffset, SessionStamp.None, key, new byte[50]),
+                3 => store.AppendPut(term(), _now - store.ExpiryOffset, session: default, key, new byte[50]),
                 4 => store.AppendKeys(
                     term(), _now - store.ExpiryOffset, write, key,
                     [new KeyOperation(KeyOperationKind.Put, 0, 2, 2, 2), new KeyOperation(KeyOperationKind.Delete, 1, 3, 0, 0)]),

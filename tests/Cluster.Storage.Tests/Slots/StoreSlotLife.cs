@@ -128,7 +128,7 @@ internal sealed class StoreSlotLife : IDisposable
             default:
                 for (var i = _random.Next(25); i > 0; i--)
                     Store.AppendPut(
-                        _bench.Bench.Term, Now, SessionStamp.None, BitConverter.GetBytes(_random.Next(60)), new byte[_random.Next(200)]);
+                        _bench.Bench.Term, Now, session: default, BitConverter.GetBytes(_random.Next(60)), new byte[_random.Next(200)]);
                 if (_random.Next(2) == 0)
                     _bench.Flush();
                 break;

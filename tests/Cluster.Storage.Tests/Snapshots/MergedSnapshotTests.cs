@@ -38,7 +38,7 @@ public sealed class MergedSnapshotTests
             {
                 source.Append(random, 40);
                 if (i == 5)
-                    source.Store.AppendFlushKeys(source.Bench.Term, 1, SessionStamp.None);
+                    source.Store.AppendFlushKeys(source.Bench.Term, 1, session: default);
                 source.Flush();
                 source.Commit();
                 source.Store.ReleaseBelow(source.Store.LastLsn);

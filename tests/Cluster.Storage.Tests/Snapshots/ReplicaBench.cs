@@ -243,7 +243,7 @@ internal sealed class ReplicaBench(LogBench bench) : IDisposable
         switch (random.Next(50))
         {
             case 0:
-                Store.AppendFlushKeys(term, now, SessionStamp.None);
+                Store.AppendFlushKeys(term, now, session: default);
                 break;
             case 1:
                 Store.AppendConfiguration(term, now, key);
@@ -255,12 +255,12 @@ internal sealed class ReplicaBench(LogBench bench) : IDisposable
                 Store.AppendNoOp(term, now);
                 break;
             case < 12:
-                Store.AppendDelete(term, now, SessionStamp.None, key);
+                Store.AppendDelete(term, now, session: default, key);
                 break;
             default:
                 var value = new byte[random.Next(150)];
                 random.NextBytes(value);
-                Store.AppendPut(term, now, SessionStamp.None, key, value, random.Next(3) == 0 ? 1_000_000 : 0);
+                Store.AppendPut(term, now, session: default, key, value, random.Next(3) == 0 ? 1_000_000 : 0);
                 break;
         }
     }

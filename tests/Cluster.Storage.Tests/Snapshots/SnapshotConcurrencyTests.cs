@@ -71,8 +71,8 @@ public sealed class SnapshotConcurrencyTests : ILogListener, IDisposable
                 var empties = random.Next(2000) == 0;
                 BitConverter.TryWriteBytes(value, store.LastLsn.Value + 1);
                 result = empties
-                    ? store.AppendFlushKeys(new Term(1), 1, SessionStamp.None)
-                    : store.AppendPut(new Term(1), 1, SessionStamp.None, BitConverter.GetBytes(key), value);
+                    ? store.AppendFlushKeys(new Term(1), 1, session: default)
+                    : store.AppendPut(new Term(1), 1, session: default, BitConverter.GetBytes(key), value);
                 if (result.Refusal == AppendRefusal.None)
                 {
                     _written.Add(empties ? -1 : key);

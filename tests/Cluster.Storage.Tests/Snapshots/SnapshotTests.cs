@@ -74,7 +74,7 @@ public sealed class SnapshotTests
             source.Bench.ForgetFlushed(source.Store.FlushedLsn);
             source.Bench.Term = source.Bench.Term.Next;
             source.Append(random, 100);
-            source.Store.AppendFlushKeys(source.Bench.Term, 1, SessionStamp.None);
+            source.Store.AppendFlushKeys(source.Bench.Term, 1, session: default);
             source.Flush();
             source.Commit();
             lease.Pin.Dispose();

@@ -336,7 +336,7 @@ internal sealed partial class CommandEvaluator(ShardStore store, HybridClock clo
 
     private AppendResult AppendExpired(ReadOnlySpan<byte> key)
     {
-        var result = store.AppendDelete(_term, store.Stamp(clock), SessionStamp.None, key);
+        var result = store.AppendDelete(_term, store.Stamp(clock), session: default, key);
         if (!_watched.IsEmpty) _watched.Changed(store.HashOf(key), result.Lsn);
         return result;
     }

@@ -76,7 +76,7 @@ internal sealed class ExpirySweep(ShardStore store, HybridClock clock, WatchedKe
     private void Delete(ReadOnlySpan<byte> key, Term term, long time)
     {
         if (!store.Find(key).IsExpired(time)) return;
-        var result = store.AppendDelete(term, store.Stamp(clock), SessionStamp.None, key);
+        var result = store.AppendDelete(term, store.Stamp(clock), session: default, key);
         if (!watched.IsEmpty) watched.Changed(store.HashOf(key), result.Lsn);
     }
 }

@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using System.Runtime.InteropServices;
 using Cluster.Storage.Checksums;
 
 namespace Cluster.Storage.Log;
@@ -58,32 +57,10 @@ internal sealed unsafe class LogAppender(
         Volatile.Write(ref _appended, last.Value);
     }
 
-    public Span<byte> Begin(RecordKind kind, Term term, long timestamp, in SessionStamp session, int payloadLength)
+    /// <summary>Writes the header and the stamp of a record, and returns the space for its payload.</summary>
+    public Span<byte> Begin(RecordKind kind, Term term, long timestamp, int payloadLength, scoped ReadOnlySpan<byte> stamp)
     {
-        var record = Begin(kind, term, timestamp, RecordFormat.LengthOf(session.IsPresent, payloadLength), payloadLength);
-        if (!session.IsPresent)
-            return record[RecordFormat.HeaderBytes..];
-        record[RecordFormat.FlagsOffset] = RecordFormat.SessionFlag;
-        MemoryMarshal.Write(record[RecordFormat.SessionIdOffset..], session.Id);
-        BinaryPrimitives.WriteInt64LittleEndian(record[RecordFormat.SessionSequenceOffset..], session.Sequence);
-        return record[(RecordFormat.HeaderBytes + RecordFormat.SessionBytes)..];
-    }
-
-    /// <param name="timestamp">Hybrid time in µs.</param>
-    /// <param name="stamp">The output of <see cref="Sessions.RecordStamp.Write"/>, or empty.</param>
-    public Span<byte> Begin(RecordKind kind, Term term, long timestamp, scoped ReadOnlySpan<byte> stamp, int payloadLength)
-    {
-        var record = Begin(kind, term, timestamp, RecordFormat.HeaderBytes + stamp.Length + payloadLength, payloadLength);
-        if (stamp.IsEmpty)
-            return record[RecordFormat.HeaderBytes..];
-        record[RecordFormat.FlagsOffset] = RecordFormat.StampFlag;
-        BinaryPrimitives.WriteUInt16LittleEndian(record[RecordFormat.StampLengthOffset..], (ushort)stamp.Length);
-        stamp.CopyTo(record[RecordFormat.HeaderBytes..]);
-        return record[(RecordFormat.HeaderBytes + stamp.Length)..];
-    }
-
-    private Span<byte> Begin(RecordKind kind, Term term, long timestamp, int length, int payloadLength)
-    {
+        var length = RecordFormat.HeaderBytes + stamp.Length + payloadLength;
         Invariant.Check(_recordStart < 0, "one record at a time");
         Invariant.Check(term >= LastTerm && term > Term.None, "terms never decrease");
         if (payloadLength < 0 || length > RecordFormat.RecordBytesMax)
@@ -93,14 +70,15 @@ internal sealed unsafe class LogAppender(
         var record = Reserve(length);
         BinaryPrimitives.WriteInt32LittleEndian(record, length);
         record[RecordFormat.KindOffset] = (byte)kind;
-        record[RecordFormat.FlagsOffset] = 0;
-        BinaryPrimitives.WriteUInt16LittleEndian(record[RecordFormat.StampLengthOffset..], 0);
+        record[RecordFormat.FlagsOffset] = stamp.IsEmpty ? (byte)0 : RecordFormat.StampFlag;
+        BinaryPrimitives.WriteUInt16LittleEndian(record[RecordFormat.StampLengthOffset..], (ushort)stamp.Length);
         BinaryPrimitives.WriteInt64LittleEndian(record[RecordFormat.LsnOffset..], LastLsn.Value + 1);
         BinaryPrimitives.WriteInt64LittleEndian(record[RecordFormat.TermOffset..], term.Value);
         if (kind != RecordKind.Clock)
             timestamp = Math.Max(timestamp, LastTimestamp);
         BinaryPrimitives.WriteInt64LittleEndian(record[RecordFormat.TimestampOffset..], timestamp);
-        return record;
+        stamp.CopyTo(record[RecordFormat.HeaderBytes..]);
+        return record[(RecordFormat.HeaderBytes + stamp.Length)..];
     }
 
     public Lsn Commit(out RecordLocation location)

@@ -70,19 +70,19 @@ internal sealed class RealArchive : IDisposable
 
     public void Put(int shard, string key, string value, long expiresAt = 0)
     {
-        Appended(shard, open => open.Store.AppendPut(new Term(1), Stamp(), SessionStamp.None, Bytes(key), Bytes(value), expiresAt));
+        Appended(shard, open => open.Store.AppendPut(new Term(1), Stamp(), session: default, Bytes(key), Bytes(value), expiresAt));
         _keys[shard][key] = (value, expiresAt);
     }
 
     public void Delete(int shard, string key)
     {
-        Appended(shard, open => open.Store.AppendDelete(new Term(1), Stamp(), SessionStamp.None, Bytes(key)));
+        Appended(shard, open => open.Store.AppendDelete(new Term(1), Stamp(), session: default, Bytes(key)));
         _keys[shard].Remove(key);
     }
 
     public void FlushAll(int shard)
     {
-        Appended(shard, open => open.Store.AppendFlushKeys(new Term(1), Stamp(), SessionStamp.None));
+        Appended(shard, open => open.Store.AppendFlushKeys(new Term(1), Stamp(), session: default));
         _keys[shard].Clear();
     }
 

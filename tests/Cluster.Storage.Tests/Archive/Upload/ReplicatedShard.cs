@@ -50,7 +50,7 @@ internal sealed class ReplicatedShard : IDisposable
     public void Append(int count)
     {
         for (var i = 0; i < count; i++)
-            Store.AppendPut(_term, Now, SessionStamp.None, StoreHarness.Bytes($"key:{_random.Next(50)}"), new byte[_random.Next(120)], 0);
+            Store.AppendPut(_term, Now, session: default, StoreHarness.Bytes($"key:{_random.Next(50)}"), new byte[_random.Next(120)], 0);
         Flush(Leader);
     }
 

@@ -61,7 +61,7 @@ internal sealed class HintBench(LogBench bench) : IDisposable
         switch (random.Next(40))
         {
             case 0:
-                Store.AppendFlushKeys(term, 1, SessionStamp.None);
+                Store.AppendFlushKeys(term, 1, session: default);
                 break;
             case 1:
                 Store.AppendConfiguration(term, 1, key);
@@ -73,10 +73,10 @@ internal sealed class HintBench(LogBench bench) : IDisposable
                 Store.AppendNoOp(term, 1);
                 break;
             case < 12:
-                Store.AppendDelete(term, 1, SessionStamp.None, key);
+                Store.AppendDelete(term, 1, session: default, key);
                 break;
             default:
-                Store.AppendPut(term, 1, SessionStamp.None, key, new byte[random.Next(200)], random.Next(3) == 0 ? 1_000_000 : 0);
+                Store.AppendPut(term, 1, session: default, key, new byte[random.Next(200)], random.Next(3) == 0 ? 1_000_000 : 0);
                 break;
         }
     }

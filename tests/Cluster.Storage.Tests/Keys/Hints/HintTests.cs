@@ -129,7 +129,7 @@ public sealed class HintTests
         // Without a key that expires both versions are the same bytes.
         using var plain = new HintBench(new LogBench(4) { SegmentBytes = 6000 }).Open();
         for (var i = 0; i < 100; i++)
-            plain.Store.AppendPut(plain.Bench.Term, 1, SessionStamp.None, BitConverter.GetBytes(i), new byte[100]);
+            plain.Store.AppendPut(plain.Bench.Term, 1, session: default, BitConverter.GetBytes(i), new byte[100]);
         plain.Flush();
         plain.Store.AdvanceCommit(plain.Store.LastLsn);
         plain.Idle();

@@ -25,11 +25,11 @@ public sealed class ParallelOpeningTests : ILogListener, IDisposable
         {
             for (var i = 0; i < 2 * Keys; i++)
             {
-                while (!store.AppendPut(new Term(1), 1, SessionStamp.None, BitConverter.GetBytes(i % Keys), new byte[i % 90],
+                while (!store.AppendPut(new Term(1), 1, session: default, BitConverter.GetBytes(i % Keys), new byte[i % 90],
                     i % 3 == 0 ? i + 1 : 0).Appended)
                     Commit(store);
                 if (i % 7 == 0)
-                    store.AppendDelete(new Term(1), 1, SessionStamp.None, BitConverter.GetBytes(i / 2));
+                    store.AppendDelete(new Term(1), 1, session: default, BitConverter.GetBytes(i / 2));
             }
 
             Commit(store);
@@ -58,7 +58,7 @@ public sealed class ParallelOpeningTests : ILogListener, IDisposable
         {
             for (var i = 0; i < Keys; i++)
             {
-                while (!store.AppendPut(new Term(1), 1, SessionStamp.None, BitConverter.GetBytes(i), new byte[90]).Appended)
+                while (!store.AppendPut(new Term(1), 1, session: default, BitConverter.GetBytes(i), new byte[90]).Appended)
                     Commit(store);
             }
 
@@ -78,7 +78,7 @@ public sealed class ParallelOpeningTests : ILogListener, IDisposable
         using var store = Open(parallel: false);
         for (var i = 0; i < Keys; i++)
         {
-            while (!store.AppendPut(new Term(1), 1, SessionStamp.None, BitConverter.GetBytes(i), new byte[100]).Appended)
+            while (!store.AppendPut(new Term(1), 1, session: default, BitConverter.GetBytes(i), new byte[100]).Appended)
                 Commit(store);
         }
 

@@ -47,10 +47,10 @@ internal static class MergeBench
                 bench.Store.AppendTopology(term, 1, key);
                 break;
             case < 8:
-                bench.Store.AppendDelete(term, 1, SessionStamp.None, key);
+                bench.Store.AppendDelete(term, 1, session: default, key);
                 break;
             default:
-                bench.Store.AppendPut(term, 1, SessionStamp.None, key, new byte[random.Next(200)], random.Next(3) == 0 ? 1_000_000 : 0);
+                bench.Store.AppendPut(term, 1, session: default, key, new byte[random.Next(200)], random.Next(3) == 0 ? 1_000_000 : 0);
                 break;
         }
     }

@@ -22,7 +22,7 @@ public class MergeGarbageTests
             for (var i = 0; i < 20; i++)
             {
                 Put(bench, 1000 + (round * 20) + i);
-                bench.Store.AppendDelete(bench.Bench.Term, 1, SessionStamp.None, BitConverter.GetBytes(1000 + (round * 20) + i));
+                bench.Store.AppendDelete(bench.Bench.Term, 1, session: default, BitConverter.GetBytes(1000 + (round * 20) + i));
             }
 
             Commit(bench);
@@ -50,7 +50,7 @@ public class MergeGarbageTests
         }
 
         Assert.NotEmpty(MergeBench.DataFiles(bench));
-        bench.Store.AppendFlushKeys(bench.Bench.Term, 1, SessionStamp.None);
+        bench.Store.AppendFlushKeys(bench.Bench.Term, 1, session: default);
         for (var i = 0; i < 300; i++)
             Put(bench, 500 + (i % 3));
         Commit(bench);
@@ -165,7 +165,7 @@ public class MergeGarbageTests
         // Two of five values stay alive; a quarter of this log is a merge of the usual size.
         for (var i = 0; i < 640; i++)
         {
-            bench.Store.AppendPut(log.Term, 1, SessionStamp.None, BitConverter.GetBytes(i % 5 < 2 ? i : -1), new byte[64 << 10]);
+            bench.Store.AppendPut(log.Term, 1, session: default, BitConverter.GetBytes(i % 5 < 2 ? i : -1), new byte[64 << 10]);
             if (i % 20 == 19)
                 Commit(bench);
         }
@@ -284,7 +284,7 @@ public class MergeGarbageTests
     }
 
     private static void Put(HintBench bench, int key) =>
-        bench.Store.AppendPut(bench.Bench.Term, 1, SessionStamp.None, BitConverter.GetBytes(key), new byte[150]);
+        bench.Store.AppendPut(bench.Bench.Term, 1, session: default, BitConverter.GetBytes(key), new byte[150]);
 
     private static void Commit(HintBench bench)
     {

@@ -73,7 +73,7 @@ public sealed class MergeStressTests : IDisposable, ILogListener
             BinaryPrimitives.WriteInt32LittleEndian(key, keys[i]);
             value.Fill((byte)keys[i]);
             BinaryPrimitives.WriteInt64LittleEndian(value, ++version);
-            var appended = store.AppendPut(new Term(1), 1, SessionStamp.None, key, value);
+            var appended = store.AppendPut(new Term(1), 1, session: default, key, value);
             Assert.Equal(AppendRefusal.None, appended.Refusal);
         }
 

@@ -9,10 +9,10 @@ namespace Cluster.Actors.Peers;
 /// </summary>
 internal sealed class LargeItem : IDisposable
 {
-    private readonly ShardMessage _message;
+    private readonly IShardMessage _message;
     private readonly WireWriter _head = new();
 
-    public LargeItem(ShardMessage message)
+    public LargeItem(IShardMessage message)
     {
         _message = message;
         Kind = PeerItem.WriteHead(message, _head, out int tail);

@@ -15,15 +15,15 @@ internal sealed class LargeItems
     /// <param name="GoesAhead">The queue holds arguments sent ahead of their batch. They delay no other message.</param>
     private readonly record struct Line(int Shard, bool GoesAhead);
 
-    private readonly record struct Entry(ShardMessage Message, int Bytes);
+    private readonly record struct Entry(IShardMessage Message, int Bytes);
 
     public bool IsEmpty => _turns.Count == 0;
 
     /// <summary>Whether the message has to be given to <see cref="Add"/>.</summary>
-    public bool Takes(int shard, ShardMessage message) =>
+    public bool Takes(int shard, IShardMessage message) =>
         PeerItem.BytesOf(message) > PeerItem.WholeBytesMax || (_lines.Count > 0 && message is ForwardRequest && _lines.ContainsKey(new Line(shard, GoesAhead: false)));
 
-    public void Add(int shard, ShardMessage message, int bytes)
+    public void Add(int shard, IShardMessage message, int bytes)
     {
         var line = new Line(shard, message is ArgumentsAhead);
         if (!_lines.TryGetValue(line, out var waiting))
@@ -49,7 +49,7 @@ internal sealed class LargeItems
         return item;
     }
 
-    public ShardMessage TakeSmall(out int bytes)
+    public IShardMessage TakeSmall(out int bytes)
     {
         var line = _turns.Peek();
         var entry = _lines[line].Dequeue();

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Akka.Actor;
 using Cluster.Actors.Shards;
+using Cluster.Actors.Shards.Core;
 
 namespace Cluster.Actors.Peers;
 
@@ -12,9 +13,9 @@ namespace Cluster.Actors.Peers;
 /// </summary>
 internal sealed class LinkPort(IActorRef link, long waitingBytesMax) : IThreadPoolWorkItem
 {
-    private readonly ConcurrentQueue<(int Shard, ShardMessage Message, int Bytes)> _bulk = new();
-    private readonly ConcurrentQueue<(int Shard, ShardMessage Message, int Bytes)> _urgent = new();
-    private readonly ConcurrentQueue<(int Shard, ShardMessage Message, int Bytes)> _snapshots = new();
+    private readonly ConcurrentQueue<(int Shard, IShardMessage Message, int Bytes)> _bulk = new();
+    private readonly ConcurrentQueue<(int Shard, IShardMessage Message, int Bytes)> _urgent = new();
+    private readonly ConcurrentQueue<(int Shard, IShardMessage Message, int Bytes)> _snapshots = new();
     /// <summary>The byte limit for queued large messages, as a multiple of the limit for others.</summary>
     private const int LargeShare = 4;
 
@@ -34,7 +35,7 @@ internal sealed class LinkPort(IActorRef link, long waitingBytesMax) : IThreadPo
 
     public bool HasBulk => !_bulk.IsEmpty;
 
-    public void Put(int shard, ShardMessage message)
+    public void Put(int shard, IShardMessage message)
     {
         int bytes = PeerItem.BytesOf(message);
         // Large messages have their own budget, so they cannot block heartbeats and votes. If any budget is left, a message is accepted
@@ -57,14 +58,14 @@ internal sealed class LinkPort(IActorRef link, long waitingBytesMax) : IThreadPo
     /// <summary>Called by the link's actor before it drains the queue, so that later messages wake it again.</summary>
     public void Rearm() => Interlocked.Exchange(ref _woken, 0);
 
-    public bool TryTakeUrgent(out int shard, out ShardMessage message) => TryTake(_urgent, out shard, out message, out _);
+    public bool TryTakeUrgent(out int shard, out IShardMessage message) => TryTake(_urgent, out shard, out message, out _);
 
     /// <summary>
     /// Transfers a message to the caller. Its <paramref name="bytes"/> stop counting against the limit unless passed to <see cref="Keep"/>.
     /// </summary>
-    public bool TryTakeBulk(out int shard, out ShardMessage message, out int bytes) => TryTake(_bulk, out shard, out message, out bytes);
+    public bool TryTakeBulk(out int shard, out IShardMessage message, out int bytes) => TryTake(_bulk, out shard, out message, out bytes);
 
-    public bool TryTakeSnapshot(out int shard, out ShardMessage message) => TryTake(_snapshots, out shard, out message, out _);
+    public bool TryTakeSnapshot(out int shard, out IShardMessage message) => TryTake(_snapshots, out shard, out message, out _);
 
     /// <summary>Keeps counting a dequeued message against the limit until <see cref="Done"/>.</summary>
     public void Keep(int bytes) => Interlocked.Add(ref CounterOf(bytes), bytes);
@@ -75,10 +76,10 @@ internal sealed class LinkPort(IActorRef link, long waitingBytesMax) : IThreadPo
 
     private ref long CounterOf(int bytes) => ref IsLarge(bytes) ? ref _largeBytes : ref _waitingBytes;
 
-    private static bool IsUrgent(ShardMessage message) =>
-        message is PullMessage or AckMessage or VoteRequestMessage or VoteReplyMessage or ArgumentsHeld or LeaderNoticeMessage or TimeoutNowMessage or SnapshotRequest or PullAnswerMessage { Bytes: null };
+    private static bool IsUrgent(IShardMessage message) =>
+        message is Pull or Ack or VoteRequest or VoteReply or ArgumentsHeld or LeaderNotice or TimeoutNow or SnapshotRequest or PullAnswerMessage { Bytes: null };
 
-    private bool TryTake(ConcurrentQueue<(int Shard, ShardMessage Message, int Bytes)> from, out int shard, out ShardMessage message, out int bytes)
+    private bool TryTake(ConcurrentQueue<(int Shard, IShardMessage Message, int Bytes)> from, out int shard, out IShardMessage message, out int bytes)
     {
         if (from.TryDequeue(out var item))
         {
@@ -96,7 +97,7 @@ internal sealed class LinkPort(IActorRef link, long waitingBytesMax) : IThreadPo
         while (TryTakeUrgent(out _, out var message) || TryTakeBulk(out _, out message, out _) || TryTakeSnapshot(out _, out message)) Drop(message);
     }
 
-    private void Drop(ShardMessage message)
+    private void Drop(IShardMessage message)
     {
         Interlocked.Increment(ref _dropped);
         message.Release();

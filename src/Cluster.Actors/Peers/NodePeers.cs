@@ -27,7 +27,7 @@ public sealed class NodePeers(TimeProvider time, LinkDirectory links) : IShardPe
     /// <summary>The gate's last peer list, kept here to survive a restart of the gate.</summary>
     internal PeersChanged? Known { get; set; }
 
-    public void Send(Guid to, int shard, ShardMessage message)
+    public void Send(Guid to, int shard, IShardMessage message)
     {
         if (_links.TryGetValue(to, out var port)) port.Put(shard, message);
         else message.Release();

@@ -8,10 +8,10 @@ namespace Cluster.Actors.Peers;
 internal static partial class PeerItem
 {
     /// <summary>
-    /// The first half of <see cref="Write(ShardMessage, WireWriter)"/>: writes the fields before a batch's arguments or replies, and
+    /// The first half of <see cref="Write(IShardMessage, WireWriter)"/>: writes the fields before a batch's arguments or replies, and
     /// returns the length of the rest (<see cref="CopyTail"/>). Other messages have no tail.
     /// </summary>
-    public static PeerItemKind WriteHead(ShardMessage message, WireWriter to, out int tail)
+    public static PeerItemKind WriteHead(IShardMessage message, WireWriter to, out int tail)
     {
         switch (message)
         {
@@ -39,7 +39,7 @@ internal static partial class PeerItem
         }
     }
 
-    public static void CopyTail(ShardMessage message, int offset, Span<byte> to)
+    public static void CopyTail(IShardMessage message, int offset, Span<byte> to)
     {
         switch (message)
         {

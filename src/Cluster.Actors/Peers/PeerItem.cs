@@ -58,7 +58,7 @@ internal static partial class PeerItem
     private const int FieldBytesMax = 256;
 
     /// <summary>The approximate encoded size; never less than the message's variable parts.</summary>
-    public static int BytesOf(ShardMessage message) => FieldBytesMax + message switch
+    public static int BytesOf(IShardMessage message) => FieldBytesMax + message switch
     {
         PullAnswerMessage answer => BytesOf(answer.Bytes) + ((answer.Answer.TermStarts?.Length ?? 0) + (answer.Answer.Timeline?.Length ?? 0)) * 16,
         ForwardRequest request => BytesOf(request),
@@ -68,32 +68,32 @@ internal static partial class PeerItem
         _ => 0,
     };
 
-    public static PeerItemKind Write(ShardMessage message, WireWriter to)
+    public static PeerItemKind Write(IShardMessage message, WireWriter to)
     {
         switch (message)
         {
-            case PullMessage pull:
-                Write(pull.Pull, to);
+            case Pull pull:
+                Write(pull, to);
                 return PeerItemKind.Pull;
             case PullAnswerMessage answer:
                 Write(answer, to);
                 return answer.Bytes is RecordByReference ? PeerItemKind.PullAnswerByReference : PeerItemKind.PullAnswer;
-            case AckMessage ack:
-                Write(ack.Ack, to);
+            case Ack ack:
+                Write(ack, to);
                 return PeerItemKind.Ack;
-            case VoteRequestMessage request:
-                Write(request.Request, to);
+            case VoteRequest request:
+                Write(request, to);
                 return PeerItemKind.VoteRequest;
-            case VoteReplyMessage reply:
-                Write(reply.Reply, to);
+            case VoteReply reply:
+                Write(reply, to);
                 return PeerItemKind.VoteReply;
-            case LeaderNoticeMessage notice:
-                to.I64(notice.Notice.Term.Value);
-                to.I64(notice.Notice.SentAt);
-                to.Bool(notice.Notice.Resigned);
+            case LeaderNotice notice:
+                to.I64(notice.Term.Value);
+                to.I64(notice.SentAt);
+                to.Bool(notice.Resigned);
                 return PeerItemKind.LeaderNotice;
-            case TimeoutNowMessage order:
-                to.I64(order.Order.Term.Value);
+            case TimeoutNow order:
+                to.I64(order.Term.Value);
                 return PeerItemKind.TimeoutNow;
             case NotAMemberMessage removed:
                 to.I64(removed.ConfigurationLsn);
@@ -131,10 +131,10 @@ internal static partial class PeerItem
     }
 
     /// <summary>Throws <see cref="WireFormatException"/>, also for a kind that this version does not know.</summary>
-    public static ShardMessage Read(PeerItemKind kind, ReadOnlyMemory<byte> body)
+    public static IShardMessage Read(PeerItemKind kind, ReadOnlyMemory<byte> body)
     {
         var from = new WireReader(body);
-        ShardMessage message = kind switch
+        IShardMessage message = kind switch
         {
             PeerItemKind.Pull => ReadPull(ref from),
             PeerItemKind.PullAnswer => ReadPullAnswer(ref from, byReference: false),
@@ -144,8 +144,8 @@ internal static partial class PeerItem
             PeerItemKind.Ack => ReadAck(ref from),
             PeerItemKind.VoteRequest => ReadVoteRequest(ref from),
             PeerItemKind.VoteReply => ReadVoteReply(ref from),
-            PeerItemKind.LeaderNotice => new LeaderNoticeMessage(new LeaderNotice { Term = new Term(from.I64()), SentAt = from.I64(), Resigned = from.Bool() }),
-            PeerItemKind.TimeoutNow => new TimeoutNowMessage(new TimeoutNow { Term = new Term(from.I64()) }),
+            PeerItemKind.LeaderNotice => new LeaderNotice { Term = new Term(from.I64()), SentAt = from.I64(), Resigned = from.Bool() },
+            PeerItemKind.TimeoutNow => new TimeoutNow { Term = new Term(from.I64()) },
             PeerItemKind.ForwardRequest => ReadForwardRequest(ref from, withoutArguments: false),
             PeerItemKind.ForwardRequestWithoutArguments => ReadForwardRequest(ref from, withoutArguments: true),
             PeerItemKind.NotAMember => new NotAMemberMessage(from.I64(), from.I64()),
@@ -191,7 +191,7 @@ internal static partial class PeerItem
         to.I64(pull.PartTerm.Value);
     }
 
-    private static PullMessage ReadPull(ref WireReader from) => new(new Pull
+    private static Pull ReadPull(ref WireReader from) => new()
     {
         Number = from.I64(),
         Term = new Term(from.I64()),
@@ -206,7 +206,7 @@ internal static partial class PeerItem
         Echo = from.I64(),
         PartOffset = from.I32(),
         PartTerm = new Term(from.I64()),
-    });
+    };
 
     private static void Write(PullAnswerMessage message, WireWriter to)
     {
@@ -283,7 +283,7 @@ internal static partial class PeerItem
         to.I64(ack.Echo);
     }
 
-    private static AckMessage ReadAck(ref WireReader from) => new(new Ack
+    private static Ack ReadAck(ref WireReader from) => new()
     {
         Term = new Term(from.I64()),
         Incarnation = from.I64(),
@@ -291,7 +291,7 @@ internal static partial class PeerItem
         DurableTerm = new Term(from.I64()),
         Applied = new Lsn(from.I64()),
         Echo = from.I64(),
-    });
+    };
 
     private static void Write(in VoteRequest request, WireWriter to)
     {
@@ -304,7 +304,7 @@ internal static partial class PeerItem
         to.I64(request.TransferFrom.Value);
     }
 
-    private static VoteRequestMessage ReadVoteRequest(ref WireReader from) => new(new VoteRequest
+    private static VoteRequest ReadVoteRequest(ref WireReader from) => new()
     {
         PreVote = from.Bool(),
         Term = new Term(from.I64()),
@@ -313,7 +313,7 @@ internal static partial class PeerItem
         LastTerm = new Term(from.I64()),
         Round = from.I64(),
         TransferFrom = new Term(from.I64()),
-    });
+    };
 
     private static void Write(in VoteReply reply, WireWriter to)
     {
@@ -325,7 +325,7 @@ internal static partial class PeerItem
         to.Bool(reply.Doubtful);
     }
 
-    private static VoteReplyMessage ReadVoteReply(ref WireReader from) => new(new VoteReply
+    private static VoteReply ReadVoteReply(ref WireReader from) => new()
     {
         PreVote = from.Bool(),
         Term = new Term(from.I64()),
@@ -333,7 +333,7 @@ internal static partial class PeerItem
         Round = from.I64(),
         Granted = from.Bool(),
         Doubtful = from.Bool(),
-    });
+    };
 
     private static void WriteFields(ForwardRequest request, WireWriter to)
     {

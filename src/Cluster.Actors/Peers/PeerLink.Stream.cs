@@ -124,7 +124,7 @@ public sealed partial class PeerLink
         return true;
     }
 
-    private void AppendAndRelease(int shard, ShardMessage message)
+    private void AppendAndRelease(int shard, IShardMessage message)
     {
         try
         {
@@ -136,7 +136,7 @@ public sealed partial class PeerLink
         }
     }
 
-    private void AppendBulk(int shard, ShardMessage message, int bytes)
+    private void AppendBulk(int shard, IShardMessage message, int bytes)
     {
         if (_large.Takes(shard, message))
         {
@@ -149,7 +149,7 @@ public sealed partial class PeerLink
         AppendAndRelease(shard, message);
     }
 
-    private void Append(int shard, ShardMessage message)
+    private void Append(int shard, IShardMessage message)
     {
         int kindAt = _out.Length;
         _out.U8(0);

@@ -23,10 +23,10 @@ public sealed class PeerItemTests
             if (message is not ForwardReply) Assert.Equal(bytes, bytesAgain);
             switch (message, back)
             {
-                case (PullMessage a, PullMessage b): Assert.Equal(a.Pull, b.Pull); break;
-                case (AckMessage a, AckMessage b): Assert.Equal(a.Ack, b.Ack); break;
-                case (VoteRequestMessage a, VoteRequestMessage b): Assert.Equal(a.Request, b.Request); break;
-                case (VoteReplyMessage a, VoteReplyMessage b): Assert.Equal(a.Reply, b.Reply); break;
+                case (Pull a, Pull b): Assert.Equal(a, b); break;
+                case (Ack a, Ack b): Assert.Equal(a, b); break;
+                case (VoteRequest a, VoteRequest b): Assert.Equal(a, b); break;
+                case (VoteReply a, VoteReply b): Assert.Equal(a, b); break;
                 case (ReplicaStatusMessage a, ReplicaStatusMessage b):
                     Assert.Equal((a.State, a.Applied, a.Durable), (b.State, b.Applied, b.Durable));
                     Assert.Equal((a.IsDiskFull, a.IsClockWrong), (b.IsDiskFull, b.IsClockWrong));
@@ -38,7 +38,7 @@ public sealed class PeerItemTests
                     Assert.Equal((a.Stream, a.Outcome, a.Chunk?.Length), (b.Stream, b.Outcome, b.Chunk?.Length));
                     break;
                 case (NotAMemberMessage a, NotAMemberMessage b): Assert.Equal((a.ConfigurationLsn, a.LastIncarnation), (b.ConfigurationLsn, b.LastIncarnation)); break;
-                case (LeaderNoticeMessage a, LeaderNoticeMessage b): Assert.Equal(a.Notice, b.Notice); break;
+                case (LeaderNotice a, LeaderNotice b): Assert.Equal(a, b); break;
                 case (PullAnswerMessage a, PullAnswerMessage b):
                     Assert.Equal(a.Answer.TermStarts, b.Answer.TermStarts);
                     Assert.Equal(a.Answer.Timeline, b.Answer.Timeline);
@@ -62,7 +62,7 @@ public sealed class PeerItemTests
         }
     }
 
-    internal static (PeerItemKind Kind, byte[] Bytes) Encode(ShardMessage message)
+    internal static (PeerItemKind Kind, byte[] Bytes) Encode(IShardMessage message)
     {
         using var writer = new WireWriter(16);
         var kind = PeerItem.Write(message, writer);
@@ -70,7 +70,7 @@ public sealed class PeerItemTests
         return (kind, writer.ToArray());
     }
 
-    internal static IEnumerable<ShardMessage> Samples(Random random)
+    internal static IEnumerable<IShardMessage> Samples(Random random)
     {
         long Number() => random.NextInt64(1, long.MaxValue);
         Lsn Position() => new(Number());
@@ -78,11 +78,11 @@ public sealed class PeerItemTests
         var starts = new[] { new TermStart(Epoch(), Position()), new TermStart(Epoch(), Position()) };
         var records = new byte[random.Next(1, 300)];
         random.NextBytes(records);
-        yield return new PullMessage(new Pull
+        yield return new Pull
         {
             Number = Number(), Term = Epoch(), Incarnation = Number(), After = Position(), AfterTerm = Epoch(), MaxBytes = random.Next(), WaitMicros = Number(),
             Applied = Position(), Durable = Position(), DurableTerm = Epoch(), Echo = Number(), PartOffset = random.Next(), PartTerm = Epoch(),
-        });
+        };
         yield return new PullAnswerMessage(
             new PullAnswer
             {
@@ -91,13 +91,13 @@ public sealed class PeerItemTests
                 Timeline = starts, Head = Position(), LeaderHint = Guid.NewGuid(), DigestLsn = Position(), Digest = (ulong)Number(),
             },
             new ReceivedBytes(records));
-        yield return new AckMessage(new Ack { Term = Epoch(), Incarnation = Number(), Durable = Position(), DurableTerm = Epoch(), Applied = Position(), Echo = Number() });
-        yield return new VoteRequestMessage(new VoteRequest
+        yield return new Ack { Term = Epoch(), Incarnation = Number(), Durable = Position(), DurableTerm = Epoch(), Applied = Position(), Echo = Number() };
+        yield return new VoteRequest
         {
             PreVote = true, Term = Epoch(), Incarnation = Number(), LastLsn = Position(), LastTerm = Epoch(), Round = Number(), TransferFrom = Epoch(),
-        });
-        yield return new VoteReplyMessage(new VoteReply { PreVote = true, Term = Epoch(), Incarnation = Number(), Round = Number(), Granted = true });
-        yield return new LeaderNoticeMessage(new LeaderNotice { Term = Epoch(), SentAt = Number(), Resigned = true });
+        };
+        yield return new VoteReply { PreVote = true, Term = Epoch(), Incarnation = Number(), Round = Number(), Granted = true };
+        yield return new LeaderNotice { Term = Epoch(), SentAt = Number(), Resigned = true };
         yield return new ForwardRequest(Number(), Number(), Number(), Commands());
         yield return new NotAMemberMessage(Number(), Number());
         yield return new ReplicaStatusMessage(ShardState.Leading, Number(), Number(), Number(), Number()) { IsDiskFull = true };

@@ -6,6 +6,7 @@ using Cluster.Actors.Membership;
 using Cluster.Actors.Peers;
 using Cluster.Actors.Peers.Security;
 using Cluster.Actors.Shards;
+using Cluster.Actors.Shards.Core;
 using Cluster.Actors.Time;
 using Cluster.Actors.Topology;
 using Cluster.Storage;
@@ -21,7 +22,7 @@ public sealed partial class PeerLinkTests
     {
         private readonly ActorSystem _system;
         private readonly IActorRef _gate;
-        private readonly Channel<ShardMessage> _inbound = Channel.CreateUnbounded<ShardMessage>();
+        private readonly Channel<IShardMessage> _inbound = Channel.CreateUnbounded<IShardMessage>();
 
         public Side(Guid node, int port, ClusterLineage lineage, int shards, SharedSecrets secrets, FeatureRange levels, int requiredLevel)
         {
@@ -107,9 +108,9 @@ public sealed partial class PeerLinkTests
             }
         }
 
-        public async Task<ShardMessage> Next() => await _inbound.Reader.ReadAsync().AsTask().WaitAsync(Limit);
+        public async Task<IShardMessage> Next() => await _inbound.Reader.ReadAsync().AsTask().WaitAsync(Limit);
 
-        public async Task<long> NextAck() => Assert.IsType<AckMessage>(await Next()).Ack.Echo;
+        public async Task<long> NextAck() => Assert.IsType<Ack>(await Next()).Echo;
 
         public Task<string> Warning(string containing)
         {

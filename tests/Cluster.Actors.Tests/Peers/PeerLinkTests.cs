@@ -68,7 +68,7 @@ public sealed partial class PeerLinkTests : IAsyncLifetime
         for (int i = 0; i < 4; i++)
         {
             var message = await b.Next();
-            order.Add(message is ForwardRequest request ? $"request {request.Number}" : $"ack {((AckMessage)message).Ack.Echo}");
+            order.Add(message is ForwardRequest request ? $"request {request.Number}" : $"ack {((Ack)message).Echo}");
             message.Release();
         }
 
@@ -315,7 +315,7 @@ public sealed partial class PeerLinkTests : IAsyncLifetime
 
     private static ClusterLineage Recovered(long generation) => new(ClusterId, generation, generation == 0 ? Guid.Empty : Guid.NewGuid());
 
-    private static AckMessage Ack(long value) => new(new Ack { Echo = value });
+    private static Ack Ack(long value) => new() { Echo = value };
 
     [Theory]
     [InlineData("")]

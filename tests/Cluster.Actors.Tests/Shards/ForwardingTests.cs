@@ -90,7 +90,7 @@ public sealed class ForwardingTests
     {
         Leads(Leader, 1);
         Submit("a", "b");
-        var copies = _wire.Sent.Select(s => (s.To, Message: (ShardMessage)Copy(s.Message))).ToList();
+        var copies = _wire.Sent.Select(s => (s.To, Message: (IShardMessage)Copy(s.Message))).ToList();
         DeliverAll();
         _wire.Sent.AddRange(copies);
         DeliverAll();
@@ -339,7 +339,7 @@ public sealed class ForwardingTests
     {
         var accepted = AcceptWrite();
         if (noticeCameFirst) BeginHandOver();
-        else _sender.HandOverBegan(term: 1);
+        else _sender.TransferBegan(term: 1);
         Submit("b");
         _sender.NoLeader(2);
         Leads(Other, 2);
@@ -462,7 +462,7 @@ public sealed class ForwardingTests
         }
     }
 
-    private static ForwardRequest Copy(ShardMessage message)
+    private static ForwardRequest Copy(IShardMessage message)
     {
         var request = (ForwardRequest)message;
         var batch = CommandBatch.Rent();
@@ -474,9 +474,9 @@ public sealed class ForwardingTests
 
     private sealed class Wire : IShardPeers
     {
-        public List<(Guid To, ShardMessage Message)> Sent { get; } = [];
+        public List<(Guid To, IShardMessage Message)> Sent { get; } = [];
 
-        public void Send(Guid to, int shard, ShardMessage message) => Sent.Add((to, message));
+        public void Send(Guid to, int shard, IShardMessage message) => Sent.Add((to, message));
     }
 
     private sealed class Owner : IBatchOwner

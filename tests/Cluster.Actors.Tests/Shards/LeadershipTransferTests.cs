@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Cluster.Actors.Shards;
+using Cluster.Actors.Shards.Core;
 using Xunit;
 
 namespace Cluster.Actors.Tests.Shards;
@@ -88,7 +89,7 @@ public sealed class LeadershipTransferTests : ShardTestKit
         bool handedOn = false;
         shards.Network.Passes = (from, _, message) =>
         {
-            if (from == leaving.Id && message is TimeoutNowMessage) Volatile.Write(ref handedOn, true);
+            if (from == leaving.Id && message is TimeoutNow) Volatile.Write(ref handedOn, true);
             return true;
         };
         leaving.Actor!.Tell(NodeLeaves.Instance);
@@ -130,7 +131,7 @@ public sealed class LeadershipTransferTests : ShardTestKit
         await shards.Nodes[0].Client().SetUntilAcknowledged(0, "a", "1");
         var leader = await LeaderOf(shards);
         shards.Network.Passes = (_, _, message) =>
-            message is LeaderNoticeMessage { Notice.Resigned: true } ? throw new InvalidOperationException("a bug") : true;
+            message is LeaderNotice { Resigned: true } ? throw new InvalidOperationException("a bug") : true;
         await leader.StopActor();
         shards.Network.Passes = null;
         leader.StartActor();

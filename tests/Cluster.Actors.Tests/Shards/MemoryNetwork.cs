@@ -26,7 +26,7 @@ internal sealed class MemoryNetwork(int seed)
     public Func<Guid, PullAnswer, PullAnswer>? Tamper { get; set; }
 
     /// <summary>Sees every message that is sent, on the sender's thread; false loses it.</summary>
-    public Func<Guid, Guid, ShardMessage, bool>? Passes { get; set; }
+    public Func<Guid, Guid, IShardMessage, bool>? Passes { get; set; }
 
     /// <summary>Resignation notices sent so far.</summary>
     public int Resignations => Volatile.Read(ref _resignations);
@@ -66,12 +66,12 @@ internal sealed class MemoryNetwork(int seed)
         lock (_lock) return _actors.GetValueOrDefault((node, shard));
     }
 
-    private void Send(Guid from, Guid to, int shard, ShardMessage message)
+    private void Send(Guid from, Guid to, int shard, IShardMessage message)
     {
         IActorRef? actor = null;
         Interlocked.Increment(ref _sent);
         int copies = 1;
-        if (message is LeaderNoticeMessage { Notice.Resigned: true }) Interlocked.Increment(ref _resignations);
+        if (message is LeaderNotice { Resigned: true }) Interlocked.Increment(ref _resignations);
         lock (_lock)
         {
             if (!_isolated.Contains(from) && !_isolated.Contains(to)) _actors.TryGetValue((to, shard), out actor);
@@ -85,7 +85,7 @@ internal sealed class MemoryNetwork(int seed)
         message.Release();
     }
 
-    private ShardMessage Copy(Guid to, ShardMessage message)
+    private IShardMessage Copy(Guid to, IShardMessage message)
     {
         switch (message)
         {
@@ -133,6 +133,6 @@ internal sealed class MemoryNetwork(int seed)
 
     private sealed class Peers(MemoryNetwork network, Guid node) : IShardPeers
     {
-        public void Send(Guid to, int shard, ShardMessage message) => network.Send(node, to, shard, message);
+        public void Send(Guid to, int shard, IShardMessage message) => network.Send(node, to, shard, message);
     }
 }

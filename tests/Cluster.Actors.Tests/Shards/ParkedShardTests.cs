@@ -65,7 +65,7 @@ public sealed class ParkedShardTests : ShardTestKit
         await AllParked(shards);
         var leader = await LeaderOf(shards);
         shards.Network.Isolate(leader.Id);
-        var late = new ShardInbound(leader.Id, new LeaderNoticeMessage(new LeaderNotice { Term = Term.None, SentAt = 1 }));
+        var late = new ShardInbound(leader.Id, new LeaderNotice { Term = Term.None, SentAt = 1 });
         foreach (var node in shards.Nodes.Where(n => n != leader)) node.Actor!.Tell(late, ActorRefs.NoSender);
         await UntilHolds(() => Assert.Contains(shards.Nodes, n => n != leader && n.Cell.State == ShardState.Leading));
     }

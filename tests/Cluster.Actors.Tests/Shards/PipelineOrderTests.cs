@@ -1,4 +1,5 @@
 using Cluster.Actors.Shards;
+using Cluster.Actors.Shards.Core;
 using Xunit;
 
 namespace Cluster.Actors.Tests.Shards;
@@ -39,7 +40,7 @@ public sealed class PipelineOrderTests : ShardTestKit
         await leader.Client().SetUntilAcknowledged(0, "<key2>", "1");
         shards.Network.Isolate(leader.Id);
         // The next leader commits nothing until it has scanned.
-        shards.Network.Passes = (_, _, message) => message is not (PullMessage or AckMessage);
+        shards.Network.Passes = (_, _, message) => message is not (Pull or Ack);
         var replies = Task.WhenAll(shards.Nodes.Where(node => node != leader).Select(node => node.Client().Submit(0, batch =>
         {
             batch.AddScan(default, 1000, default);

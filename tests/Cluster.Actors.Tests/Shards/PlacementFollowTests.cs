@@ -76,7 +76,7 @@ public sealed class PlacementFollowTests : ShardTestKit
         bool given = false;
         shards.Network.Passes = (from, to, message) =>
         {
-            if (from == leader.Id && to == leaving.Id && message is TimeoutNowMessage) Volatile.Write(ref given, true);
+            if (from == leader.Id && to == leaving.Id && message is TimeoutNow) Volatile.Write(ref given, true);
             return true;
         };
         leaving.Actor!.Tell(NodeLeaves.Instance);

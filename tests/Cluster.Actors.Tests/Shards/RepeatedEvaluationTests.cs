@@ -218,6 +218,6 @@ public sealed class RepeatedEvaluationTests : IDisposable
 
     private sealed class Nowhere : IShardPeers
     {
-        public void Send(Guid to, int shard, ShardMessage message) => message.Release();
+        public void Send(Guid to, int shard, IShardMessage message) => message.Release();
     }
 }

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Cluster.Actors.Shards;
+using Cluster.Actors.Shards.Core;
 using Cluster.Storage.Snapshots;
 using Xunit;
 
@@ -18,7 +19,7 @@ public sealed partial class ResyncTests
         shards.Network.Passes = (_, to, message) =>
             to != away.Id || message is not SnapshotAnswer { Chunk: not null } || Interlocked.Increment(ref passed) <= 2;
         away.Start();
-        await Until(() => away.Cell.Bootstrap is { BytesTotal: > 0 });
+        await Until(() => away.Cell.Resync is { BytesTotal: > 0 });
         var writer = shards.Nodes.First(n => n != away).Client();
         await AwaitAssertAsync(
             async () =>
@@ -53,7 +54,7 @@ public sealed partial class ResyncTests
         int notices = 0;
         // The leader's first notice is lost, and so are the replica's vote requests.
         shards.Network.Passes = (from, to, message) =>
-            message is LeaderNoticeMessage && to == away.Id ? Interlocked.Increment(ref notices) > 1 : message is not VoteRequestMessage
+            message is LeaderNotice && to == away.Id ? Interlocked.Increment(ref notices) > 1 : message is not VoteRequest
                 || from != away.Id;
         shards.Network.Reconnect(away.Id);
         Sys.EventStream.Publish(new Cluster.Actors.Peers.PeerUp(leader.Id, ProcessId: 1));

@@ -39,17 +39,17 @@ public sealed partial class ResyncTests : ShardTestKit
         var away = await LeaveBehind(shards);
         shards.Network.Passes = (_, to, message) => to != away.Id || message is not SnapshotAnswer;
         away.Start();
-        await Until(() => away.Cell.IsStale && away.Cell.Bootstrap is not null);
+        await Until(() => away.Cell.IsStale && away.Cell.Resync is not null);
         var reader = away.Client();
         reader.ReadOnly = true;
         Assert.Equal("before", await reader.GetUntilAnswered(0, "first"));
         Assert.Equal(0, away.Cell.FullResyncs);
-        Assert.Contains("the log of leader", away.Cell.Bootstrap!.Cause, StringComparison.Ordinal);
+        Assert.Contains("the log of leader", away.Cell.Resync!.Cause, StringComparison.Ordinal);
         Assert.StartsWith("TRYAGAIN the replica on this node needs a resync", await reader.WaitBookmark(0, 1, 1, TimeSpan.FromSeconds(10)),
             StringComparison.Ordinal);
         shards.Network.Passes = null;
         await ServesAll(shards, away);
-        await Until(() => !away.Cell.IsStale && away.Cell.Bootstrap is null);
+        await Until(() => !away.Cell.IsStale && away.Cell.Resync is null);
     }
 
     [Fact]
@@ -69,7 +69,7 @@ public sealed partial class ResyncTests : ShardTestKit
         away.Start();
         await halfway.Task.WaitAsync(Patience);
         // The receiver can resume only after it has stored the manifest.
-        await Until(() => away.Cell.Bootstrap is { BytesTotal: > 0 });
+        await Until(() => away.Cell.Resync is { BytesTotal: > 0 });
         await away.Kill();
         var resumed = new TaskCompletionSource<SnapshotRequest>(TaskCreationOptions.RunContinuationsAsynchronously);
         shards.Network.Passes = (from, _, message) =>

@@ -35,7 +35,7 @@ public sealed class SnapshotOfferTests : ShardTestKit
                 || answer.Last <= answer.After || Interlocked.Increment(ref answers) <= 1;
         };
         shards.Network.Reconnect(replica.Id);
-        await Until(() => replica.Cell.Bootstrap is { BytesTotal: > 0 });
+        await Until(() => replica.Cell.Resync is { BytesTotal: > 0 });
 
         using var disk = new ManualResetEventSlim();
         replica.Files.FailingSyncs = path =>
@@ -52,7 +52,7 @@ public sealed class SnapshotOfferTests : ShardTestKit
         await FishForMessageAsync<Info>(line => $"{line.Message}".Contains("cannot be installed yet", StringComparison.Ordinal), Patience);
         disk.Set();
 
-        await Until(() => replica.Cell.Bootstrap is null || replica.Cell.State == ShardState.Fenced);
+        await Until(() => replica.Cell.Resync is null || replica.Cell.State == ShardState.Fenced);
         shards.Network.Passes = null;
         await Until(() => replica.Cell.CommitLsn >= longLog.Cell.CommitLsn || replica.Cell.State == ShardState.Fenced);
         Assert.NotEqual(ShardState.Fenced, replica.Cell.State);

@@ -1,4 +1,5 @@
 using Cluster.Actors.Shards;
+using Cluster.Actors.Shards.Core;
 using Cluster.Storage;
 using Xunit;
 
@@ -77,7 +78,7 @@ public sealed class StalenessTests : ShardTestKit
         var survivors = shards.Nodes.Where(node => node != old).ToArray();
         // The next leader cannot commit either: the acknowledgements of its first record are lost.
         shards.Network.Passes = (_, _, message) =>
-            !(message is AckMessage ack && ack.Ack.Durable > last) && !(message is PullMessage pull && pull.Pull.Durable > last);
+            !(message is Ack ack && ack.Durable > last) && !(message is Pull pull && pull.Durable > last);
         shards.Network.Isolate(old.Id);
         // By then the write is older than the bound.
         await Until(() => survivors.Any(node => node.Cell.State == ShardState.Leading));

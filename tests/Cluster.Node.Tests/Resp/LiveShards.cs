@@ -88,6 +88,6 @@ internal sealed class LiveShards : IAsyncDisposable
 
     private sealed class NoPeers : IShardPeers
     {
-        public void Send(Guid to, int shard, ShardMessage message) => message.Release();
+        public void Send(Guid to, int shard, IShardMessage message) => message.Release();
     }
 }

@@ -72,7 +72,7 @@ internal sealed class BugInjector(SimulationOptions options)
     }
 
     /// <summary>The checks must see the policy that the client asked for.</summary>
-    public void Sending(ShardMessage message)
+    public void Sending(IShardMessage message)
     {
         if (message is ForwardReply { Batch: { } batch } && _policies.TryGetValue(batch.Stamp, out var policy))
             batch.Policy = policy;
@@ -136,7 +136,7 @@ internal sealed class BugInjector(SimulationOptions options)
     private static ForwardReply With(ForwardReply reply, long number, ForwardOutcome outcome) =>
         new(reply.Stream, number, outcome, reply.Term, reply.Leader, null, reply.Replies);
 
-    private ShardMessage Receiving(ShardMessage message)
+    private IShardMessage Receiving(IShardMessage message)
     {
         switch (_bug, message)
         {

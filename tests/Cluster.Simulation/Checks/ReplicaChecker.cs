@@ -130,11 +130,11 @@ internal sealed class ReplicaChecker(SimulatedWorld world, ShardGroup shard, Sim
         }
     }
 
-    public void Sends(Guid to, ShardMessage message)
+    public void Sends(Guid to, IShardMessage message)
     {
         _votes.Sends(to, message);
-        if (message is PullMessage pull)
-            _pullNumber = pull.Pull.Number;
+        if (message is Pull pull)
+            _pullNumber = pull.Number;
         else if (message is ForwardReply { Batch: { } batch })
             Replies(batch);
         else if (message is ForwardRequest { Batch.Owner: ClientBatch client })

@@ -36,17 +36,17 @@ internal sealed class VoteChecker(SimulatedWorld world, ShardGroup shard, Simula
         _term = term;
     }
 
-    public void Sends(Guid to, ShardMessage message)
+    public void Sends(Guid to, IShardMessage message)
     {
         (Term Term, Guid? Vote) shown = message switch
         {
-            PullMessage pull => (pull.Pull.Term, null),
+            Pull pull => (pull.Term, null),
             PullAnswerMessage answer => (answer.Answer.Term, null),
-            AckMessage ack => (ack.Ack.Term, null),
-            LeaderNoticeMessage notice => (notice.Notice.Term, null),
-            TimeoutNowMessage order => (order.Order.Term, null),
-            VoteRequestMessage { Request: var request } => (request.Term, request.PreVote ? null : node.Id),
-            VoteReplyMessage { Reply: var reply } => (reply.Term, reply is { PreVote: false, Granted: true } ? to : null),
+            Ack ack => (ack.Term, null),
+            LeaderNotice notice => (notice.Term, null),
+            TimeoutNow order => (order.Term, null),
+            VoteRequest request => (request.Term, request.PreVote ? null : node.Id),
+            VoteReply reply => (reply.Term, reply is { PreVote: false, Granted: true } ? to : null),
             _ => default,
         };
         if (shown.Term > _durable.Term)

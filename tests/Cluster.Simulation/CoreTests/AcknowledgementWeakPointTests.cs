@@ -128,8 +128,8 @@ public sealed class AcknowledgementWeakPointTests
     private static VoteReply Asked(TestReplica voter, VoteRequest request)
     {
         voter.Do(core => core.Receive(Two, request, voter.Now));
-        if (voter.Of(EffectKind.SendVoteReply).Count == 0)
+        if (voter.Sent<VoteReply>().Count == 0)
             voter.Do(core => core.Receive(Two, request, voter.Now));
-        return voter.Last(EffectKind.SendVoteReply).VoteReply;
+        return voter.Last<VoteReply>();
     }
 }

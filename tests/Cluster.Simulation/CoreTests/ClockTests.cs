@@ -16,7 +16,7 @@ public sealed class ClockTests
         Assert.True(leader.Core.CanAppend);
         leader.Do(core => core.ClockJudged(wrong: true, leader.Now));
         Assert.False(leader.Core.CanAppend);
-        Assert.Single(leader.Of(EffectKind.SendTimeoutNow));
+        Assert.Single(leader.Sent<TimeoutNow>());
     }
 
     [Fact]

@@ -30,9 +30,9 @@ public sealed class ElectionTests
         TestReplica voter = Rested(new TestReplica(Three, 1));
         voter.HoldSaves = true;
         voter.Do(core => core.Receive(TestReplica.Id(0), Request(1), voter.Now));
-        Assert.Empty(voter.Of(EffectKind.SendVoteReply));
+        Assert.Empty(voter.Sent<VoteReply>());
         voter.Release();
-        Assert.True(voter.Last(EffectKind.SendVoteReply).VoteReply.Granted);
+        Assert.True(voter.Last<VoteReply>().Granted);
     }
 
     [Fact]
@@ -41,9 +41,9 @@ public sealed class ElectionTests
         TestReplica voter = Rested(new TestReplica(Three, 1));
         voter.Do(core => core.Receive(TestReplica.Id(0), Request(1), voter.Now));
         voter.Do(core => core.Receive(TestReplica.Id(2), Request(1), voter.Now));
-        Assert.False(voter.Last(EffectKind.SendVoteReply).VoteReply.Granted);
+        Assert.False(voter.Last<VoteReply>().Granted);
         voter.Do(core => core.Receive(TestReplica.Id(0), Request(1), voter.Now));
-        Assert.True(voter.Last(EffectKind.SendVoteReply).VoteReply.Granted);
+        Assert.True(voter.Last<VoteReply>().Granted);
     }
 
     [Fact]
@@ -52,7 +52,7 @@ public sealed class ElectionTests
         var state = new ReplicaState(new Term(1), TestReplica.Id(0), 1);
         TestReplica voter = Rested(new TestReplica(Three, 1, state: state));
         voter.Do(core => core.Receive(TestReplica.Id(2), Request(1), voter.Now));
-        Assert.False(voter.Last(EffectKind.SendVoteReply).VoteReply.Granted);
+        Assert.False(voter.Last<VoteReply>().Granted);
     }
 
     [Fact]
@@ -60,11 +60,11 @@ public sealed class ElectionTests
     {
         TestReplica voter = Rested(new TestReplica(Three, 1, TestReplica.Timeline((1, 1), (2, 5)), new Lsn(5)));
         voter.Do(core => core.Receive(TestReplica.Id(0), Request(3, lastLsn: 9, lastTerm: 1), voter.Now));
-        Assert.Empty(voter.Of(EffectKind.SendVoteReply));
+        Assert.Empty(voter.Sent<VoteReply>());
         voter.Do(core => core.Receive(TestReplica.Id(0), Request(3, lastLsn: 9, lastTerm: 1), voter.Now));
-        Assert.False(voter.Last(EffectKind.SendVoteReply).VoteReply.Granted);
+        Assert.False(voter.Last<VoteReply>().Granted);
         voter.Do(core => core.Receive(TestReplica.Id(2), Request(3, lastLsn: 5, lastTerm: 2), voter.Now));
-        Assert.True(voter.Last(EffectKind.SendVoteReply).VoteReply.Granted);
+        Assert.True(voter.Last<VoteReply>().Granted);
     }
 
     [Fact]
@@ -75,7 +75,7 @@ public sealed class ElectionTests
         voter.Do(core => core.Receive(TestReplica.Id(0), Request(1), voter.Now));
         Assert.Empty(voter.Effects);
         voter.Do(core => core.Receive(TestReplica.Id(0), Request(0, preVote: true), voter.Now));
-        Assert.False(voter.Last(EffectKind.SendVoteReply).VoteReply.Granted);
+        Assert.False(voter.Last<VoteReply>().Granted);
         Assert.Equal(Term.None, voter.Core.Term);
     }
 
@@ -89,7 +89,7 @@ public sealed class ElectionTests
         Assert.Equal(new Term(1), voter.Core.Term);
         voter.Now += 1;
         voter.Do(core => core.Receive(TestReplica.Id(2), Request(2), voter.Now));
-        Assert.True(voter.Last(EffectKind.SendVoteReply).VoteReply.Granted);
+        Assert.True(voter.Last<VoteReply>().Granted);
     }
 
     [Fact]
@@ -100,7 +100,7 @@ public sealed class ElectionTests
         voter.Do(core => core.Receive(TestReplica.Id(0), new LeaderNotice { Term = new Term(1), SentAt = 2, Resigned = true }, voter.Now));
         Assert.True(voter.Core.NextTickAt <= voter.Now + TestReplica.ElectionTimeout / 8);
         voter.Do(core => core.Receive(TestReplica.Id(2), Request(2), voter.Now));
-        Assert.True(voter.Last(EffectKind.SendVoteReply).VoteReply.Granted);
+        Assert.True(voter.Last<VoteReply>().Granted);
     }
 
     [Fact]
@@ -108,12 +108,12 @@ public sealed class ElectionTests
     {
         TestReplica voter = Rested(new TestReplica(Three, 1));
         voter.Do(core => core.Receive(TestReplica.Id(0), new LeaderNotice { Term = new Term(1), SentAt = 1 }, voter.Now));
-        Pull pull = voter.Last(EffectKind.SendPull).Pull;
+        Pull pull = voter.Last<Pull>();
         var refusal = new PullAnswer { Number = pull.Number, Term = new Term(1), Outcome = PullOutcome.NotLeader };
         voter.Do(core => core.Receive(TestReplica.Id(0), refusal, voter.Now));
         Assert.Null(voter.Core.Leader);
         voter.Do(core => core.Receive(TestReplica.Id(2), Request(2), voter.Now));
-        Assert.True(voter.Last(EffectKind.SendVoteReply).VoteReply.Granted);
+        Assert.True(voter.Last<VoteReply>().Granted);
     }
 
     [Fact]
@@ -131,7 +131,7 @@ public sealed class ElectionTests
     {
         TestReplica candidate = Rested(new TestReplica(Three, 0));
         candidate.TickAfter(2 * TestReplica.ElectionTimeout);
-        VoteRequest question = candidate.Last(EffectKind.SendVoteRequest).VoteRequest;
+        VoteRequest question = candidate.Last<VoteRequest>();
         var reply = new VoteReply { PreVote = true, Term = question.Term, Incarnation = 1, Round = question.Round, Granted = true };
         candidate.Do(core => core.Receive(TestReplica.Id(1), reply with { Round = question.Round - 1 }, candidate.Now));
         candidate.Do(core => core.Receive(TestReplica.Id(1), reply with { Incarnation = 2 }, candidate.Now));
@@ -147,7 +147,7 @@ public sealed class ElectionTests
         var learner = new TestReplica(new Configuration(Lsn.None, [new Member(TestReplica.Id(0), 1)], [new Member(TestReplica.Id(1), 1)]), 1);
         learner.TickAfter(10 * TestReplica.ElectionTimeout);
         Assert.Equal(ReplicaRole.Learner, learner.Core.Role);
-        Assert.Empty(learner.Of(EffectKind.SendVoteRequest));
+        Assert.Empty(learner.Sent<VoteRequest>());
     }
 
     [Fact]
@@ -177,7 +177,7 @@ public sealed class ElectionTests
     {
         TestReplica stuck = Rested(new TestReplica(Three, 2, state: new ReplicaState(new Term(7), TestReplica.Id(2), 1)));
         stuck.Do(core => core.Receive(TestReplica.Id(0), new LeaderNotice { Term = new Term(6), SentAt = 1 }, stuck.Now));
-        Ack told = stuck.Last(EffectKind.SendAck).Ack;
+        Ack told = stuck.Last<Ack>();
         TestReplica leader = new TestReplica(Three, 0, state: new ReplicaState(new Term(5), null, 1)).Elect();
         leader.Do(core => core.Receive(TestReplica.Id(2), told, leader.Now));
         Assert.Equal(new Term(7), leader.Core.Term);

@@ -19,7 +19,7 @@ public sealed class FollowerWeakPointTests
     public void A_restarted_replica_pulls_from_the_end_of_its_log(long last)
     {
         TestReplica replica = Following(1, last);
-        Pull pull = replica.Last(EffectKind.SendPull).Pull;
+        Pull pull = replica.Last<Pull>();
         Assert.Equal((new Lsn(last), new Lsn(last)), (pull.After, pull.Durable));
         // Records that arrive again are not appended twice.
         if (last > 0)
@@ -31,25 +31,25 @@ public sealed class FollowerWeakPointTests
     public void Records_are_acknowledged_as_soon_as_they_are_flushed()
     {
         TestReplica replica = Following(1, 0);
-        Pull pull = replica.Last(EffectKind.SendPull).Pull;
+        Pull pull = replica.Last<Pull>();
         replica.Do(core => core.Receive(Leader, Records(pull, 1), replica.Now));
         replica.Do(core => core.FlushedThrough(new Lsn(1), replica.Now));
-        Assert.Equal(new Lsn(1), replica.Last(EffectKind.SendAck).Ack.Durable);
+        Assert.Equal(new Lsn(1), replica.Last<Ack>().Durable);
     }
 
     [Fact]
     public void Records_from_a_deposed_leader_are_ignored()
     {
         TestReplica replica = Following(5, 3);
-        Pull old = replica.Last(EffectKind.SendPull).Pull;
+        Pull old = replica.Last<Pull>();
         replica.Do(core => core.Receive(Next, TestMessages.Notice(6), replica.Now));
-        Pull pull = replica.Last(EffectKind.SendPull).Pull;
+        Pull pull = replica.Last<Pull>();
         replica.Do(core => core.Receive(Leader, Records(old, 4), replica.Now));
         replica.Do(core => core.Receive(Leader, Records(pull with { Term = old.Term }, 4), replica.Now));
         replica.Do(core => core.Receive(Leader, TestMessages.Notice(5, sentAt: 100), replica.Now));
         Assert.Equal((new Lsn(3), Next, new Term(6)), (replica.Core.Last, replica.Core.Leader, replica.Core.Term));
         // The old leader is notified of the newer term.
-        Assert.Equal(new Term(6), replica.Last(EffectKind.SendAck).Ack.Term);
+        Assert.Equal(new Term(6), replica.Last<Ack>().Term);
         replica.Do(core => core.Receive(Next, Records(pull, 4), replica.Now));
         Assert.Equal(new Lsn(4), replica.Core.Last);
     }
@@ -64,7 +64,7 @@ public sealed class FollowerWeakPointTests
         Assert.Null(replica.Core.Leader);
         Guid next = sameNode ? Leader : Next;
         replica.Do(core => core.Receive(next, TestMessages.Notice(2), replica.Now));
-        Pull pull = replica.Last(EffectKind.SendPull).Pull;
+        Pull pull = replica.Last<Pull>();
         replica.Do(core => core.Receive(next, Records(pull, 4), replica.Now));
         Assert.Equal(new Lsn(4), replica.Core.Last);
     }
@@ -75,7 +75,7 @@ public sealed class FollowerWeakPointTests
         TestReplica replica = Following(1, 3);
         replica.Do(core => core.Receive(Leader, TestMessages.Notice(1, sentAt: 2) with { Resigned = true }, replica.Now));
         replica.TickAfter(TestReplica.ElectionTimeout / 8);
-        Assert.NotEmpty(replica.Of(EffectKind.SendVoteRequest));
+        Assert.NotEmpty(replica.Sent<VoteRequest>());
     }
 
     /// <summary>The highest position ever seen says nothing of what lies before it.</summary>
@@ -83,22 +83,22 @@ public sealed class FollowerWeakPointTests
     public void Records_after_a_gap_are_ignored_and_the_gap_is_pulled_again()
     {
         TestReplica replica = Following(1, 3);
-        Pull pull = replica.Last(EffectKind.SendPull).Pull;
+        Pull pull = replica.Last<Pull>();
         replica.Do(core => core.Receive(Leader, Records(pull with { After = new Lsn(5) }, 9), replica.Now));
         Assert.Equal(new Lsn(3), replica.Core.Last);
         replica.TickAfter(2 * TestReplica.ElectionTimeout / 3);
-        Assert.Equal(new Lsn(3), replica.Last(EffectKind.SendPull).Pull.After);
+        Assert.Equal(new Lsn(3), replica.Last<Pull>().After);
     }
 
     [Fact]
     public void An_unanswered_pull_is_repeated_and_then_an_election_starts()
     {
         TestReplica replica = Following(1, 3);
-        long number = replica.Last(EffectKind.SendPull).Pull.Number;
+        long number = replica.Last<Pull>().Number;
         replica.TickAfter(2 * TestReplica.ElectionTimeout / 3);
-        Assert.Equal(number + 1, replica.Last(EffectKind.SendPull).Pull.Number);
+        Assert.Equal(number + 1, replica.Last<Pull>().Number);
         replica.TickAfter(2 * TestReplica.ElectionTimeout);
-        Assert.NotEmpty(replica.Of(EffectKind.SendVoteRequest));
+        Assert.NotEmpty(replica.Sent<VoteRequest>());
     }
 
     /// <summary>Skipping a failed append would leave a gap.</summary>
@@ -107,13 +107,13 @@ public sealed class FollowerWeakPointTests
     {
         TestReplica replica = Following(1, 3);
         replica.RefuseRecords = true;
-        Pull pull = replica.Last(EffectKind.SendPull).Pull;
+        Pull pull = replica.Last<Pull>();
         replica.Do(core => core.Receive(Leader, Records(pull, 4), replica.Now));
         replica.Do(core => core.Receive(Leader, Records(pull with { After = new Lsn(4) }, 5), replica.Now));
         Assert.Equal(new Lsn(3), replica.Core.Last);
         replica.RefuseRecords = false;
         replica.TickAfter(TestReplica.ElectionTimeout / 8);
-        pull = replica.Last(EffectKind.SendPull).Pull;
+        pull = replica.Last<Pull>();
         Assert.Equal((new Lsn(3), new Lsn(3)), (pull.After, pull.Durable));
         replica.Do(core => core.Receive(Leader, Records(pull, 5), replica.Now));
         Assert.Equal(new Lsn(5), replica.Core.Last);

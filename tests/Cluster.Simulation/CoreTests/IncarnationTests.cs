@@ -28,14 +28,14 @@ public sealed class IncarnationTests
         doubtful.Now += 2 * TestReplica.ElectionTimeout;
         doubtful.Do(core => core.Receive(Two, TestMessages.VoteRequest(2, 9, 1), doubtful.Now));
         doubtful.Do(core => core.Receive(Two, TestMessages.VoteRequest(2, 9, 1), doubtful.Now));
-        Assert.False(doubtful.Last(EffectKind.SendVoteReply).VoteReply.Granted);
-        Assert.True(doubtful.Last(EffectKind.SendVoteReply).VoteReply.Doubtful);
+        Assert.False(doubtful.Last<VoteReply>().Granted);
+        Assert.True(doubtful.Last<VoteReply>().Doubtful);
         doubtful.Do(core => core.Receive(Two, TestMessages.VoteRequest(2, 9, 1, preVote: true), doubtful.Now));
-        Assert.False(doubtful.Last(EffectKind.SendVoteReply).VoteReply.Granted);
+        Assert.False(doubtful.Last<VoteReply>().Granted);
         doubtful.TickAfter(10 * TestReplica.ElectionTimeout);
         Assert.Equal(ReplicaRole.Learner, doubtful.Core.Role);
         doubtful.Do(core => core.Receive(Two, TestMessages.Notice(2), doubtful.Now));
-        Pull pull = doubtful.Last(EffectKind.SendPull).Pull;
+        Pull pull = doubtful.Last<Pull>();
         Assert.Equal(Lsn.None, pull.Durable);
         Assert.Equal(-1, pull.Incarnation);
     }
@@ -89,15 +89,15 @@ public sealed class IncarnationTests
     {
         TestReplica doubtful = Doubtful(new ReplicaState(new Term(2), Two, 1));
         doubtful.Do(core => core.Receive(TestReplica.Id(0), TestMessages.Notice(2), doubtful.Now));
-        Pull pull = doubtful.Last(EffectKind.SendPull).Pull;
+        Pull pull = doubtful.Last<Pull>();
         doubtful.HoldSaves = true;
         var refusal = new PullAnswer { Number = pull.Number, Term = new Term(2), Outcome = PullOutcome.NotRegistered, After = pull.After, SentAt = 3, Incarnation = 4 };
         doubtful.Do(core => core.Receive(TestReplica.Id(0), refusal, doubtful.Now));
         Assert.Equal(new ReplicaState(new Term(2), Two, 4), doubtful.Last(EffectKind.PersistState).State);
-        Assert.Empty(doubtful.Of(EffectKind.SendPull));
+        Assert.Empty(doubtful.Sent<Pull>());
         doubtful.Release();
-        Assert.Equal(4, doubtful.Last(EffectKind.SendPull).Pull.Incarnation);
-        Assert.Equal(new Lsn(5), doubtful.Last(EffectKind.SendPull).Pull.Durable);
+        Assert.Equal(4, doubtful.Last<Pull>().Incarnation);
+        Assert.Equal(new Lsn(5), doubtful.Last<Pull>().Durable);
         Assert.Equal(ReplicaRole.Learner, doubtful.Core.Role);
     }
 
@@ -106,11 +106,11 @@ public sealed class IncarnationTests
     {
         TestReplica replica = new TestReplica(Three, 1, TestReplica.Timeline((1, 1)), new Lsn(5), state: new ReplicaState(new Term(1), null, 6));
         replica.Do(core => core.Receive(TestReplica.Id(0), TestMessages.Notice(1), replica.Now));
-        Pull pull = replica.Last(EffectKind.SendPull).Pull;
+        Pull pull = replica.Last<Pull>();
         var refusal = new PullAnswer { Number = pull.Number, Term = new Term(1), Outcome = PullOutcome.NotRegistered, After = pull.After, SentAt = 3, Incarnation = 5 };
         replica.Do(core => core.Receive(TestReplica.Id(0), refusal, replica.Now));
         Assert.Equal(6, replica.Core.Incarnation);
-        Assert.Equal(BootstrapCause.NotRegistered, replica.Last(EffectKind.NeedsBootstrap).Cause);
+        Assert.Equal(ResyncCause.NotRegistered, replica.Last(EffectKind.NeedsResync).Cause);
     }
 
     [Fact]
@@ -118,7 +118,7 @@ public sealed class IncarnationTests
     {
         TestReplica doubtful = Doubtful();
         doubtful.TickAfter(3 * TestReplica.ElectionTimeout);
-        VoteRequest question = doubtful.Last(EffectKind.SendVoteRequest).VoteRequest;
+        VoteRequest question = doubtful.Last<VoteRequest>();
         Assert.True(question.PreVote);
         Assert.Empty(doubtful.Of(EffectKind.MajorityDoubtful));
         var reply = new VoteReply { PreVote = true, Term = new Term(1), Incarnation = -1, Round = question.Round, Doubtful = true };
@@ -133,7 +133,7 @@ public sealed class IncarnationTests
     {
         var candidate = new TestReplica(Three, 0);
         candidate.TickAfter(3 * TestReplica.ElectionTimeout);
-        VoteRequest question = candidate.Last(EffectKind.SendVoteRequest).VoteRequest;
+        VoteRequest question = candidate.Last<VoteRequest>();
         var reply = new VoteReply { PreVote = true, Incarnation = -1, Round = question.Round, Doubtful = true };
         candidate.Do(core => core.Receive(One, reply, candidate.Now));
         Assert.Empty(candidate.Of(EffectKind.MajorityDoubtful));
@@ -151,7 +151,7 @@ public sealed class IncarnationTests
         TermTable terms = TestReplica.Timeline((1, 1), (3, 13));
         var holder = new TestReplica(Three.Without(Two).At(new Lsn(20)), 1, terms, new Lsn(21), commit: new Lsn(13), state: new ReplicaState(new Term(4), null, 1));
         holder.TickAfter(3 * TestReplica.ElectionTimeout);
-        VoteRequest question = holder.Last(EffectKind.SendVoteRequest).VoteRequest;
+        VoteRequest question = holder.Last<VoteRequest>();
         var granted = new VoteReply { PreVote = true, Term = new Term(4), Incarnation = 1, Round = question.Round, Granted = true };
         var empty = new VoteReply { PreVote = true, Term = new Term(4), Incarnation = -1, Round = question.Round, Doubtful = true };
         holder.Do(core => core.Receive(Two, granted, holder.Now));
@@ -159,7 +159,7 @@ public sealed class IncarnationTests
         Assert.Single(holder.Of(EffectKind.MajorityDoubtful)); // The shard is blocked and reports it.
         Assert.Equal(ReplicaRole.PreCandidate, holder.Core.Role);
         holder.Do(core => core.Receive(Two, TestMessages.VoteRequest(5, 11, 1, preVote: true), holder.Now));
-        Assert.False(holder.Last(EffectKind.SendVoteReply).VoteReply.Granted);
+        Assert.False(holder.Last<VoteReply>().Granted);
     }
 
     private static TestReplica Doubtful(ReplicaState? state = null) =>

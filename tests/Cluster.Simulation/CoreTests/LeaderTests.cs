@@ -34,7 +34,7 @@ public sealed class LeaderTests
         }
 
         Assert.Equal(LeadershipLoss.OwnDiskBehind, leader.Last(EffectKind.RoleChanged).Loss);
-        Assert.True(leader.Last(EffectKind.SendLeaderNotice).LeaderNotice.Resigned);
+        Assert.True(leader.Last<LeaderNotice>().Resigned);
     }
 
     [Fact]
@@ -185,8 +185,8 @@ public sealed class LeaderTests
         TestReplica leader = new TestReplica(Three, 0).Elect();
         leader.Do(core => core.StorageFailed(leader.Now));
         Assert.Equal(LeadershipLoss.StorageFailed, leader.Last(EffectKind.RoleChanged).Loss);
-        Assert.Equal(2, leader.Of(EffectKind.SendLeaderNotice).Count);
-        Assert.All(leader.Of(EffectKind.SendLeaderNotice), e => Assert.True(e.LeaderNotice.Resigned));
+        Assert.Equal(2, leader.Sent<LeaderNotice>().Count);
+        Assert.All(leader.Sent<LeaderNotice>(), e => Assert.True(e.As<LeaderNotice>().Resigned));
     }
 
     [Fact]

@@ -81,7 +81,7 @@ public sealed class LeaseTests
     {
         TestReplica leader = Leased();
         leader.Do(core => core.TransferLeadership(One, TransferReason.Requested, leader.Now));
-        Assert.Single(leader.Of(EffectKind.SendTimeoutNow));
+        Assert.Single(leader.Sent<TimeoutNow>());
         Read(leader);
         Assert.Empty(leader.Of(EffectKind.ReadsConfirmed));
         for (int i = 0; i < 12 && leader.Of(EffectKind.TransferFailed).Count == 0; i++)

@@ -50,12 +50,12 @@ public sealed class MembershipTests
         TestReplica replica = new TestReplica(Three, 1, TestReplica.Timeline((1, 1)), new Lsn(1), new Lsn(1));
         replica.Now += TestReplica.ElectionTimeout;
         replica.Do(core => core.Receive(TestReplica.Id(0), TestMessages.Notice(1), replica.Now));
-        Pull pull = replica.Last(EffectKind.SendPull).Pull;
+        Pull pull = replica.Last<Pull>();
         replica.OnAppend = core => core.ConfigurationAppended(Three.Without(One).At(new Lsn(2)));
         replica.Do(core => core.Receive(TestReplica.Id(0), Records(pull, 1, 2), replica.Now));
         Assert.Equal(ReplicaRole.Learner, replica.Core.Role);
         replica.Do(core => core.Receive(Two, TestMessages.Notice(2), replica.Now));
-        pull = replica.Last(EffectKind.SendPull).Pull;
+        pull = replica.Last<Pull>();
         var diverged = new PullAnswer
         {
             Number = pull.Number, Term = new Term(2), Outcome = PullOutcome.Diverged, After = pull.After, Last = pull.After, SentAt = 5,
@@ -189,7 +189,7 @@ public sealed class MembershipTests
         leader.Do(core => core.Receive(Two, leader.Ack(2), leader.Now));
         Assert.Equal(new Lsn(2), leader.Core.Commit);
         Assert.False(leader.Core.CanAppend);
-        Assert.Single(leader.Of(EffectKind.SendTimeoutNow));
+        Assert.Single(leader.Sent<TimeoutNow>());
         for (int i = 0; i < 10; i++)
             leader.TickAfter(99_000).AckAll(leader.StampTo(One));
         leader.TickAfter(100_000);
@@ -265,7 +265,7 @@ public sealed class MembershipTests
         Do(leader, core => core.AddReplica(New, vote: false, leader.Now));
         Assert.InRange(leader.Core.NextTickAt, 0, leader.Now);
         leader.TickAfter(1);
-        Assert.Contains(leader.Of(EffectKind.SendLeaderNotice), effect => effect.To == New);
+        Assert.Contains(leader.Sent<LeaderNotice>(), effect => effect.To == New);
     }
 
     [Fact]

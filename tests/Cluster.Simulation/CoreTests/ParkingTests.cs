@@ -43,7 +43,7 @@ public sealed class ParkingTests
         follower.Do(core => core.Receive(Two, TestMessages.VoteRequest(9, 90, 8), follower.Now));
         Assert.Empty(follower.Effects);
         follower.Do(core => core.Receive(Two, TestMessages.VoteRequest(8, 90, 8, preVote: true), follower.Now));
-        Assert.False(follower.Last(EffectKind.SendVoteReply).VoteReply.Granted);
+        Assert.False(follower.Last<VoteReply>().Granted);
         Assert.True(follower.Core.Parked);
     }
 
@@ -58,7 +58,7 @@ public sealed class ParkingTests
         Assert.Equal(new Term(3), follower.Core.Term);
         follower.Now += 400_000;
         follower.Do(core => core.Receive(Two, TestMessages.VoteRequest(9, 90, 8), follower.Now));
-        Assert.True(follower.Last(EffectKind.SendVoteReply).VoteReply.Granted);
+        Assert.True(follower.Last<VoteReply>().Granted);
     }
 
     [Fact]
@@ -82,7 +82,7 @@ public sealed class ParkingTests
         follower.Core.NodeContact(Two, new Term(3), follower.Now);
         follower.Do(core => core.Unpark(follower.Now));
         follower.Do(core => core.Receive(Two, TestMessages.VoteRequest(9, 90, 8), follower.Now));
-        Assert.True(follower.Last(EffectKind.SendVoteReply).VoteReply.Granted);
+        Assert.True(follower.Last<VoteReply>().Granted);
     }
 
     [Fact]
@@ -155,7 +155,7 @@ public sealed class ParkingTests
         var follower = new TestReplica(Three, 1, TestReplica.Timeline((1, 1)), new Lsn(5), new Lsn(5));
         follower.Now += 2 * TestReplica.ElectionTimeout;
         follower.Do(core => core.Receive(Leader, TestMessages.Notice(3), follower.Now));
-        pull = follower.Last(EffectKind.SendPull).Pull;
+        pull = follower.Last<Pull>();
         follower.Core.Park();
         return follower;
     }

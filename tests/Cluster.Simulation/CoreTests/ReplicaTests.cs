@@ -13,10 +13,10 @@ public sealed class ReplicaTests
     public void A_late_answer_is_not_applied_after_the_log_has_changed()
     {
         TestReplica replica = Following(5, TestReplica.Timeline((1, 1)), new Lsn(3));
-        Pull first = replica.Last(EffectKind.SendPull).Pull;
+        Pull first = replica.Last<Pull>();
         // The first pull is given up; the second is answered; then the answer to the first arrives after all.
         replica.TickAfter(TestReplica.ElectionTimeout * 9 / 10);
-        Pull second = replica.Last(EffectKind.SendPull).Pull;
+        Pull second = replica.Last<Pull>();
         replica.Do(core => core.Receive(Leader, Records(second, 4, (5, 4)), replica.Now));
         Assert.Equal(new Lsn(4), replica.Core.Last);
         replica.Do(core => core.Receive(Leader, Records(first, 6, (5, 4)), replica.Now));
@@ -27,7 +27,7 @@ public sealed class ReplicaTests
     public void An_answer_that_comes_twice_is_applied_once()
     {
         TestReplica replica = Following(1, new TermTable(), Lsn.None);
-        Pull pull = replica.Last(EffectKind.SendPull).Pull;
+        Pull pull = replica.Last<Pull>();
         replica.Do(core => core.Receive(Leader, Records(pull, 2, (1, 1)), replica.Now));
         replica.Do(core => core.Receive(Leader, Records(pull, 2, (1, 1)), replica.Now));
         Assert.Empty(replica.Of(EffectKind.AppendRecords));
@@ -38,18 +38,18 @@ public sealed class ReplicaTests
     {
         // Common: 1..3 of term 1. Own: 4..6 of term 2, 7..9 of term 4. Leader: 4..5 of term 3, from 6 on term 5.
         TestReplica replica = Following(5, TestReplica.Timeline((1, 1), (2, 4), (4, 7)), new Lsn(9), commit: new Lsn(2));
-        Pull pull = replica.Last(EffectKind.SendPull).Pull;
+        Pull pull = replica.Last<Pull>();
         replica.Do(core => core.Receive(Leader, Diverged(pull, 12, (1, 1), (3, 4), (5, 6)), replica.Now));
         Assert.Equal(new Lsn(3), replica.Last(EffectKind.TruncateAfter).Lsn);
-        Assert.Equal(new Lsn(3), replica.Last(EffectKind.SendPull).Pull.After);
-        Assert.Equal(new Term(1), replica.Last(EffectKind.SendPull).Pull.AfterTerm);
+        Assert.Equal(new Lsn(3), replica.Last<Pull>().After);
+        Assert.Equal(new Term(1), replica.Last<Pull>().AfterTerm);
     }
 
     [Fact]
     public void A_replica_stops_rather_than_truncate_committed_records()
     {
         TestReplica replica = Following(5, TestReplica.Timeline((1, 1), (2, 4)), new Lsn(6), commit: new Lsn(5));
-        Pull pull = replica.Last(EffectKind.SendPull).Pull;
+        Pull pull = replica.Last<Pull>();
         replica.Do(core => core.Receive(Leader, Diverged(pull, 12, (1, 1), (3, 4), (5, 6)), replica.Now));
         Assert.Empty(replica.Of(EffectKind.TruncateAfter));
         Assert.Equal(new Lsn(3), replica.Last(EffectKind.Diverged).Lsn);
@@ -62,7 +62,7 @@ public sealed class ReplicaTests
     public void A_shorter_leader_proves_no_conflict()
     {
         TestReplica replica = Following(5, TestReplica.Timeline((1, 1)), new Lsn(6));
-        Pull pull = replica.Last(EffectKind.SendPull).Pull;
+        Pull pull = replica.Last<Pull>();
         replica.Do(core => core.Receive(Leader, Diverged(pull, 4, (1, 1)), replica.Now));
         Assert.Empty(replica.Of(EffectKind.TruncateAfter));
         Assert.Equal(new Lsn(6), replica.Core.Last);
@@ -73,12 +73,12 @@ public sealed class ReplicaTests
     {
         TestReplica replica = Following(5, TestReplica.Timeline((1, 1), (2, 4)), new Lsn(6), flushed: new Lsn(3));
         replica.HoldCuts = true;
-        Pull pull = replica.Last(EffectKind.SendPull).Pull;
+        Pull pull = replica.Last<Pull>();
         replica.Do(core => core.Receive(Leader, Diverged(pull, 12, (1, 1), (5, 4)), replica.Now));
         replica.Do(core => core.FlushedThrough(new Lsn(6), replica.Now));
         Assert.Empty(replica.Effects);
         replica.TickAfter(5 * TestReplica.ElectionTimeout);
-        Assert.Empty(replica.Of(EffectKind.SendVoteRequest));
+        Assert.Empty(replica.Sent<VoteRequest>());
         replica.Release();
         Assert.Equal(new Lsn(3), replica.Core.Last);
         Assert.Equal(new Lsn(3), replica.Core.Flushed);
@@ -88,19 +88,19 @@ public sealed class ReplicaTests
     public void An_ack_never_exceeds_what_is_flushed()
     {
         TestReplica replica = Following(1, new TermTable(), Lsn.None);
-        Pull pull = replica.Last(EffectKind.SendPull).Pull;
+        Pull pull = replica.Last<Pull>();
         replica.Do(core => core.Receive(Leader, Records(pull, 5, (1, 1)), replica.Now));
-        Assert.Equal(Lsn.None, replica.Last(EffectKind.SendPull).Pull.Durable);
+        Assert.Equal(Lsn.None, replica.Last<Pull>().Durable);
         replica.Do(core => core.FlushedThrough(new Lsn(3), replica.Now));
-        Assert.Equal(new Lsn(3), replica.Last(EffectKind.SendAck).Ack.Durable);
-        Assert.Equal(new Term(1), replica.Last(EffectKind.SendAck).Ack.DurableTerm);
+        Assert.Equal(new Lsn(3), replica.Last<Ack>().Durable);
+        Assert.Equal(new Term(1), replica.Last<Ack>().DurableTerm);
     }
 
     [Fact]
     public void A_replica_commits_no_further_than_its_own_log()
     {
         TestReplica replica = Following(1, new TermTable(), Lsn.None);
-        Pull pull = replica.Last(EffectKind.SendPull).Pull;
+        Pull pull = replica.Last<Pull>();
         replica.Do(core => core.Receive(Leader, Records(pull, 5, (1, 1)) with { Commit = new Lsn(100) }, replica.Now));
         Assert.Equal(new Lsn(5), replica.Core.Commit);
     }
@@ -110,9 +110,9 @@ public sealed class ReplicaTests
     {
         var replica = new TestReplica(Three, 1) { HoldSaves = true };
         replica.Do(core => core.Receive(Leader, new LeaderNotice { Term = new Term(3), SentAt = 1 }, replica.Now));
-        Assert.Empty(replica.Of(EffectKind.SendPull));
+        Assert.Empty(replica.Sent<Pull>());
         replica.Release();
-        Assert.Equal(new Term(3), replica.Last(EffectKind.SendPull).Pull.Term);
+        Assert.Equal(new Term(3), replica.Last<Pull>().Term);
     }
 
     [Fact]
@@ -120,35 +120,35 @@ public sealed class ReplicaTests
     {
         TestReplica replica = Following(1, new TermTable(), Lsn.None);
         replica.RefuseRecords = true;
-        Pull pull = replica.Last(EffectKind.SendPull).Pull;
+        Pull pull = replica.Last<Pull>();
         replica.Do(core => core.Receive(Leader, Records(pull, 5, (1, 1)), replica.Now));
         Assert.Equal(Lsn.None, replica.Core.Last);
-        Assert.Empty(replica.Of(EffectKind.SendPull));
+        Assert.Empty(replica.Sent<Pull>());
         replica.TickAfter(TestReplica.ElectionTimeout / 8);
-        Assert.Equal(Lsn.None, replica.Last(EffectKind.SendPull).Pull.After);
+        Assert.Equal(Lsn.None, replica.Last<Pull>().After);
     }
 
     [Fact]
     public void A_large_record_is_pulled_in_parts_and_appended_once_whole()
     {
         TestReplica replica = Following(1, new TermTable(), Lsn.None);
-        Pull pull = replica.Last(EffectKind.SendPull).Pull;
+        Pull pull = replica.Last<Pull>();
         replica.Do(core => core.Receive(Leader, Part(pull, offset: 0, length: 40, total: 100), replica.Now));
         Assert.Single(replica.Of(EffectKind.StorePart));
-        pull = replica.Last(EffectKind.SendPull).Pull;
+        pull = replica.Last<Pull>();
         Assert.Equal(40, pull.PartOffset);
         // A part that does not fit is ignored, and the record restarts.
         replica.Do(core => core.Receive(Leader, Part(pull, offset: 50, length: 50, total: 100), replica.Now));
         Assert.Empty(replica.Of(EffectKind.AppendRecords));
         replica.TickAfter(TestReplica.ElectionTimeout / 8);
-        pull = replica.Last(EffectKind.SendPull).Pull;
+        pull = replica.Last<Pull>();
         Assert.Equal(0, pull.PartOffset);
         replica.Do(core => core.Receive(Leader, Part(pull, offset: 0, length: 60, total: 100), replica.Now));
-        pull = replica.Last(EffectKind.SendPull).Pull;
+        pull = replica.Last<Pull>();
         replica.Do(core => core.Receive(Leader, Part(pull, offset: 60, length: 40, total: 100), replica.Now));
         Assert.Single(replica.Of(EffectKind.AppendRecords));
         Assert.Equal(new Lsn(1), replica.Core.Last);
-        Assert.Equal(0, replica.Last(EffectKind.SendPull).Pull.PartOffset);
+        Assert.Equal(0, replica.Last<Pull>().PartOffset);
     }
 
     [Theory]
@@ -159,13 +159,13 @@ public sealed class ReplicaTests
         TestReplica replica = Following(1, new TermTable(), Lsn.None);
         replica.RefuseRecords = true;
         replica.KeepsParts = kept;
-        Pull pull = replica.Last(EffectKind.SendPull).Pull;
+        Pull pull = replica.Last<Pull>();
         replica.Do(core => core.Receive(Leader, Part(pull, offset: 0, length: 60, total: 100), replica.Now));
-        pull = replica.Last(EffectKind.SendPull).Pull;
+        pull = replica.Last<Pull>();
         replica.Do(core => core.Receive(Leader, Part(pull, offset: 60, length: 40, total: 100), replica.Now));
         replica.RefuseRecords = false;
         replica.TickAfter(TestReplica.ElectionTimeout / 8);
-        Pull again = replica.Last(EffectKind.SendPull).Pull;
+        Pull again = replica.Last<Pull>();
         Assert.Equal(kept ? 60 : 0, again.PartOffset);
         if (!kept)
             return;
@@ -178,33 +178,33 @@ public sealed class ReplicaTests
     public void A_replica_echoes_a_leader_notice_while_its_pull_is_outstanding()
     {
         TestReplica replica = Following(1, new TermTable(), Lsn.None);
-        Assert.Single(replica.Of(EffectKind.SendPull));
+        Assert.Single(replica.Sent<Pull>());
         replica.Do(core => core.Receive(Leader, new LeaderNotice { Term = new Term(1), SentAt = 77 }, replica.Now));
-        Assert.Empty(replica.Of(EffectKind.SendPull));
-        Assert.Equal(77, Assert.Single(replica.Of(EffectKind.SendAck)).Ack.Echo);
+        Assert.Empty(replica.Sent<Pull>());
+        Assert.Equal(77, Assert.Single(replica.Sent<Ack>()).As<Ack>().Echo);
     }
 
     [Fact]
     public void A_restored_link_is_used_at_once()
     {
         TestReplica replica = Following(1, new TermTable(), Lsn.None);
-        Pull lost = replica.Last(EffectKind.SendPull).Pull;
+        Pull lost = replica.Last<Pull>();
         replica.Do(core => core.LinkRestored(TestReplica.Id(2), replica.Now));
         Assert.Empty(replica.Effects);
         replica.Do(core => core.LinkRestored(Leader, replica.Now));
-        Assert.Equal(lost.Number + 1, replica.Last(EffectKind.SendPull).Pull.Number);
+        Assert.Equal(lost.Number + 1, replica.Last<Pull>().Number);
     }
 
     [Fact]
     public void A_released_position_requests_one_resync_per_leader()
     {
         TestReplica replica = Following(1, new TermTable(), Lsn.None);
-        Pull pull = replica.Last(EffectKind.SendPull).Pull;
+        Pull pull = replica.Last<Pull>();
         var gone = new PullAnswer { Number = pull.Number, Term = pull.Term, Outcome = PullOutcome.PositionGone, Oldest = new Lsn(50), SentAt = 9 };
         replica.Do(core => core.Receive(Leader, gone, replica.Now));
-        Assert.Equal(BootstrapCause.PositionGone, replica.Last(EffectKind.NeedsBootstrap).Cause);
-        Assert.Equal(new Lsn(50), replica.Last(EffectKind.NeedsBootstrap).Oldest);
-        Assert.Empty(replica.Of(EffectKind.SendPull));
+        Assert.Equal(ResyncCause.PositionGone, replica.Last(EffectKind.NeedsResync).Cause);
+        Assert.Equal(new Lsn(50), replica.Last(EffectKind.NeedsResync).Oldest);
+        Assert.Empty(replica.Sent<Pull>());
     }
 
     [Fact]
@@ -212,7 +212,7 @@ public sealed class ReplicaTests
     {
         TestReplica replica = Following(5, TestReplica.Timeline((1, 1), (2, 4)), new Lsn(6));
         Assert.Equal(ReplicaRole.Follower, replica.Core.Role);
-        Pull pull = replica.Last(EffectKind.SendPull).Pull;
+        Pull pull = replica.Last<Pull>();
         var without = new Configuration(new Lsn(7), [new Member(Leader, 1)], [new Member(TestReplica.Id(1), 1)]);
         replica.Effects.Clear();
         replica.Core.Receive(Leader, Records(pull, 7, (5, 7)), replica.Now);
@@ -228,7 +228,7 @@ public sealed class ReplicaTests
         // Another leader does not have that record.
         Guid other = TestReplica.Id(2);
         replica.Do(core => core.Receive(other, new LeaderNotice { Term = new Term(6), SentAt = 1 }, replica.Now));
-        pull = replica.Last(EffectKind.SendPull).Pull;
+        pull = replica.Last<Pull>();
         replica.Do(core => core.Receive(other, Diverged(pull, 8, (1, 1), (2, 4), (6, 7)), replica.Now));
         Assert.Equal(new Lsn(6), replica.Core.Last);
         Assert.Equal(ReplicaRole.Follower, replica.Core.Role);

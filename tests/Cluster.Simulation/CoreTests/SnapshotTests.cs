@@ -14,10 +14,10 @@ public sealed class SnapshotTests
     public void A_position_that_is_gone_asks_for_a_snapshot_with_the_numbers_that_led_to_it()
     {
         TestReplica replica = Behind();
-        Effect effect = replica.Last(EffectKind.NeedsBootstrap);
-        Assert.Equal((BootstrapCause.PositionGone, 5L, 40L, 90L), (effect.Cause, effect.Lsn.Value, effect.Oldest.Value, effect.Head.Value));
-        Assert.Equal(BootstrapState.Needed, replica.Core.Bootstrap);
-        Assert.Empty(replica.Of(EffectKind.SendPull));
+        Effect effect = replica.Last(EffectKind.NeedsResync);
+        Assert.Equal((ResyncCause.PositionGone, 5L, 40L, 90L), (effect.Cause, effect.Lsn.Value, effect.Oldest.Value, effect.Head.Value));
+        Assert.Equal(ResyncState.Needed, replica.Core.Resync);
+        Assert.Empty(replica.Sent<Pull>());
     }
 
     [Fact]
@@ -25,10 +25,10 @@ public sealed class SnapshotTests
     {
         TestReplica replica = Behind();
         replica.Do(core => core.Receive(Leader, TestMessages.Notice(3, sentAt: 77), replica.Now));
-        Assert.Equal(77, replica.Last(EffectKind.SendAck).Ack.Echo);
+        Assert.Equal(77, replica.Last<Ack>().Echo);
         replica.Now += TestReplica.ElectionTimeout;
         replica.Do(core => core.Receive(Two, TestMessages.VoteRequest(4, lastLsn: 50, lastTerm: 3), replica.Now));
-        Assert.True(replica.Last(EffectKind.SendVoteReply).VoteReply.Granted);
+        Assert.True(replica.Last<VoteReply>().Granted);
     }
 
     [Fact]
@@ -55,7 +55,7 @@ public sealed class SnapshotTests
         TestReplica replica = Behind();
         Assert.Equal(SnapshotVerdict.NotNeeded, Offer(replica, At(5, 1)));
         Assert.Equal(new Lsn(5), replica.Core.Last);
-        Assert.Single(replica.Of(EffectKind.SendPull));
+        Assert.Single(replica.Sent<Pull>());
     }
 
     [Fact]
@@ -71,18 +71,18 @@ public sealed class SnapshotTests
     {
         TestReplica replica = Behind();
         Offer(replica, At(60, 3));
-        Assert.Equal(BootstrapState.Installing, replica.Core.Bootstrap);
+        Assert.Equal(ResyncState.Installing, replica.Core.Resync);
         replica.Do(core => core.FlushedThrough(new Lsn(5), replica.Now));
         replica.Do(core => core.Receive(Leader, TestMessages.Notice(3, sentAt: 88), replica.Now));
-        Assert.Equal(Lsn.None, replica.Last(EffectKind.SendAck).Ack.Durable);
-        Assert.Equal(88, replica.Last(EffectKind.SendAck).Ack.Echo);
-        Assert.Empty(replica.Of(EffectKind.SendPull));
+        Assert.Equal(Lsn.None, replica.Last<Ack>().Durable);
+        Assert.Equal(88, replica.Last<Ack>().Echo);
+        Assert.Empty(replica.Sent<Pull>());
         replica.Now += 2 * TestReplica.ElectionTimeout;
         replica.Do(core => core.Receive(Two, TestMessages.VoteRequest(4, lastLsn: 90, lastTerm: 3), replica.Now));
         replica.Do(core => core.Receive(Two, TestMessages.VoteRequest(4, lastLsn: 90, lastTerm: 3), replica.Now));
-        Assert.False(replica.Last(EffectKind.SendVoteReply).VoteReply.Granted);
+        Assert.False(replica.Last<VoteReply>().Granted);
         replica.TickAfter(5 * TestReplica.ElectionTimeout);
-        Assert.Empty(replica.Of(EffectKind.SendVoteRequest));
+        Assert.Empty(replica.Sent<VoteRequest>());
         Assert.Equal(SnapshotVerdict.NotNow, Offer(replica, At(70, 3)));
     }
 
@@ -99,15 +99,15 @@ public sealed class SnapshotTests
     {
         TestReplica replica = Behind();
         replica.Do(core => core.Receive(Two, TestMessages.Notice(4), replica.Now));
-        Assert.Equal(BootstrapState.None, replica.Core.Bootstrap);
-        Assert.Equal(Two, replica.Last(EffectKind.SendPull).To);
+        Assert.Equal(ResyncState.None, replica.Core.Resync);
+        Assert.Equal(Two, replica.Sent<Pull>()[^1].To);
     }
 
     [Fact]
     public void Other_bytes_under_the_same_LSN_stop_the_replica_before_it_acknowledges_them()
     {
         TestReplica replica = Following();
-        Pull pull = replica.Last(EffectKind.SendPull).Pull;
+        Pull pull = replica.Last<Pull>();
         replica.WrongDigest = 42;
         var answer = new PullAnswer
         {
@@ -143,7 +143,7 @@ public sealed class SnapshotTests
     private static TestReplica Behind()
     {
         TestReplica replica = Following();
-        Pull pull = replica.Last(EffectKind.SendPull).Pull;
+        Pull pull = replica.Last<Pull>();
         var gone = new PullAnswer
         {
             Number = pull.Number, Term = new Term(3), Outcome = PullOutcome.PositionGone, After = pull.After, Last = pull.After, SentAt = 2,
@@ -152,10 +152,10 @@ public sealed class SnapshotTests
         return replica.Do(core => core.Receive(Leader, gone, replica.Now));
     }
 
-    private static SnapshotPosition At(long lsn, long term) => new(
+    private static SnapshotMetadata At(long lsn, long term) => new(
         new Lsn(lsn), term == 1 ? TestReplica.Timeline((1, 1)) : TestReplica.Timeline((1, 1), (term, 5)), Three.At(new Lsn(2)));
 
-    private static SnapshotVerdict Offer(TestReplica replica, SnapshotPosition snapshot)
+    private static SnapshotVerdict Offer(TestReplica replica, SnapshotMetadata snapshot)
     {
         SnapshotVerdict verdict = default;
         replica.Do(core => verdict = core.SnapshotReceived(snapshot, replica.Now));

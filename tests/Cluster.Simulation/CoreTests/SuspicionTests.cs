@@ -22,10 +22,10 @@ public sealed class SuspicionTests
         Assert.InRange(follower.Core.NextTickAt, heard + 1, heard + Timeout + Timeout / 8);
         follower.Now = heard + Timeout - 1;
         follower.Do(core => core.Tick(follower.Now));
-        Assert.Empty(follower.Of(EffectKind.SendVoteRequest));
+        Assert.Empty(follower.Sent<VoteRequest>());
         follower.Now = heard + Timeout + Timeout / 8;
         follower.Do(core => core.Tick(follower.Now));
-        Assert.True(follower.Last(EffectKind.SendVoteRequest).VoteRequest.PreVote);
+        Assert.True(follower.Last<VoteRequest>().PreVote);
     }
 
     [Fact]
@@ -35,7 +35,7 @@ public sealed class SuspicionTests
         follower.Do(core => core.LinkBroken(Leader, follower.Now));
         follower.Now += Timeout - 1;
         follower.Do(core => core.Receive(Two, TestMessages.VoteRequest(3, preVote: true), follower.Now));
-        Assert.False(follower.Last(EffectKind.SendVoteReply).VoteReply.Granted);
+        Assert.False(follower.Last<VoteReply>().Granted);
         follower.Do(core => core.Receive(Two, TestMessages.VoteRequest(4), follower.Now));
         Assert.Equal(new Term(3), follower.Core.Term);
     }
@@ -64,10 +64,10 @@ public sealed class SuspicionTests
     public void One_of_two_simultaneous_pre_candidates_yields()
     {
         TestReplica lower = Asking(1), higher = Asking(2);
-        VoteRequest ofLower = lower.Last(EffectKind.SendVoteRequest).VoteRequest, ofHigher = higher.Last(EffectKind.SendVoteRequest).VoteRequest;
+        VoteRequest ofLower = lower.Last<VoteRequest>(), ofHigher = higher.Last<VoteRequest>();
         lower.Do(core => core.Receive(Two, ofHigher, lower.Now));
         higher.Do(core => core.Receive(One, ofLower, higher.Now));
-        VoteReply toHigher = lower.Last(EffectKind.SendVoteReply).VoteReply, toLower = higher.Last(EffectKind.SendVoteReply).VoteReply;
+        VoteReply toHigher = lower.Last<VoteReply>(), toLower = higher.Last<VoteReply>();
         lower.Do(core => core.Receive(Two, toLower, lower.Now));
         higher.Do(core => core.Receive(One, toHigher, higher.Now));
         Assert.Equal((new Term(3), new Term(4)), (lower.Core.Term, higher.Core.Term));
@@ -79,7 +79,7 @@ public sealed class SuspicionTests
         TestReplica follower = Following(1);
         follower.Now += 2 * Timeout;
         follower.Do(core => core.Receive(Two, TestMessages.VoteRequest(3, preVote: true), follower.Now));
-        Assert.True(follower.Last(EffectKind.SendVoteReply).VoteReply.Granted);
+        Assert.True(follower.Last<VoteReply>().Granted);
         follower.TickAfter(Timeout / 8 - 1);
         Assert.Equal(ReplicaRole.Follower, follower.Core.Role);
         follower.Do(core => core.Receive(Two, TestMessages.VoteRequest(3, preVote: true), follower.Now));

@@ -6,6 +6,8 @@ namespace Cluster.Simulation.CoreTests;
 /// <summary>Messages from the other replicas, in the term of the replica under test.</summary>
 internal static class TestMessages
 {
+    public static T As<T>(this Effect effect) => (T)effect.Message!;
+
     public static Ack Ack(this TestReplica to, long durable, long echo = 0, long incarnation = 1) => new()
     {
         Term = to.Core.Term,
@@ -80,7 +82,7 @@ internal static class TestMessages
     public static long StampTo(this TestReplica leader, Guid member)
     {
         leader.Do(core => core.LinkRestored(member, leader.Now));
-        return leader.Last(EffectKind.SendLeaderNotice).LeaderNotice.SentAt;
+        return leader.Last<LeaderNotice>().SentAt;
     }
 
     /// <summary>Appends clients' records.</summary>

@@ -1,3 +1,4 @@
+using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
 using Cluster.Storage;
 
@@ -82,6 +83,10 @@ internal sealed class TestReplica
 
     public List<Effect> Of(EffectKind kind) => Effects.FindAll(e => e.Kind == kind);
 
+    public List<Effect> Sent<T>() where T : IShardMessage => Effects.FindAll(e => e.Message is T);
+
+    public T Last<T>() where T : IShardMessage => Sent<T>()[^1].As<T>();
+
     public Effect Last(EffectKind kind) => Of(kind)[^1];
 
     /// <summary>An input and all that follows from it. Only its effects are in <see cref="Effects"/> afterwards.</summary>
@@ -110,9 +115,9 @@ internal sealed class TestReplica
     public TestReplica Elect()
     {
         TickAfter(3 * ElectionTimeout);
-        VoteRequest question = Last(EffectKind.SendVoteRequest).VoteRequest;
+        VoteRequest question = Last<VoteRequest>();
         GrantAll(question);
-        GrantAll(Last(EffectKind.SendVoteRequest).VoteRequest);
+        GrantAll(Last<VoteRequest>());
         return this;
     }
 

@@ -15,13 +15,13 @@ public sealed class TransferTests
     {
         TestReplica leader = Heard().Append(2);
         Assert.Equal(TransferVerdict.Started, Transfer(leader, One));
-        Assert.Empty(leader.Of(EffectKind.SendTimeoutNow));
+        Assert.Empty(leader.Sent<TimeoutNow>());
         leader.Do(core => core.FlushedThrough(core.Last, leader.Now));
         leader.Do(core => core.Receive(Two, leader.Ack(3), leader.Now));
-        Assert.Empty(leader.Of(EffectKind.SendTimeoutNow));
+        Assert.Empty(leader.Sent<TimeoutNow>());
         leader.Do(core => core.Receive(One, leader.Ack(3), leader.Now));
-        Assert.Equal(One, leader.Last(EffectKind.SendTimeoutNow).To);
-        Assert.Equal(leader.Core.Term, leader.Last(EffectKind.SendTimeoutNow).TimeoutNow.Term);
+        Assert.Equal(One, leader.Sent<TimeoutNow>()[^1].To);
+        Assert.Equal(leader.Core.Term, leader.Last<TimeoutNow>().Term);
     }
 
     [Fact]
@@ -45,10 +45,10 @@ public sealed class TransferTests
         leader.Append(1);
         leader.TickAfter(5_000).Do(core => core.Receive(One, leader.Ack(5), leader.Now));
         Assert.False(leader.Core.CanAppend);
-        Assert.Empty(leader.Of(EffectKind.SendTimeoutNow));
+        Assert.Empty(leader.Sent<TimeoutNow>());
         leader.Do(core => core.Receive(One, leader.Ack(6), leader.Now));
         leader.Do(core => core.FlushedThrough(core.Last, leader.Now));
-        Assert.Single(leader.Of(EffectKind.SendTimeoutNow));
+        Assert.Single(leader.Sent<TimeoutNow>());
     }
 
     [Fact]
@@ -71,7 +71,7 @@ public sealed class TransferTests
         leader.TickAfter(400_000).AckAllBut(One, leader.StampTo(Two));
         leader.Do(core => core.FlushedThrough(core.Last, leader.Now));
         leader.TickAfter(100_000);
-        Assert.Equal(Two, leader.Last(EffectKind.SendTimeoutNow).To);
+        Assert.Equal(Two, leader.Sent<TimeoutNow>()[^1].To);
     }
 
     [Fact]
@@ -81,7 +81,7 @@ public sealed class TransferTests
         leader.Do(core => core.Receive(Two, leader.Ack(3), leader.Now));
         Transfer(leader, null);
         leader.Do(core => core.FlushedThrough(core.Last, leader.Now));
-        Assert.Equal(Two, leader.Last(EffectKind.SendTimeoutNow).To);
+        Assert.Equal(Two, leader.Sent<TimeoutNow>()[^1].To);
     }
 
     [Fact]
@@ -92,9 +92,9 @@ public sealed class TransferTests
         leader.Append(1);
         leader.Do(core => core.Receive(One, leader.Ack(2), leader.Now));
         Transfer(leader, One);
-        Assert.Empty(leader.Of(EffectKind.SendTimeoutNow));
+        Assert.Empty(leader.Sent<TimeoutNow>());
         leader.TickAfter(500_000);
-        Assert.Single(leader.Of(EffectKind.SendTimeoutNow));
+        Assert.Single(leader.Sent<TimeoutNow>());
     }
 
     [Fact]
@@ -117,7 +117,7 @@ public sealed class TransferTests
         leader.TickAfter(400_000).AckAllBut(One, leader.StampTo(Two));
         leader.TickAfter(600_000);
         Assert.Equal(LeadershipLoss.Resigned, leader.Last(EffectKind.RoleChanged).Loss);
-        Assert.Equal(2, leader.Of(EffectKind.SendLeaderNotice).Count);
+        Assert.Equal(2, leader.Sent<LeaderNotice>().Count);
     }
 
     [Fact]
@@ -128,7 +128,7 @@ public sealed class TransferTests
         long term = leader.Core.Term.Value;
         leader.Do(core => core.Receive(One, TestMessages.VoteRequest(term + 1, lastLsn: 1, lastTerm: term, transferFrom: term), leader.Now));
         Assert.Equal(LeadershipLoss.Transferred, leader.Last(EffectKind.RoleChanged).Loss);
-        Assert.True(leader.Last(EffectKind.SendVoteReply).VoteReply.Granted);
+        Assert.True(leader.Last<VoteReply>().Granted);
     }
 
     [Fact]
@@ -149,7 +149,7 @@ public sealed class TransferTests
     {
         TestReplica target = Following();
         target.Do(core => core.Receive(TestReplica.Id(0), new TimeoutNow { Term = new Term(3) }, target.Now));
-        VoteRequest request = target.Last(EffectKind.SendVoteRequest).VoteRequest;
+        VoteRequest request = target.Last<VoteRequest>();
         Assert.False(request.PreVote);
         Assert.Equal(new Term(4), request.Term);
         Assert.Equal(new Term(3), request.TransferFrom);
@@ -161,10 +161,10 @@ public sealed class TransferTests
         TestReplica target = Following();
         target.Do(core => core.Receive(TestReplica.Id(0), new TimeoutNow { Term = new Term(3) }, target.Now));
         target.TickAfter(3 * TestReplica.ElectionTimeout);
-        VoteRequest question = target.Last(EffectKind.SendVoteRequest).VoteRequest;
+        VoteRequest question = target.Last<VoteRequest>();
         Assert.True(question.PreVote);
         target.Do(core => core.Receive(Two, new VoteReply { PreVote = true, Term = new Term(4), Incarnation = 1, Round = question.Round, Granted = true }, target.Now));
-        Assert.Equal(Term.None, target.Last(EffectKind.SendVoteRequest).VoteRequest.TransferFrom);
+        Assert.Equal(Term.None, target.Last<VoteRequest>().TransferFrom);
         Assert.Equal(new Term(5), target.Core.Term);
     }
 
@@ -175,7 +175,7 @@ public sealed class TransferTests
         target.Do(core => core.Receive(TestReplica.Id(0), new TimeoutNow { Term = new Term(2) }, target.Now));
         Assert.Empty(target.Effects);
         target.Do(core => core.Receive(Two, new TimeoutNow { Term = new Term(3) }, target.Now));
-        Assert.Empty(target.Of(EffectKind.SendVoteRequest));
+        Assert.Empty(target.Sent<VoteRequest>());
     }
 
     [Fact]
@@ -185,7 +185,7 @@ public sealed class TransferTests
         var learner = new TestReplica(configuration, 1);
         learner.Do(core => core.Receive(TestReplica.Id(0), TestMessages.Notice(3), learner.Now));
         learner.Do(core => core.Receive(TestReplica.Id(0), new TimeoutNow { Term = new Term(3) }, learner.Now));
-        Assert.Empty(learner.Of(EffectKind.SendVoteRequest));
+        Assert.Empty(learner.Sent<VoteRequest>());
         Assert.Equal(new Term(3), learner.Core.Term);
     }
 
@@ -198,7 +198,7 @@ public sealed class TransferTests
         voter.Do(core => core.Receive(Two, TestMessages.VoteRequest(5, transferFrom: 4), voter.Now));
         Assert.Empty(voter.Effects);
         voter.Do(core => core.Receive(Two, TestMessages.VoteRequest(4, transferFrom: 3), voter.Now));
-        Assert.True(voter.Last(EffectKind.SendVoteReply).VoteReply.Granted);
+        Assert.True(voter.Last<VoteReply>().Granted);
         // In term 4 the mark of term 3 is void.
         voter.Do(core => core.Receive(TestReplica.Id(0), TestMessages.VoteRequest(5, transferFrom: 3), voter.Now));
         Assert.Equal(new Term(4), voter.Core.Term);
@@ -218,7 +218,7 @@ public sealed class TransferTests
     {
         TestReplica voter = Following();
         voter.Do(core => core.Receive(Two, TestMessages.VoteRequest(3, preVote: true, transferFrom: 3), voter.Now));
-        Assert.False(voter.Last(EffectKind.SendVoteReply).VoteReply.Granted);
+        Assert.False(voter.Last<VoteReply>().Granted);
     }
 
     [Fact]
@@ -227,7 +227,7 @@ public sealed class TransferTests
         TestReplica leader = Heard().Append(1);
         leader.Do(core => core.Receive(Two, leader.Ack(2), leader.Now));
         leader.Do(core => core.StorageFailed(leader.Now));
-        Assert.Equal(Two, leader.Last(EffectKind.SendTimeoutNow).To);
+        Assert.Equal(Two, leader.Sent<TimeoutNow>()[^1].To);
         Assert.Equal(long.MaxValue, leader.Core.NextTickAt);
     }
 
@@ -240,7 +240,7 @@ public sealed class TransferTests
         leader.Do(core => core.Receive(One, leader.Ack(2), leader.Now));
         leader.Do(core => core.Receive(Two, leader.Ack(2), leader.Now));
         leader.Do(core => core.FlushLag(257L << 20, leader.Now));
-        Assert.Single(leader.Of(EffectKind.SendTimeoutNow));
+        Assert.Single(leader.Sent<TimeoutNow>());
         leader.Do(core => core.Receive(One, new Ack { Term = leader.Core.Term.Next }, leader.Now));
         Assert.Equal(LeadershipLoss.OwnDiskBehind, leader.Last(EffectKind.RoleChanged).Loss);
     }

@@ -2,6 +2,7 @@ using Cluster.Actors.Membership;
 using Cluster.Actors.Peers;
 using Cluster.Actors.Peers.Parking;
 using Cluster.Actors.Shards;
+using Cluster.Actors.Shards.Core;
 using Cluster.Actors.Time;
 using Cluster.Simulation.Bugs;
 using Cluster.Simulation.World;
@@ -33,13 +34,13 @@ internal sealed class SimulatedLinks : IShardPeers
 
     private SimulatedNode Node => _process.Node;
 
-    public void Send(Guid to, int shard, ShardMessage message)
+    public void Send(Guid to, int shard, IShardMessage message)
     {
         var replica = ReplicaOf(shard);
         _world.Bugs?.Sending(message);
         replica.Checker.Sends(to, message);
         var link = _links[SimulatedWorld.IndexOf(to)];
-        if (message is TimeoutNowMessage)
+        if (message is TimeoutNow)
             _world.Faults.TimeoutNowSent(Node, link.Peer);
         if (link.Remote != 0 && !Node.Disk.HasCrashed)
         {

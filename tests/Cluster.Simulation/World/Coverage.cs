@@ -94,7 +94,7 @@ internal sealed class Coverage
         EffectKind.StorePart => Parts++,
         EffectKind.TransferFailed => TransfersFailed++,
         EffectKind.AppendConfiguration => ConfigurationChanges++,
-        EffectKind.NeedsBootstrap => effect.Cause == BootstrapCause.PositionGone ? PositionsGone++ : StrangersRejected++,
+        EffectKind.NeedsResync => effect.Cause == ResyncCause.PositionGone ? PositionsGone++ : StrangersRejected++,
         EffectKind.ReadsConfirmed => replica is { Current: Wake or EndBurst, Core.Configuration.Majority: > 1 } ? LeaseReads++ : ReadRounds++,
         EffectKind.RoleChanged => effect.Loss switch
         {

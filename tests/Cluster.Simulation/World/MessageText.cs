@@ -17,7 +17,7 @@ internal static class MessageText
         ShardRequest request => $"{request.Message}",
         CommandBatch batch => $"[{batch.Count} commands, {batch.Stamp.Id}/{batch.Stamp.Sequence}, retry {batch.MayBeAppended}]",
         Enum or Lsn or Term or bool or int or long => $"{value}",
-        ShardMessage or PeerUp or PeerBroken => Members(value),
+        IShardMessage or PeerUp or PeerBroken => Members(value),
         ValueType when value.GetType().Namespace == typeof(Pull).Namespace => Members(value),
         _ => value.GetType().Name,
     };

@@ -18,6 +18,14 @@ internal sealed class EffectQueue
         return ref item;
     }
 
+    /// <summary>The boxed message is the object that the link queues.</summary>
+    public void Send(Guid to, IShardMessage message)
+    {
+        ref Effect effect = ref Add(EffectKind.Send);
+        effect.To = to;
+        effect.Message = message;
+    }
+
     public bool TryTake(out Effect effect)
     {
         if (_count == 0)

@@ -40,8 +40,8 @@ public enum EffectKind : byte
     /// <summary>Keep the bytes of <see cref="Effect.PullAnswer"/> as a part of record After+1. PartOffset 0 starts a new record.</summary>
     StorePart,
 
-    /// <summary>Send <see cref="Effect.Pull"/> to <see cref="Effect.To"/>.</summary>
-    SendPull,
+    /// <summary>Send <see cref="Effect.Message"/> to <see cref="Effect.To"/>.</summary>
+    Send,
 
     /// <summary>Send <see cref="Effect.PullAnswer"/>, which carries no records, to <see cref="Effect.To"/>.</summary>
     SendPullAnswer,
@@ -51,21 +51,6 @@ public enum EffectKind : byte
     /// <see cref="Effect.PullAnswer"/> with TryCompleteAnswer and send it with the bytes to <see cref="Effect.To"/>.
     /// </summary>
     AnswerWithRecords,
-
-    /// <summary>Send <see cref="Effect.Ack"/>.</summary>
-    SendAck,
-
-    /// <summary>Send <see cref="Effect.VoteRequest"/>.</summary>
-    SendVoteRequest,
-
-    /// <summary>Send <see cref="Effect.VoteReply"/>.</summary>
-    SendVoteReply,
-
-    /// <summary>Send <see cref="Effect.LeaderNotice"/>.</summary>
-    SendLeaderNotice,
-
-    /// <summary>Send <see cref="Effect.TimeoutNow"/>.</summary>
-    SendTimeoutNow,
 
     /// <summary>A leadership transfer has failed, and this replica may append again. A successful one ends with RoleChanged.</summary>
     TransferFailed,
@@ -102,7 +87,7 @@ public enum EffectKind : byte
     /// The leader cannot update this replica from its log: see <see cref="Effect.Cause"/>. After PositionGone the core stops pulling from
     /// this leader. Fetch a snapshot, verify it and call SnapshotReceived. Local data stays readable but is stale.
     /// </summary>
-    NeedsBootstrap,
+    NeedsResync,
 
     /// <summary>
     /// Replace the log and keys with <see cref="Effect.Snapshot"/>, atomically and durably. Then start a new core on the reopened store,
@@ -137,7 +122,7 @@ public enum LeadershipLoss : byte
     Removed = 7,
 }
 
-public enum BootstrapCause : byte
+public enum ResyncCause : byte
 {
     None = 0,
 
@@ -148,18 +133,18 @@ public enum BootstrapCause : byte
     NotRegistered = 2,
 }
 
-/// <summary>One piece of work for the owner of a core. Large because it holds any message; passed by reference, reused.</summary>
+/// <summary>One piece of work for the owner of a core. It is large, so it is passed by reference.</summary>
 public struct Effect
 {
     public EffectKind Kind;
     public ReplicaRole Role;
-    public BootstrapCause Cause;
+    public ResyncCause Cause;
     public LeadershipLoss Loss;
     public int MaxBytes;
     public Guid To;
     public Guid? Leader;
     public Configuration? Configuration;
-    public SnapshotPosition? Snapshot;
+    public SnapshotMetadata? Snapshot;
     public Term Term;
     public Lsn Lsn;
     public Lsn Oldest;
@@ -170,11 +155,6 @@ public struct Effect
     public ulong LeaderDigest;
     public long Ticket;
     public ReplicaState State;
-    public Pull Pull;
+    public IShardMessage? Message;
     public PullAnswer PullAnswer;
-    public Ack Ack;
-    public VoteRequest VoteRequest;
-    public VoteReply VoteReply;
-    public LeaderNotice LeaderNotice;
-    public TimeoutNow TimeoutNow;
 }

@@ -7,7 +7,7 @@ namespace Cluster.Actors.Shards.Core;
 // message is sent (R1).
 
 /// <summary>Requests records from the leader (R4). It doubles as heartbeat and acknowledgement. One is outstanding at a time.</summary>
-public record struct Pull
+public record struct Pull : IShardMessage
 {
     /// <summary>The reply repeats it. The upper 32 bits identify the replica's run, and the lower bits count its pulls.</summary>
     public long Number { get; set; }
@@ -124,7 +124,7 @@ public record struct PullAnswer
 }
 
 /// <summary>A replica has made records durable. Monotonic per term and incarnation; the highest counts.</summary>
-public record struct Ack
+public record struct Ack : IShardMessage
 {
     public Term Term { get; set; }
 
@@ -141,7 +141,7 @@ public record struct Ack
 }
 
 /// <summary>Requests a vote or a pre-vote.</summary>
-public record struct VoteRequest
+public record struct VoteRequest : IShardMessage
 {
     /// <summary>A pre-vote changes no state and does not increase the term.</summary>
     public bool PreVote { get; set; }
@@ -164,7 +164,7 @@ public record struct VoteRequest
     public Term TransferFrom { get; set; }
 }
 
-public record struct VoteReply
+public record struct VoteReply : IShardMessage
 {
     public bool PreVote { get; set; }
 
@@ -183,13 +183,13 @@ public record struct VoteReply
 /// <summary>
 /// Orders the target of a leadership transfer to start an election (R2). The sender has no lease for the rest of the term.
 /// </summary>
-public record struct TimeoutNow
+public record struct TimeoutNow : IShardMessage
 {
     public Term Term { get; set; }
 }
 
 /// <summary>Sent by a leader to members that are not pulling: after its election, at each heartbeat and when it resigns.</summary>
-public record struct LeaderNotice
+public record struct LeaderNotice : IShardMessage
 {
     public Term Term { get; set; }
 

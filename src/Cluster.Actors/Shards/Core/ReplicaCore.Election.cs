@@ -146,9 +146,7 @@ public sealed partial class ReplicaCore
     {
         if (!PromisesDurable && _settings.Planted != PlantedBug.UnpersistedVote)
             return;
-        ref Effect effect = ref _effects.Add(EffectKind.SendVoteReply);
-        effect.To = to;
-        effect.VoteReply = new VoteReply
+        _effects.Send(to, new VoteReply
         {
             PreVote = preVote,
             Term = _term,
@@ -156,7 +154,7 @@ public sealed partial class ReplicaCore
             Round = round,
             Granted = granted,
             Doubtful = _incarnation < 0,
-        };
+        });
     }
 
     /// <summary>Nothing was heard for a whole timeout, or the last attempt failed.</summary>
@@ -213,9 +211,7 @@ public sealed partial class ReplicaCore
         {
             if (voter.Node == _self)
                 continue;
-            ref Effect effect = ref _effects.Add(EffectKind.SendVoteRequest);
-            effect.To = voter.Node;
-            effect.VoteRequest = new VoteRequest
+            _effects.Send(voter.Node, new VoteRequest
             {
                 PreVote = preVote,
                 Term = _term,
@@ -224,7 +220,7 @@ public sealed partial class ReplicaCore
                 LastTerm = LastTerm,
                 Round = _voteRound,
                 TransferFrom = preVote ? Term.None : _transferFrom,
-            };
+            });
         }
     }
 

@@ -158,9 +158,7 @@ public sealed partial class ReplicaCore
     private void SendNotice(MemberProgress member, long now, bool resigned)
     {
         member.SentAt = now;
-        ref Effect effect = ref _effects.Add(EffectKind.SendLeaderNotice);
-        effect.To = member.Member.Node;
-        effect.LeaderNotice = new LeaderNotice { Term = _term, SentAt = NextStamp(now), Resigned = resigned };
+        _effects.Send(member.Member.Node, new LeaderNotice { Term = _term, SentAt = NextStamp(now), Resigned = resigned });
     }
 
     private void TickLeader(long now)

@@ -27,9 +27,6 @@ public enum MembershipVerdict : byte
     /// <summary>The only voter cannot be removed.</summary>
     LastVoter = 7,
 
-    /// <summary>The learner has not caught up.</summary>
-    NotCaughtUp = 8,
-
     /// <summary>
     /// No majority of the resulting voters is both intact and recently heard, so the change could block the shard for good. The request
     /// wakes a parked shard, and a retry may then succeed.

@@ -28,7 +28,7 @@ public sealed partial class ReplicaCore
             if (_stopped || _parked || InFlux || _appending || !PromisesDurable || _incarnation <= 0 || _flushed < _last || _commit < _last)
                 return false;
             if (_role is ReplicaRole.Follower or ReplicaRole.Learner)
-                return _leader is not null && _pullOutstanding && !_needsBootstrap;
+                return _leader is not null && _pullOutstanding && !_needsResync;
             return IsLeading && _transfer is null && !_changing && Configuration.Promoting == 0 && _readRequested <= _readConfirmed && MembersRest();
         }
     }

@@ -16,7 +16,7 @@ public sealed partial class ReplicaCore
     private long _echo;
 
     /// <summary>The leader of this term cannot serve this replica.</summary>
-    private bool _needsBootstrap;
+    private bool _needsResync;
 
     public void Receive(Guid from, in PullAnswer answer, long now)
     {
@@ -104,7 +104,7 @@ public sealed partial class ReplicaCore
         _pullOutstanding = false;
         _pullNotBefore = long.MinValue;
         _echo = 0;
-        _needsBootstrap = false;
+        _needsResync = false;
     }
 
     private void LookElsewhere(Guid from, in PullAnswer answer, long now)
@@ -133,15 +133,15 @@ public sealed partial class ReplicaCore
                 CutDiverged(answer);
                 break;
             case PullOutcome.PositionGone:
-                _needsBootstrap = true;
-                AskForBootstrap(BootstrapCause.PositionGone, answer);
+                _needsResync = true;
+                AskForResync(ResyncCause.PositionGone, answer);
                 break;
             case PullOutcome.NotRegistered:
                 if (TryTakeIncarnation(answer.Incarnation))
                     break;
                 // The record that registers it may be on its way.
                 _pullNotBefore = now + _settings.ElectionTimeoutMicros;
-                AskForBootstrap(BootstrapCause.NotRegistered, answer);
+                AskForResync(ResyncCause.NotRegistered, answer);
                 break;
         }
     }
@@ -153,9 +153,9 @@ public sealed partial class ReplicaCore
             _pullExpiresAt = now + 2 * _settings.HeartbeatMicros;
     }
 
-    private void AskForBootstrap(BootstrapCause cause, in PullAnswer answer)
+    private void AskForResync(ResyncCause cause, in PullAnswer answer)
     {
-        ref Effect effect = ref _effects.Add(EffectKind.NeedsBootstrap);
+        ref Effect effect = ref _effects.Add(EffectKind.NeedsResync);
         effect.Cause = cause;
         effect.Leader = _leader;
         effect.Lsn = _last;
@@ -165,7 +165,7 @@ public sealed partial class ReplicaCore
 
     private bool CanPull =>
         _leader is not null && _role is ReplicaRole.Follower or ReplicaRole.Learner
-        && PromisesDurable && !_pullOutstanding && !InFlux && !_appending && !_needsBootstrap;
+        && PromisesDurable && !_pullOutstanding && !InFlux && !_appending && !_needsResync;
 
     /// <summary>False if no pull is sent.</summary>
     private bool TryPull(long now)
@@ -176,9 +176,7 @@ public sealed partial class ReplicaCore
         _pullNumber++;
         _pullExpiresAt = now + 2 * _settings.HeartbeatMicros;
         Lsn durable = AckableThrough;
-        ref Effect effect = ref _effects.Add(EffectKind.SendPull);
-        effect.To = _leader!.Value;
-        effect.Pull = new Pull
+        _effects.Send(_leader!.Value, new Pull
         {
             Number = _pullNumber,
             Term = _term,
@@ -193,7 +191,7 @@ public sealed partial class ReplicaCore
             Echo = _echo,
             PartOffset = _partHeld,
             PartTerm = _partHeld > 0 ? _partTerm : Term.None,
-        };
+        });
         return true;
     }
 
@@ -206,9 +204,7 @@ public sealed partial class ReplicaCore
         if (_leader is not { } leader || _role is not (ReplicaRole.Follower or ReplicaRole.Learner) || !PromisesDurable || InFlux || _incarnation <= 0)
             return;
         Lsn durable = AckableThrough;
-        ref Effect effect = ref _effects.Add(EffectKind.SendAck);
-        effect.To = leader;
-        effect.Ack = new Ack
+        _effects.Send(leader, new Ack
         {
             Term = _term,
             Incarnation = _incarnation,
@@ -216,7 +212,7 @@ public sealed partial class ReplicaCore
             DurableTerm = _terms.TermAt(durable),
             Applied = _commit,
             Echo = _echo,
-        };
+        });
     }
 
     /// <summary>A replica that is not pulling still echoes the leader's stamp, for check-quorum and reads (F2).</summary>
@@ -224,9 +220,7 @@ public sealed partial class ReplicaCore
     {
         if (_leader is not { } leader || _role is not (ReplicaRole.Follower or ReplicaRole.Learner) || !PromisesDurable || _incarnation <= 0)
             return;
-        ref Effect effect = ref _effects.Add(EffectKind.SendAck);
-        effect.To = leader;
-        effect.Ack = new Ack { Term = _term, Incarnation = _incarnation, Echo = _echo };
+        _effects.Send(leader, new Ack { Term = _term, Incarnation = _incarnation, Echo = _echo });
     }
 
     /// <summary>
@@ -236,9 +230,7 @@ public sealed partial class ReplicaCore
     {
         if (!PromisesDurable)
             return;
-        ref Effect effect = ref _effects.Add(EffectKind.SendAck);
-        effect.To = to;
-        effect.Ack = new Ack { Term = _term, Incarnation = _incarnation };
+        _effects.Send(to, new Ack { Term = _term, Incarnation = _incarnation });
     }
 
     private void TickReplica(long now)

@@ -3,7 +3,7 @@ using Cluster.Storage;
 namespace Cluster.Actors.Shards.Core;
 
 /// <summary>The core's view of a snapshot (S8): its last LSN, which is committed, and the terms and configuration at that LSN.</summary>
-public sealed record SnapshotPosition(Lsn Lsn, TermTable Terms, Configuration Configuration)
+public sealed record SnapshotMetadata(Lsn Lsn, TermTable Terms, Configuration Configuration)
 {
     public Term Term => Terms.TermAt(Lsn);
 }
@@ -27,7 +27,7 @@ public enum SnapshotVerdict : byte
 }
 
 /// <summary>The progress of a resync.</summary>
-public enum BootstrapState : byte
+public enum ResyncState : byte
 {
     None = 0,
 
@@ -46,16 +46,16 @@ public enum BootstrapState : byte
 // A crash leaves the old data or the snapshot. Term, vote and incarnation are stored elsewhere and survive.
 public sealed partial class ReplicaCore
 {
-    private SnapshotPosition? _installing;
+    private SnapshotMetadata? _installing;
 
     /// <summary>The end of the log is unknown during a truncation or an installation.</summary>
     private bool InFlux => _cutting || _installing is not null;
 
-    public BootstrapState Bootstrap =>
-        _installing is not null ? BootstrapState.Installing : _needsBootstrap ? BootstrapState.Needed : BootstrapState.None;
+    public ResyncState Resync =>
+        _installing is not null ? ResyncState.Installing : _needsResync ? ResyncState.Needed : ResyncState.None;
 
     /// <summary>Offers a snapshot that is complete, durable and verified.</summary>
-    public SnapshotVerdict SnapshotReceived(SnapshotPosition snapshot, long now)
+    public SnapshotVerdict SnapshotReceived(SnapshotMetadata snapshot, long now)
     {
         if (_stopped || _role == ReplicaRole.Leader || InFlux || _appending)
             return SnapshotVerdict.NotNow;
@@ -65,7 +65,7 @@ public sealed partial class ReplicaCore
             return SnapshotVerdict.Stale;
         if (snapshot.Lsn <= _last && _terms.TermAt(snapshot.Lsn) == snapshot.Term && _settings.Planted != PlantedBug.StaleSnapshotInstalled)
         {
-            _needsBootstrap = false;
+            _needsResync = false;
             TryPull(now);
             Finish();
             return SnapshotVerdict.NotNeeded;

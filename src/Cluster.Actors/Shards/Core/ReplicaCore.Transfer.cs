@@ -249,9 +249,7 @@ public sealed partial class ReplicaCore
     private void SendTimeoutNow(MemberProgress target)
     {
         _timeoutNowSent = true;
-        ref Effect effect = ref _effects.Add(EffectKind.SendTimeoutNow);
-        effect.To = target.Member.Node;
-        effect.TimeoutNow = new TimeoutNow { Term = _term };
+        _effects.Send(target.Member.Node, new TimeoutNow { Term = _term });
     }
 
     /// <summary>The recently heard voter with the most durable records.</summary>

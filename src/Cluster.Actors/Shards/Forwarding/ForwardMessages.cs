@@ -5,7 +5,7 @@ namespace Cluster.Actors.Shards;
 /// batch and all later ones of its stream were not appended (<see cref="ForwardReceiver"/>). They may be sent again in order, in a new
 /// stream.
 /// </summary>
-public sealed class ForwardRequest(long stream, long number, long term, CommandBatch batch, bool withoutArguments = false) : ShardMessage
+public sealed class ForwardRequest(long stream, long number, long term, CommandBatch batch, bool withoutArguments = false) : IShardMessage
 {
     /// <summary>Increases with each stream, even across restarts, so that late duplicates are recognised.</summary>
     public long Stream { get; } = stream;
@@ -29,7 +29,7 @@ public sealed class ForwardRequest(long stream, long number, long term, CommandB
     /// </summary>
     public CommandBatch Batch { get; } = batch;
 
-    public override void Release() => Batch.Release();
+    public void Release() => Batch.Release();
 }
 
 /// <summary>Append only: travels between nodes.</summary>
@@ -53,7 +53,7 @@ public enum ForwardOutcome : byte
 
 /// <summary>The reply to one <see cref="ForwardRequest"/>, or the rejection of it and all later ones.</summary>
 public sealed class ForwardReply(long stream, long number, ForwardOutcome outcome, long term, Guid leader, CommandBatch? batch,
-    ReadOnlyMemory<byte> replies) : ShardMessage
+    ReadOnlyMemory<byte> replies) : IShardMessage
 {
     public long Stream { get; } = stream;
 
@@ -72,5 +72,5 @@ public sealed class ForwardReply(long stream, long number, ForwardOutcome outcom
     /// <summary>Receiving side: the encoded replies, for <see cref="CommandBatch.ReadReplies"/>.</summary>
     public ReadOnlyMemory<byte> Replies { get; } = replies;
 
-    public override void Release() => Batch?.Release();
+    public void Release() => Batch?.Release();
 }

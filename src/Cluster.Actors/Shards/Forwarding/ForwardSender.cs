@@ -1,30 +1,27 @@
 namespace Cluster.Actors.Shards;
 
 /// <summary>
-/// Forwards the batches of one shard from this node to its leader, in order, without losing or repeating one.
-/// Owned by the shard's actor; no clock inside (now = monotonic µs).
-/// A batch is in one of three places:
-///   queued     — to be sent. Not sent yet, or definitely refused, or, with a stamp, sent in an earlier stream without an answer: then it is marked as one that may be
-///                appended, and whoever leads looks for it before he evaluates it (R11);
-///   in flight  — sent in the current stream, no answer yet;
-///   in doubt   — without a stamp, sent in an earlier stream, no answer yet. It is never sent again: it may have been appended.
+/// Forwards one shard's batches from this node to the leader, in order and without loss or duplication. Times are monotonic µs.
+/// A queued batch waits to be sent. If an earlier attempt may be in the log, the leader looks for it first (R11).
+/// A batch in flight was sent in the current stream and has no reply yet.
+/// A batch in doubt has no stamp and was sent in an earlier stream. It may have been appended, so it is never sent again.
 /// Invariants:
-///   F1 queued batches are sent in the order of submission; the end of a stream puts all that may be sent again back, in order;
-///   F2 a stream is bound to one leader in one term: another target starts another stream;
-///   F3 every batch is completed by its time-out: with a definite error if it cannot have been appended, otherwise its writes as unknown;
-///   F4 the stream to a leader that hands over drains before it ends, and no queued batch goes anywhere meanwhile. Only that leader has
-///      the replies of reads and long replies: the session table does not keep them.
-/// What a crash of this node leaves: nothing; its clients' connections are gone, and what they sent is unknown to them.
+/// F1 Batches are sent in the order of submission. When a stream ends, those that may be repeated are queued again in order.
+/// F2 A stream is bound to one leader in one term.
+/// F3 Every batch completes by its timeout. If it may have been appended, its writes have an unknown outcome.
+/// F4 During a leadership transfer, the old stream drains before any queued batch is sent. Only the old leader has the replies of reads and
+/// long replies, because the session table does not keep them.
+/// Nothing is durable. A crash of this node closes its clients' connections.
 /// </summary>
 internal sealed class ForwardSender(int shard, Guid self, IShardPeers peers, ShardSettings settings, long firstStream)
 {
-    /// <summary>A leader that we no longer believe in may still answer; after this its batches are given up.</summary>
+    /// <summary>How long a former leader may still reply before its batches are abandoned.</summary>
     private const long DoubtGraceMicros = 500_000;
 
-    /// <summary>Between two questions for the leader, to one replica after the other.</summary>
+    /// <summary>The interval at which replicas are asked for the leader, in turn.</summary>
     private const long ProbeMicros = 100_000;
 
-    /// <summary>After this long without a sending, the leader is asked whether it has received everything.</summary>
+    /// <summary>After this long without a new request, the leader is asked whether it has received everything.</summary>
     private const long CheckMicros = 200_000;
 
     private readonly RingDeque<CommandBatch> _queued = new();
@@ -40,10 +37,10 @@ internal sealed class ForwardSender(int shard, Guid self, IShardPeers peers, Sha
     private long _stream = firstStream;
     private long _nextNumber = 1;
 
-    // The target: whom we take for the leader of which term. Not usable: nobody known, or it refused in that very term.
+    // The presumed leader and its term. It is not usable if it is unknown or has rejected a stream in that term.
     private Guid _leader;
 
-    /// <summary>It was not heard for a while: it will hardly answer what it got.</summary>
+    /// <summary>An unreachable node. It is unlikely to reply.</summary>
     private Guid _broken;
 
     private long _term;
@@ -69,7 +66,7 @@ internal sealed class ForwardSender(int shard, Guid self, IShardPeers peers, Sha
 
     private long StreamTerm => _drain?.Term ?? _term;
 
-    /// <summary>Who may be asked for the leader while none is known.</summary>
+    /// <summary>The nodes to ask while no leader is known.</summary>
     public void SetReplicas(Guid[] replicas) => _replicas = replicas;
 
     public void Enqueue(CommandBatch batch)
@@ -90,7 +87,7 @@ internal sealed class ForwardSender(int shard, Guid self, IShardPeers peers, Sha
         return true;
     }
 
-    /// <summary>This node knows a leader. News that is not newer changes nothing.</summary>
+    /// <summary>Outdated information is ignored.</summary>
     public void LeaderIs(Guid leader, long term, long now)
     {
         if (term < _term || leader == self || (term == _term && leader == _leader && _usable)) return;
@@ -104,7 +101,7 @@ internal sealed class ForwardSender(int shard, Guid self, IShardPeers peers, Sha
         Pump();
     }
 
-    /// <summary>Nobody is known to lead: what was sent stays in doubt.</summary>
+    /// <summary>No leader is known. Batches in doubt stay in doubt.</summary>
     public void NoLeader(long term)
     {
         if (!IsDraining) EndStream();
@@ -125,8 +122,8 @@ internal sealed class ForwardSender(int shard, Guid self, IShardPeers peers, Sha
     /// <summary>Until this call, replies that name another leader are ignored: queued batches would overtake those taken here.</summary>
     public void SelfStepsDown() => _selfLeads = false;
 
-    /// <summary>The leader of that term hands over. News of the election may arrive before its own notice.</summary>
-    public void HandOverBegan(long term)
+    /// <summary>The leader of that term is transferring its leadership. The election may be seen before that leader's notice.</summary>
+    public void TransferBegan(long term)
     {
         if (term == _term && !IsDraining && _inFlight.Count > 0) BeginDrain();
     }
@@ -147,11 +144,12 @@ internal sealed class ForwardSender(int shard, Guid self, IShardPeers peers, Sha
         }
 
         bool news = reply.Term > _term || (reply.Term == _term && !_usable && (reply.Leader != _leader || reply.Leader == from));
-        if (reply.Leader != Guid.Empty && reply.Outcome != ForwardOutcome.Moving && news && !_selfLeads) LeaderIs(reply.Leader, reply.Term, now);
+        if (reply.Leader != Guid.Empty && reply.Outcome != ForwardOutcome.Moving && news && !_selfLeads)
+            LeaderIs(reply.Leader, reply.Term, now);
         Pump();
     }
 
-    /// <summary>A node is not heard any more: once there is another leader, nothing is waited for from that one.</summary>
+    /// <summary>The node is unreachable. Once another node leads, no reply from it is awaited.</summary>
     public void LinkBroken(Guid peer)
     {
         _broken = peer;
@@ -162,7 +160,7 @@ internal sealed class ForwardSender(int shard, Guid self, IShardPeers peers, Sha
 
     private long DoubtGrace => _leader == _broken ? 0 : DoubtGraceMicros;
 
-    /// <summary>What was sent over the link before may be lost, and so may answers, which nobody would miss: what is unanswered is sent again, in a new stream.</summary>
+    /// <summary>Requests and replies may have been lost with the link. Unanswered batches are sent again in a new stream.</summary>
     public void LinkRestored(Guid peer)
     {
         if (_broken == peer) _broken = Guid.Empty;
@@ -177,8 +175,7 @@ internal sealed class ForwardSender(int shard, Guid self, IShardPeers peers, Sha
         while (_queued.Count > 0 && Expired(_queued[0], now))
         {
             var batch = _queued.PopFront();
-            batch.RefuseUnanswered(_usable ? ShardErrors.NotAccepted : ShardErrors.NoLeader);
-            batch.Complete();
+            batch.Reject(_usable ? ShardErrors.NotAccepted : ShardErrors.NoLeader);
         }
 
         while (_inFlight.Count > 0 && Expired(_inFlight[0].Batch, now)) ForwardDoubts.GiveUp(_inFlight.PopFront().Batch, shard, StreamTerm);
@@ -195,8 +192,7 @@ internal sealed class ForwardSender(int shard, Guid self, IShardPeers peers, Sha
         while (_queued.Count > 0)
         {
             var batch = _queued.PopFront();
-            batch.RefuseUnanswered(ShardErrors.Stopping);
-            batch.Complete();
+            batch.Reject(ShardErrors.Stopping);
         }
 
         while (_inFlight.Count > 0) ForwardDoubts.GiveUp(_inFlight.PopFront().Batch, shard, StreamTerm);
@@ -206,11 +202,11 @@ internal sealed class ForwardSender(int shard, Guid self, IShardPeers peers, Sha
     private void BeginDrain()
     {
         _drain = new Drain(_leader, _term, long.MaxValue);
-        // Only that leader can say that it goes on.
+        // Only that leader can report that the transfer failed.
         _usable = false;
     }
 
-    /// <summary>A leader is ready for the queued batches: the one before it answers soon or not at all.</summary>
+    /// <summary>A new leader is ready for the queued batches. The old one replies soon or never.</summary>
     private void LimitDrain(long now)
     {
         if (_drain is { } drain) _drain = drain with { EndsAt = Math.Min(drain.EndsAt, now + DoubtGraceMicros) };
@@ -233,7 +229,8 @@ internal sealed class ForwardSender(int shard, Guid self, IShardPeers peers, Sha
             _inFlight.PushBack(new InFlight(batch, number));
             batch.NoteDispatch();
             batch.Retain();
-            peers.Send(_leader, shard, new ForwardRequest(_stream, number, _term, batch, withoutArguments: batch.ArgumentsAt?.Remove(_leader) == true));
+            peers.Send(_leader, shard,
+                new ForwardRequest(_stream, number, _term, batch, withoutArguments: batch.ArgumentsAt?.Remove(_leader) == true));
         }
     }
 
@@ -282,7 +279,7 @@ internal sealed class ForwardSender(int shard, Guid self, IShardPeers peers, Sha
         batch.Complete();
     }
 
-    /// <summary>The current stream was refused, from a number on or without a statement (stale).</summary>
+    /// <summary>The current stream was rejected from some number on, or is stale.</summary>
     private void Returned(Guid from, ForwardReply reply)
     {
         if (reply.Outcome is ForwardOutcome.Refused or ForwardOutcome.Moving)
@@ -298,7 +295,7 @@ internal sealed class ForwardSender(int shard, Guid self, IShardPeers peers, Sha
         EndStream();
         if (reply.Term == _term && reply.Leader == from)
         {
-            // It does lead, only the stream was broken. If it remembers a later one of ours, the clock that gave our first number went back.
+            // It still leads. If it remembers a later stream of this node, the clock that numbered the streams went back.
             if (reply.Outcome == ForwardOutcome.Stale) _stream += 1L << 40;
             return;
         }
@@ -306,7 +303,9 @@ internal sealed class ForwardSender(int shard, Guid self, IShardPeers peers, Sha
         _usable = false;
     }
 
-    /// <summary>What is in flight goes back to be sent again, except writes without a stamp, and reads that would see a later write of their own connection.</summary>
+    /// <summary>
+    /// Queues the batches in flight again, except writes without a stamp and reads that would see a later write of their connection.
+    /// </summary>
     private void EndStream()
     {
         int older = _doubts.Count;
@@ -321,7 +320,8 @@ internal sealed class ForwardSender(int shard, Guid self, IShardPeers peers, Sha
                 _queued.PushFront(last.Batch);
                 if (last.Batch.Owner is { } owner) (wrote ??= []).Add(owner.Lane);
             }
-            else if (last.Batch.HasWrite || last.Batch.IsOvertaken || _doubts.HasLane(older, last.Batch.Owner?.Lane) || (last.Batch.Owner is { } reader && wrote?.Contains(reader.Lane) == true))
+            else if (last.Batch.HasWrite || last.Batch.IsOvertaken || _doubts.HasLane(older, last.Batch.Owner?.Lane)
+                || (last.Batch.Owner is { } reader && wrote?.Contains(reader.Lane) == true))
             {
                 _doubts.Add(last.Batch, _stream, last.Number, StreamTerm);
             }

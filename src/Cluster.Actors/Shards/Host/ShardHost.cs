@@ -197,7 +197,7 @@ internal sealed class ShardHost
     }
 
     /// <summary>Only the shard's leader creates and removes replicas, so a late or missing topology never deletes data.</summary>
-    private void ReceiveWithoutReplica(Guid from, ShardMessage message, long now)
+    private void ReceiveWithoutReplica(Guid from, IShardMessage message, long now)
     {
         switch (message)
         {
@@ -207,12 +207,12 @@ internal sealed class ShardHost
             case ForwardRequest request:
                 _proxy.Reject(from, request, hasFailed: _phase == Phase.Fenced);
                 break;
-            case LeaderNoticeMessage { Notice.Resigned: false } when _phase == Phase.Vacant:
+            case LeaderNotice { Resigned: false } when _phase == Phase.Vacant:
                 _journal.Info($"creating a replica on this node, as requested by leader {from}");
                 _cell.HasLocalReplica = true;
                 AwaitOpening(_local.FillAsync());
                 break;
-            case LeaderNoticeMessage { Notice.Resigned: false } when _phase == Phase.Lost:
+            case LeaderNotice { Resigned: false } when _phase == Phase.Lost:
                 _gaveUp = true;
                 _journal.Error(_loss, "its data is lost or damaged: this replica comes back empty and under a new incarnation, "
                     + "with a copy from the shard's leader");

@@ -57,7 +57,8 @@ internal sealed class ShardProxy(ShardServices services, LocalShard local)
         var outcome = !hasFailed && verdict == ForwardVerdict.Refuse ? ForwardOutcome.Refused : ForwardOutcome.Stale;
         var (term, leader) = _cell.Leadership;
         services.Peers.Send(
-            from, local.Shard, new ForwardReply(request.Stream, number, outcome, term, leader ?? Guid.Empty, batch: null, replies: default));
+            from, local.Shard,
+                new ForwardReply(request.Stream, number, outcome, term, leader ?? Guid.Empty, batch: null, replies: default));
     }
 
     public void Stop()

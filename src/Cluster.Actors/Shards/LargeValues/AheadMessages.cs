@@ -6,7 +6,7 @@ namespace Cluster.Actors.Shards;
 /// The arguments of a large batch, sent from the client's node to a voter before the batch is submitted. The reply, if any, is
 /// <see cref="ArgumentsHeld"/>.
 /// </summary>
-public sealed class ArgumentsAhead : ShardMessage
+public sealed class ArgumentsAhead : IShardMessage
 {
     private int _sent;
 
@@ -36,11 +36,11 @@ public sealed class ArgumentsAhead : ShardMessage
 
     internal void NoteSent(int bytes) => Volatile.Write(ref _sent, bytes);
 
-    public override void Release() => Batch?.Release();
+    public void Release() => Batch?.Release();
 }
 
 /// <summary>The sender has the arguments of that write, in memory and for a while.</summary>
-public sealed class ArgumentsHeld(SessionStamp stamp) : ShardMessage
+public sealed class ArgumentsHeld(SessionStamp stamp) : IShardMessage
 {
     public SessionStamp Stamp { get; } = stamp;
 }

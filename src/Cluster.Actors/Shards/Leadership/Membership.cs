@@ -39,9 +39,9 @@ internal sealed class Membership(ReplicaContext context, WaitingBatches waiting,
     }
 
     /// <summary>On the leader. A removed replica has no other way to learn of its removal.</summary>
-    public void NotifyIfRemoved(Guid from, ShardMessage message)
+    public void NotifyIfRemoved(Guid from, IShardMessage message)
     {
-        if (message is not (PullMessage or VoteRequestMessage or ReplicaStatusMessage)) return;
+        if (message is not (Pull or VoteRequest or ReplicaStatusMessage)) return;
         var configuration = _core.Configuration;
         if (configuration.Lsn > _core.Commit || configuration.TryFind(from, out _)) return;
         context.Send(from, new NotAMemberMessage(configuration.Lsn.Value, configuration.LastIncarnation));
@@ -71,7 +71,6 @@ internal sealed class Membership(ReplicaContext context, WaitingBatches waiting,
         MembershipVerdict.ChangePending => "TRYAGAIN an earlier change of the shard's members is not committed yet"u8,
         MembershipVerdict.NotAMember => "ERR that node has no replica of the shard"u8,
         MembershipVerdict.LastVoter => "ERR a shard keeps at least one voter"u8,
-        MembershipVerdict.NotCaughtUp => "TRYAGAIN the replica has not caught up"u8,
         _ => Encoding.UTF8.GetBytes($"NOREPLICAS the shard's members cannot be changed now: {verdict}"),
     };
 }

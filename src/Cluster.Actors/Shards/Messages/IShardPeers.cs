@@ -9,8 +9,8 @@ public interface IShardPeers
     /// gaps. So do the small control messages, which may overtake them. Snapshot chunks have the lowest priority. The receiver gets a
     /// <see cref="ShardInbound"/>.
     /// </summary>
-    void Send(Guid to, int shard, ShardMessage message);
+    void Send(Guid to, int shard, IShardMessage message);
 }
 
 /// <summary>From the peer layer to a shard's actor. Local only.</summary>
-public sealed record ShardInbound(Guid From, ShardMessage Message) : IShardEvent;
+public sealed record ShardInbound(Guid From, IShardMessage Message) : IShardEvent;

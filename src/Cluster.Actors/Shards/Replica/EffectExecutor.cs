@@ -73,27 +73,12 @@ internal sealed class EffectExecutor(
     {
         switch (effect.Kind)
         {
-            case EffectKind.SendPull:
-                parts.Freshness.PullSent(effect.Pull.Number, now);
-                context.Send(effect.To, new PullMessage(effect.Pull));
+            case EffectKind.Send:
+                if (effect.Message is Pull pull) parts.Freshness.PullSent(pull.Number, now);
+                context.Send(effect.To, effect.Message!);
                 break;
             case EffectKind.SendPullAnswer:
                 context.Send(effect.To, new PullAnswerMessage(effect.PullAnswer, bytes: null));
-                break;
-            case EffectKind.SendAck:
-                context.Send(effect.To, new AckMessage(effect.Ack));
-                break;
-            case EffectKind.SendVoteRequest:
-                context.Send(effect.To, new VoteRequestMessage(effect.VoteRequest));
-                break;
-            case EffectKind.SendVoteReply:
-                context.Send(effect.To, new VoteReplyMessage(effect.VoteReply));
-                break;
-            case EffectKind.SendLeaderNotice:
-                context.Send(effect.To, new LeaderNoticeMessage(effect.LeaderNotice));
-                break;
-            case EffectKind.SendTimeoutNow:
-                context.Send(effect.To, new TimeoutNowMessage(effect.TimeoutNow));
                 break;
             case EffectKind.AnswerWithRecords:
                 parts.Sender.Answer(in effect, now);
@@ -157,7 +142,7 @@ internal sealed class EffectExecutor(
             case EffectKind.Diverged:
                 parts.Divergence.Found(in effect);
                 break;
-            case EffectKind.NeedsBootstrap:
+            case EffectKind.NeedsResync:
                 parts.Resync.Needed(in effect, now);
                 break;
             case EffectKind.InstallSnapshot:

@@ -38,5 +38,5 @@ internal sealed class ReplicaContext(
     /// <summary>The timestamp for the next record.</summary>
     public long Stamp() => store.Stamp(services.Hybrid);
 
-    public void Send(Guid to, ShardMessage message) => services.Peers.Send(to, shard, message);
+    public void Send(Guid to, IShardMessage message) => services.Peers.Send(to, shard, message);
 }

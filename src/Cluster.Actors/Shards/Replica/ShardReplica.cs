@@ -138,7 +138,7 @@ internal sealed class ShardReplica
     {
         bool isWork = message is ShardInbound { Message: not ReplicaStatusMessage } or PeerUp or PeerBroken { Closed: true } or ShardDoubted
             or SnapshotReady or SnapshotFetched or Resign or ShardRequest { Message: ProposeTopology or ConfirmMetaLeadership };
-        if (isWork) _parts.Parking.Unpark(now, byLeader: message is ShardInbound { Message: PullAnswerMessage or LeaderNoticeMessage });
+        if (isWork) _parts.Parking.Unpark(now, byLeader: message is ShardInbound { Message: PullAnswerMessage or LeaderNotice });
     }
 
     private bool Route(object message, long now)
@@ -174,14 +174,14 @@ internal sealed class ShardReplica
         return true;
     }
 
-    private void Receive(Guid from, ShardMessage message, long now)
+    private void Receive(Guid from, IShardMessage message, long now)
     {
         if (_leadership.IsLeading) _parts.Membership.NotifyIfRemoved(from, message);
         switch (message)
         {
-            case PullMessage pull:
-                Core.Receive(from, pull.Pull, now);
-                NoteProgress(from, pull.Pull.Applied, pull.Pull.Durable, now);
+            case Pull pull:
+                Core.Receive(from, pull, now);
+                NoteProgress(from, pull.Applied, pull.Durable, now);
                 break;
             case PullAnswerMessage { Bytes: RecordByReference reference } answer:
                 if (!_parts.LargeValues.TryBeginJoin(from, answer.Answer, reference))
@@ -190,26 +190,26 @@ internal sealed class ShardReplica
             case PullAnswerMessage answer:
                 _parts.Receiver.Receive(from, answer, now);
                 return; // It owns the message now.
-            case AckMessage ack:
-                Core.Receive(from, ack.Ack, now);
-                NoteProgress(from, ack.Ack.Applied, ack.Ack.Durable, now);
+            case Ack ack:
+                Core.Receive(from, ack, now);
+                NoteProgress(from, ack.Applied, ack.Durable, now);
                 break;
             case ForwardReply reply:
                 _parts.Intake.Receive(from, reply, now);
                 break;
-            case VoteRequestMessage vote:
-                _proxy.Sender.HandOverBegan(vote.Request.TransferFrom.Value);
-                Core.Receive(from, vote.Request, now);
+            case VoteRequest vote:
+                _proxy.Sender.TransferBegan(vote.TransferFrom.Value);
+                Core.Receive(from, vote, now);
                 break;
-            case VoteReplyMessage vote:
-                Core.Receive(from, vote.Reply, now);
+            case VoteReply vote:
+                Core.Receive(from, vote, now);
                 break;
-            case LeaderNoticeMessage notice:
-                Core.Receive(from, notice.Notice, now);
+            case LeaderNotice notice:
+                Core.Receive(from, notice, now);
                 break;
-            case TimeoutNowMessage order:
-                _proxy.Sender.HandOverBegan(order.Order.Term.Value);
-                Core.Receive(from, order.Order, now);
+            case TimeoutNow order:
+                _proxy.Sender.TransferBegan(order.Term.Value);
+                Core.Receive(from, order, now);
                 break;
             case NotAMemberMessage removed:
                 _leaving ??= _parts.Membership.VacateIfCurrent(removed);

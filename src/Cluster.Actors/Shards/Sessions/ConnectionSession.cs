@@ -6,12 +6,13 @@ using Cluster.Storage.Time;
 namespace Cluster.Actors.Shards;
 
 /// <summary>
-/// What makes the writes of one client connection repeatable (R11): towards each shard it is a session of its own, and each of its batches with writes is the next sequence.
+/// Makes the writes of one connection repeatable (R11). It has one session per shard, and each batch with writes takes the next sequence
+/// number.
 /// Invariants:
-///   I1 a batch gets its sequence when the shard's actor on this node takes it from the queue, so sequences are in the order of submission;
-///   I2 a (session, sequence) names one batch for ever, whoever leads: it is evaluated once, or found by its records;
-///   I3 a read is not evaluated again once a later write of its connection was answered: it would see that.
-/// Any number of shards at once; of one shard only its actor.
+/// I1 A batch gets its sequence number when the shard takes it from the queue, so the numbers follow the order of submission.
+/// I2 A session and a sequence number identify one batch under any leader. It is evaluated once or found by its records.
+/// I3 A read is not evaluated again after a later write of its connection was answered, because it would see that write.
+/// Different shards may use it concurrently.
 /// </summary>
 public sealed class ConnectionSession
 {
@@ -41,7 +42,7 @@ public sealed class ConnectionSession
     /// <summary>The newest write towards a shard; 0: there was none.</summary>
     internal long NewestOf(int shard) => Find(shard)?.Sequence ?? 0;
 
-    /// <summary>The newest write towards a shard whose outcome was told.</summary>
+    /// <summary>The newest write to a shard whose outcome was returned.</summary>
     internal long AnsweredOf(int shard) => Find(shard) is { } towards ? Volatile.Read(ref towards.Answered) : 0;
 
     /// <summary>Any thread.</summary>

@@ -12,7 +12,7 @@ internal sealed class Resync(ReplicaContext context, LocalShard local, SnapshotF
     private readonly ReplicaCore _core = context.Core;
     private readonly ShardStore _store = context.Store;
     private readonly ShardCell _cell = context.Cell;
-    private BootstrapCause _cause;
+    private ResyncCause _cause;
 
     /// <summary>Where and when the current catch-up from the log began.</summary>
     private (Lsn From, long At)? _partial;
@@ -27,7 +27,7 @@ internal sealed class Resync(ReplicaContext context, LocalShard local, SnapshotF
 
     public bool IsCaughtUp { get; private set; }
 
-    public bool NeedsSnapshot => _cause == BootstrapCause.PositionGone;
+    public bool NeedsSnapshot => _cause == ResyncCause.PositionGone;
 
     public bool IsFetching => fetch.IsActive;
 
@@ -103,7 +103,7 @@ internal sealed class Resync(ReplicaContext context, LocalShard local, SnapshotF
     public void Answered(in PullAnswer answer, long now)
     {
         if (answer.Outcome != PullOutcome.Records || context.Leadership.IsFenced) return;
-        if (fetch.IsActive && _core.Bootstrap == BootstrapState.None)
+        if (fetch.IsActive && _core.Resync == ResyncState.None)
         {
             context.Journal.Info($"catching up from the log of {_core.Leader}; the snapshot is no longer needed");
             Abandon();
@@ -148,11 +148,11 @@ internal sealed class Resync(ReplicaContext context, LocalShard local, SnapshotF
 
     private void Publish()
     {
-        _cell.Bootstrap = fetch.Report;
+        _cell.Resync = fetch.Report;
         _cell.Resyncs.Received(fetch.TakeReceived());
     }
 
-    private void CaughtUp() => (IsCaughtUp, _cause, _cell.IsStale) = (true, BootstrapCause.None, false);
+    private void CaughtUp() => (IsCaughtUp, _cause, _cell.IsStale) = (true, ResyncCause.None, false);
 
     private void EndPartial(Lsn from, long micros)
     {

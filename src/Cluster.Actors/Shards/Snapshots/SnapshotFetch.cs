@@ -9,7 +9,7 @@ namespace Cluster.Actors.Shards;
 /// <param name="Cause">Why the log was not enough.</param>
 /// <param name="BytesTotal">0 until the manifest has arrived.</param>
 /// <param name="SinceMicros">The start, in monotonic µs.</param>
-public sealed record BootstrapReport(Guid Source, string Cause, long BytesReceived, long BytesTotal, long SinceMicros);
+public sealed record ResyncReport(Guid Source, string Cause, long BytesReceived, long BytesTotal, long SinceMicros);
 
 /// <summary>
 /// Receives a snapshot next to the old replica. The shard chooses the source and passes chunks on. A worker writes and syncs them, asks for
@@ -78,8 +78,8 @@ internal sealed class SnapshotFetch(LocalShard local, ShardServices services, IS
 
     public long DueAt => !_active ? long.MaxValue : Math.Min(_askAt, _heardAt + SilenceMicros);
 
-    public BootstrapReport? Report => _active
-        ? new BootstrapReport(_source, _cause, Interlocked.Read(ref _bytesReceived), Interlocked.Read(ref _bytesTotal), _since)
+    public ResyncReport? Report => _active
+        ? new ResyncReport(_source, _cause, Interlocked.Read(ref _bytesReceived), Interlocked.Read(ref _bytesTotal), _since)
         : null;
 
     /// <summary>Bytes received since the last call.</summary>

@@ -12,7 +12,7 @@ namespace Cluster.Actors.Shards;
 /// <param name="position">The first missing byte.</param>
 /// <param name="receivedBytes">Bytes received in this stream. The source stays within a window of them.</param>
 /// <param name="commit">The receiver's commit LSN. Only a later snapshot is useful.</param>
-public sealed class SnapshotRequest(long stream, Guid snapshot, SnapshotPosition position, long receivedBytes, long commit) : ShardMessage
+public sealed class SnapshotRequest(long stream, Guid snapshot, SnapshotPosition position, long receivedBytes, long commit) : IShardMessage
 {
     public long Stream { get; } = stream;
 
@@ -45,7 +45,7 @@ public enum SnapshotOutcome : byte
 }
 
 /// <summary>A snapshot chunk (docs/formats/snapshot.md), or the reason for none. It has the lowest priority on a link.</summary>
-public sealed class SnapshotAnswer(long stream, SnapshotOutcome outcome, RecordBytes? chunk = null) : ShardMessage
+public sealed class SnapshotAnswer(long stream, SnapshotOutcome outcome, RecordBytes? chunk = null) : IShardMessage
 {
     public long Stream { get; } = stream;
 
@@ -54,7 +54,7 @@ public sealed class SnapshotAnswer(long stream, SnapshotOutcome outcome, RecordB
     /// <summary>Null unless the outcome is Chunk.</summary>
     public RecordBytes? Chunk { get; } = chunk;
 
-    public override void Release() => Chunk?.Release();
+    public void Release() => Chunk?.Release();
 }
 
 /// <summary>A chunk that was read from the source's disk, in a rented buffer.</summary>

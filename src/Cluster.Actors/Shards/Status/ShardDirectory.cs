@@ -48,7 +48,7 @@ public sealed class ShardCell(int shard)
     private volatile ShardReport _report = ShardReport.None;
     private volatile SlotReport _slots = SlotReport.None;
     private volatile StorageReport? _storage;
-    private volatile BootstrapReport? _bootstrap;
+    private volatile ResyncReport? _resync;
     private volatile bool _stale;
     private volatile bool _writesStopped;
     private int _snapshotsSent;
@@ -142,7 +142,7 @@ public sealed class ShardCell(int shard)
     public bool WritesStopped { get => _writesStopped; internal set => _writesStopped = value; }
 
     /// <summary>The snapshot that this replica is receiving, or null.</summary>
-    public BootstrapReport? Bootstrap { get => _bootstrap; internal set => _bootstrap = value; }
+    public ResyncReport? Resync { get => _resync; internal set => _resync = value; }
 
     /// <summary>
     /// The local replica shows everything that its leader had committed at this time, in monotonic µs; 0 if unknown. It is not updated

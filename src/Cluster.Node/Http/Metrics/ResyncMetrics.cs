@@ -22,10 +22,10 @@ internal static class ResyncMetrics
         PerShard(to.Gauge("cluster_shard_stale",
             "1 while the local replica waits for a snapshot and serves old data or none."), directory, static cell => cell.IsStale ? 1 : 0);
         PerShard(to.Gauge("cluster_shard_copy_bytes",
-            "Bytes received of the current snapshot; 0 without one."), directory, static cell => cell.Bootstrap?.BytesReceived ?? 0);
+            "Bytes received of the current snapshot; 0 without one."), directory, static cell => cell.Resync?.BytesReceived ?? 0);
         to.RenamedGauge("cluster_shard_copy_size_bytes", "cluster_shard_copy_total_bytes",
             "Total size of the snapshot being received; 0 without one.",
-            gauge => PerShard(gauge, directory, static cell => cell.Bootstrap?.BytesTotal ?? 0));
+            gauge => PerShard(gauge, directory, static cell => cell.Resync?.BytesTotal ?? 0));
         PerShard(to.Counter("cluster_shard_copy_received_bytes_total",
             "Snapshot bytes received, including retransmissions."), directory, static cell => cell.Resyncs.BytesReceived);
         PerShard(to.Counter("cluster_shard_copy_sent_bytes_total",
@@ -56,7 +56,7 @@ internal static class ResyncMetrics
         json.WriteNumber("copiesServed", resyncs.Served);
         json.WriteNumber("copiesSending", cell.SnapshotsSent);
         json.WriteBoolean("stale", cell.IsStale);
-        if (cell.Bootstrap is { } copy)
+        if (cell.Resync is { } copy)
         {
             json.WriteNumber("copyBytes", copy.BytesReceived);
             json.WriteNumber("copyTotalBytes", copy.BytesTotal);

@@ -63,7 +63,7 @@ internal sealed class ManualNode : IShardPeers, IShardMailbox, IShardJournal, IS
 
     public Queue<object> Mailbox { get; } = new();
 
-    public List<(Guid To, ShardMessage Message)> Sent { get; } = [];
+    public List<(Guid To, IShardMessage Message)> Sent { get; } = [];
 
     public List<string> Lines { get; } = [];
 
@@ -80,7 +80,7 @@ internal sealed class ManualNode : IShardPeers, IShardMailbox, IShardJournal, IS
 
     public T LastSent<T>() => Sent.Select(sent => sent.Message).OfType<T>().Last();
 
-    public void Send(Guid to, int shard, ShardMessage message) => Sent.Add((to, message));
+    public void Send(Guid to, int shard, IShardMessage message) => Sent.Add((to, message));
 
     public void Post(object message) => Mailbox.Enqueue(message);
 

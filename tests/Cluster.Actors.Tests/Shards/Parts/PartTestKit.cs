@@ -80,7 +80,7 @@ public abstract class PartTestKit : IDisposable, IBatchOwner
         for (int round = 0; round < 2; round++)
         {
             EndTurn();
-            var asked = Node.LastSent<VoteRequestMessage>().Request;
+            var asked = Node.LastSent<VoteRequest>();
             var vote = new VoteReply { PreVote = asked.PreVote, Term = asked.Term, Incarnation = 1, Round = asked.Round, Granted = true };
             Core.Receive(Second, vote, Now);
         }
@@ -107,7 +107,7 @@ public abstract class PartTestKit : IDisposable, IBatchOwner
             DurableTerm = Core.Term,
             MaxBytes = 1 << 16,
             WaitMicros = 300_000,
-            Echo = Node.LastSent<LeaderNoticeMessage>().Notice.SentAt,
+            Echo = Node.LastSent<LeaderNotice>().SentAt,
         };
         Core.Receive(Second, pull, Now);
         Core.Receive(Third, pull, Now);

@@ -6,7 +6,7 @@ namespace Cluster.Actors.Tests.Shards;
 
 public sealed class ResyncStepTests : PartTestKit
 {
-    private static readonly Effect PositionGone = new() { Cause = BootstrapCause.PositionGone, Leader = Second };
+    private static readonly Effect PositionGone = new() { Cause = ResyncCause.PositionGone, Leader = Second };
 
     [Fact]
     public void A_repeated_need_for_a_snapshot_is_requested_counted_and_logged_once()

@@ -20,7 +20,7 @@ public sealed class ShardHostTests : IDisposable
     [Fact]
     public void A_leaders_notice_that_overtakes_the_end_of_a_removal_does_not_fence_the_shard()
     {
-        var notice = new ShardInbound(ManualNode.Second, new LeaderNoticeMessage(new LeaderNotice { Term = new Term(1), SentAt = 1 }));
+        var notice = new ShardInbound(ManualNode.Second, new LeaderNotice { Term = new Term(1), SentAt = 1 });
         _host.Receive(new ShardInbound(ManualNode.Second, new NotAMemberMessage(5, 1)));
         _host.Tick();
         _node.RunDiskWork();

@@ -4,9 +4,9 @@ namespace Cluster.Actors.Shards;
 /// A message between two replicas of a shard. It may hold pooled or reference-counted bytes, so it has one owner at a time. The last owner
 /// calls <see cref="Release"/>.
 /// </summary>
-public abstract class ShardMessage
+public interface IShardMessage
 {
-    public virtual void Release()
+    void Release()
     {
     }
 }

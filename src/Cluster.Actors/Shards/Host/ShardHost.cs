@@ -237,7 +237,8 @@ internal sealed class ShardHost
     {
         if (_phase == Phase.Attaching) TryStartReplica();
         else if (_phase == Phase.Lost && now >= _nextAttemptAt) ReportLoss(now);
-        else if (_phase == Phase.Reopening && now >= _nextAttemptAt && _local.IsQuiet) AwaitOpening(_local.ReopenAsync(_reopening!)); // Reopening.O1
+        else if (_phase == Phase.Reopening && now >= _nextAttemptAt && _local.IsQuiet) // Reopening.O1
+            AwaitOpening(_local.ReopenAsync(_reopening!));
     }
 
     private void AwaitOpening(Task opening)

@@ -35,7 +35,8 @@ internal sealed class BatchReceiver(Pager pager)
             if (known.Sequence <= state.Commit.Sequence && !current.DescendsFrom(known.Commit)) throw Diverged();
         }
 
-        if (!batch.To.Through.IsAfter(Cursor.Through)) return false;
+        // The sender of a last batch takes its state for committed, so staged pages do not make that batch a duplicate.
+        if (batch.To.IsPartial ? !batch.To.Through.IsAfter(Cursor.Through) : batch.To.Sequence <= state.Commit.Sequence) return false;
         // A source that is behind the earlier one lacks the versions that the staged batches left for later.
         if (batch.To.Sequence < Cursor.Sequence) Abandon();
         if (batch.From.Through.IsAfter(Cursor.Through)) throw Gap($"the batch begins at {batch.From}", Cursor);

@@ -42,8 +42,8 @@ internal sealed class BatchSource(Pager pager, BatchCodec codec)
                 throw new BucketException(BucketError.InvalidCursor, $"the cursor {from} is ahead of commit {commit.Sequence}");
             if (!snapshot.DescendsFrom(from.Commit))
             {
-                throw new BucketException(
-                    BucketError.OtherGeneration, $"the cursor {from} is not in the history of {pager.Path}; start with an empty replica");
+                string remedy = from.IsPartial ? "reopen the replica to drop its unfinished transfer" : "start with an empty replica";
+                throw new BucketException(BucketError.OtherGeneration, $"the cursor {from} is not in the history of {pager.Path}; {remedy}");
             }
 
             // A replica must not get a commit that a power failure could still take from the primary.

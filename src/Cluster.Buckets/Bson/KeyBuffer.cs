@@ -99,8 +99,12 @@ internal sealed class KeyBuffer
     private void AppendDecimal(ReadOnlySpan<byte> bytes)
     {
         string text = Decimal128.FromIEEEBits(BitConverter.ToUInt64(bytes[8..]), BitConverter.ToUInt64(bytes)).ToString();
-        if (long.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out long integer)) AppendInteger(integer);
-        else AppendNumber(double.Parse(text, CultureInfo.InvariantCulture), 0);
+        double nearest = double.Parse(text, CultureInfo.InvariantCulture);
+        bool isInteger = Int128.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var integer);
+        var remainder = isInteger ? integer - (Int128)nearest : 0;
+        short clamped = short.CreateSaturating(remainder);
+        AppendNumber(nearest, clamped);
+        if (clamped is short.MinValue or short.MaxValue) BinaryPrimitives.WriteInt128BigEndian(Extend(16), remainder);
     }
 
     /// <summary>The remainder distinguishes integers that round to the same double.</summary>

@@ -13,6 +13,9 @@ internal sealed class CompiledQuery(BucketQuery? query)
 
     public Projection? Projection { get; } = Projection.Of(query?.Pick, query?.Omit);
 
+    /// <summary>The memory for the keys of a sort without an index.</summary>
+    public long SortBytesMax { get; init; } = 1L << 30;
+
     private static long NotNegative(long value, string name) =>
         value >= 0 ? value : throw BucketException.Invalid($"the {name} must not be negative");
 }

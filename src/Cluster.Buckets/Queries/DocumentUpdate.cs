@@ -8,11 +8,12 @@ internal sealed class DocumentUpdate
 {
     private readonly List<(FieldPath Path, Func<BsonDocument, BsonValue> Value)> _sets = [];
     private readonly List<FieldPath> _unsets = [];
+    private readonly UpdateExpressions _expressions;
 
     public DocumentUpdate(BsonDocument update, DateTimeOffset now)
     {
         if (update.ElementCount == 0) throw BucketException.Invalid("the update is empty; expected $set or $unset");
-        var expressions = new UpdateExpressions(now);
+        _expressions = new UpdateExpressions(now);
         foreach (var element in update)
         {
             if (element.Name == "$unset")
@@ -24,7 +25,7 @@ internal sealed class DocumentUpdate
             if (element.Name is ['$', ..] and not "$set")
                 throw BucketException.Invalid($"unknown update operator {element.Name}; expected $set, $unset or a field");
             foreach (var set in element.Name == "$set" ? JsonInput.AsDocument(element.Value, "$set") : new BsonDocument(element))
-                _sets.Add((new FieldPath(set.Name), expressions.Compile(set.Value, 1)));
+                _sets.Add((new FieldPath(set.Name), _expressions.Compile(set.Value, 1)));
         }
     }
 
@@ -37,6 +38,7 @@ internal sealed class DocumentUpdate
 
     public BsonDocument Apply(BsonDocument document)
     {
+        _expressions.BeginDocument();
         var values = _sets.ConvertAll(set => set.Value(document));
         foreach (var ((path, _), value) in _sets.Zip(values))
         {

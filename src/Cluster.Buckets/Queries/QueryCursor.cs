@@ -5,6 +5,8 @@ namespace Cluster.Buckets;
 /// <summary>Runs a query on one state of the pages. It holds one document at a time; a sort without an index holds keys only.</summary>
 internal sealed class QueryCursor : IDisposable
 {
+    private const int BytesPerSortEntry = 64;
+
     private readonly IPageReader _pages;
     private readonly CompiledQuery _query;
     private readonly IndexScan[] _scans;
@@ -93,9 +95,10 @@ internal sealed class QueryCursor : IDisposable
 
     private IEnumerable<long> Sort(IEnumerable<long> matches)
     {
-        var first = new PriorityQueue<long, byte[]>(KeyOrder.Descending);
+        var first = new PriorityQueue<byte[], byte[]>(KeyOrder.Descending);
+        long bytes = 0;
         var keys = new List<byte[]>();
-        foreach (long record in matches)
+        foreach (long _ in matches)
         {
             byte[] key = [];
             var document = _documents!.Value;
@@ -106,13 +109,17 @@ internal sealed class QueryCursor : IDisposable
             }
 
             key = [.. key, .. _documents.Key];
-            if (first.Count - _query.Offset < _query.Limit) first.Enqueue(record, key);
-            else first.EnqueueDequeue(record, key);
+            bytes += BytesPerSortEntry + key.Length;
+            if (first.Count - _query.Offset < _query.Limit) first.Enqueue(key, key);
+            else bytes -= BytesPerSortEntry + first.EnqueueDequeue(key, key).Length;
+            if (bytes > _query.SortBytesMax)
+                throw BucketException.Invalid($"the sort needs more than {_query.SortBytesMax >> 20} MiB; add an index, a filter or a limit");
         }
 
-        foreach (var (record, _) in first.UnorderedItems.OrderBy(item => item.Priority, KeyOrder.Ascending))
+        foreach (var (key, _) in first.UnorderedItems.OrderBy(item => item.Priority, KeyOrder.Ascending))
         {
             _cancellation.ThrowIfCancellationRequested();
+            long record = NumberKey.Read(key);
             NumberKey.GoTo(_documents!, record);
             yield return record;
         }

@@ -6,7 +6,14 @@ namespace Cluster.Buckets;
 /// <summary>Compiles the values of an update. A result shares nothing with the document or with the update.</summary>
 internal sealed class UpdateExpressions(DateTimeOffset now)
 {
+    private const long CopiedBytesMax = 2L * RawBson.SizeMax;
+    private const int BytesPerValue = 8;
+
     private static readonly string[] IsoFormats = ["yyyy-MM-dd'T'HH:mm:ss.FFFFFFFK", "yyyy-MM-dd'T'HH:mmK", "yyyy-MM-dd"];
+
+    private long _copiedBytes;
+
+    public void BeginDocument() => _copiedBytes = 0;
 
     public Func<BsonDocument, BsonValue> Compile(BsonValue expression, int depth)
     {
@@ -17,7 +24,7 @@ internal sealed class UpdateExpressions(DateTimeOffset now)
                 return _ => new BsonDateTime(now.ToUnixTimeMilliseconds());
             case BsonString { Value: ['$', '.', .. var path] }:
                 string[] names = new FieldPath(path).Names;
-                return document => names.Aggregate((BsonValue?)document, DocumentUpdate.Child)?.DeepClone() ?? BsonNull.Value;
+                return document => Copy(names.Aggregate((BsonValue?)document, DocumentUpdate.Child) ?? BsonNull.Value);
             case BsonArray array:
                 var items = array.Select(item => Compile(item, depth + 1)).ToList();
                 return document => new BsonArray(items.Select(item => item(document)));
@@ -46,6 +53,22 @@ internal sealed class UpdateExpressions(DateTimeOffset now)
         if (operand is not BsonArray { Count: > 0 }) throw BucketException.Invalid($"{name} needs an array of operands");
         return document => combine(argument(document).AsBsonArray);
     }
+
+    /// <summary>A short update can refer to a large field many times, so checking only the result would be too late.</summary>
+    private BsonValue Copy(BsonValue field) => (_copiedBytes += EstimateSize(field)) <= CopiedBytesMax
+        ? field.DeepClone()
+        : throw BucketException.Invalid("the update copies more than 32 MiB within one document");
+
+    private static long EstimateSize(BsonValue value) => BytesPerValue + value switch
+    {
+        BsonDocument document => document.Sum(field => field.Name.Length + EstimateSize(field.Value)),
+        BsonArray array => array.Sum(EstimateSize),
+        BsonString text => text.Value.Length,
+        BsonBinaryData binary => binary.Bytes.Length,
+        BsonJavaScript script => script.Code.Length,
+        BsonRegularExpression pattern => pattern.Pattern.Length + pattern.Options.Length,
+        _ => 0,
+    };
 
     private static BsonValue Concat(BsonArray values)
     {

@@ -25,7 +25,8 @@ try
     Compare("find by index", Sample(count / 2).Chunk(1000),
         round => round.Sum(package => Bytes(new BsonDocument("Package", package.Name))), round => round.Sum(sqlite.Find));
     Compare("range of 1000", Sample(count / 1000).Chunk(5),
-        round => round.Sum(first => Bytes(new(new BsonDocument("Size", new BsonDocument("$gte", first.Size))) { Sort = "Size", Limit = 1000 })),
+        round => round.Sum(first =>
+            Bytes(new(new BsonDocument("Size", new BsonDocument("$gte", first.Size))) { Sort = "Size", Limit = 1000 })),
         round => round.Sum(sqlite.Range));
     Replicate(bucket, replica);
     return 0;
@@ -76,7 +77,8 @@ static void Replicate(Bucket primary, Bucket replica)
     });
     if (Measure(primary.Flush, ref time) != ReplicationResult.Ok) throw new IOException(primary.ReplicationStatus!.ToString());
     if (HashOfPages(primary) != HashOfPages(replica)) throw new InvalidDataException("the replica differs");
-    Console.WriteLine($"replication by callback: {megabytes:N0} MB at {megabytes / time.Wall:N0} MB/s; processor {time.Cpu:F1} s; equal pages");
+    Console.WriteLine(
+        $"replication by callback: {megabytes:N0} MB at {megabytes / time.Wall:N0} MB/s; processor {time.Cpu:F1} s; equal pages");
 }
 
 static string HashOfPages(Bucket bucket)

@@ -5,7 +5,7 @@ namespace Cluster.Buckets;
 
 public sealed partial class Bucket
 {
-    private const int BytesPerAsyncRead = 128 << 10;
+    internal const int BytesPerAsyncRead = 128 << 10;
 
     private TaskCompletionSource _nextCommit = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
@@ -38,7 +38,9 @@ public sealed partial class Bucket
     }
 
     public long Count(BucketQuery? query = null) =>
-        query is null or { Filter.ElementCount: 0, Offset: 0, Limit: null } ? Status.Documents : Explain(query with { Sort = null }).Returned;
+        query is null or { Filter.ElementCount: 0, Offset: 0, Limit: null }
+            ? Status.Documents
+            : Explain(query with { Sort = null }).Returned;
 
     /// <summary>Runs the query and reports how it was answered.</summary>
     public QueryPlan Explain(BucketQuery query)
@@ -49,12 +51,14 @@ public sealed partial class Bucket
     }
 
     /// <summary>The changes after a sequence. Throws <see cref="BucketError.ChangeGap"/> if some are no longer retained.</summary>
-    public IReadOnlyList<BucketChange> ReadChanges(long after, int limit = 1000)
+    /// <param name="after">Null begins with the oldest retained change.</param>
+    public IReadOnlyList<BucketChange> ReadChanges(long? after = null, int limit = 1000)
     {
-        ArgumentOutOfRangeException.ThrowIfNegative(after);
+        ArgumentOutOfRangeException.ThrowIfNegative(after ?? 0, nameof(after));
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(limit);
         using var snapshot = _pager.OpenSnapshot();
-        return ChangeLog.Read(snapshot, CatalogOf(snapshot).Counters, after, limit);
+        var counters = CatalogOf(snapshot).Counters;
+        return ChangeLog.Read(snapshot, counters, after ?? counters.TrimmedChange, limit);
     }
 
     /// <summary>Streams the changes after a sequence, by default those after this call. Ends when the bucket is disposed.</summary>

@@ -17,7 +17,8 @@ public sealed partial class Bucket
         Write(transaction => documents.Select(transaction.Insert).ToList());
 
     /// <inheritdoc cref="BucketTransaction.Replace"/>
-    public bool Replace<T>(BsonValue id, T document, bool upsert = false) => Write(transaction => transaction.Replace(id, document, upsert));
+    public bool Replace<T>(BsonValue id, T document, bool upsert = false) =>
+        Write(transaction => transaction.Replace(id, document, upsert));
 
     /// <inheritdoc cref="BucketTransaction.Update"/>
     public long Update<T>(BucketQuery query, T update) => Write(transaction => transaction.Update(query, update));

@@ -40,6 +40,8 @@ public sealed partial class Bucket : IDisposable
 
     internal TypedDocuments Types { get; }
 
+    internal long Sequence => _pager.State.Commit.Sequence;
+
     /// <summary>Opens or creates a bucket, and recovers it after a crash. The folder must exist.</summary>
     public static Bucket Open(string path, BucketOptions? options = null)
     {
@@ -95,6 +97,8 @@ public sealed partial class Bucket : IDisposable
             sender?.SendAsync().GetAwaiter().GetResult();
         }
     }
+
+    internal static Stream CreateScratchFile(string folder) => ScratchFile.Create(folder);
 
     /// <summary>Page 0 changes with every commit, so indexes that arrive by replication are picked up here.</summary>
     private Catalog CatalogOf(PageSnapshot snapshot) => CatalogOf(snapshot, snapshot.State.Commit);

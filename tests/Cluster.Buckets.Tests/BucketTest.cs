@@ -15,7 +15,8 @@ public abstract class BucketTest : IDisposable
     /// <summary>So small that transactions spill and checkpoints are frequent.</summary>
     protected static readonly BucketOptions Tiny = Manual with { CacheBytes = 0, CheckpointPages = 16, ChangeBytes = 12_000 };
 
-    protected static readonly ReplicationOptions NoTimers = new() { Interval = Timeout.InfiniteTimeSpan, Timeout = Timeout.InfiniteTimeSpan };
+    protected static readonly ReplicationOptions NoTimers =
+        new() { Interval = Timeout.InfiniteTimeSpan, Timeout = Timeout.InfiniteTimeSpan };
     protected static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);
 
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("buckets-");
@@ -28,7 +29,8 @@ public abstract class BucketTest : IDisposable
         GC.SuppressFinalize(this);
     }
 
-    protected static BsonDocument Doc(int id, int padding = 10) => new() { ["_id"] = id, ["n"] = id % 7, ["pad"] = new string('x', padding) };
+    protected static BsonDocument Doc(int id, int padding = 10) =>
+        new() { ["_id"] = id, ["n"] = id % 7, ["pad"] = new string('x', padding) };
 
     protected static IEnumerable<BsonDocument> Docs(int first, int count, int padding = 10) =>
         Enumerable.Range(first, count).Select(id => Doc(id, padding));

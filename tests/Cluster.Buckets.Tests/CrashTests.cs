@@ -40,7 +40,7 @@ public class CrashTests(Xunit.Abstractions.ITestOutputHelper output) : BucketTes
             for (; primary.ReadReplicationBatch(cursor, 20_000) is { } batch; cursor = batch.Next) transfers[^1].Add(batch.Data);
         }
 
-        CrashEverywhere(Durability.All, (replica, step) => transfers[step].ForEach(batch => replica.ApplyReplicationBatch(batch)), replica =>
+        CrashEverywhere(Durability.All, (replica, step) => transfers[step].ForEach(data => replica.ApplyReplicationBatch(data)), replica =>
         {
             CatchUp(primary, replica);
             AssertSamePages(primary, replica);
@@ -148,7 +148,8 @@ public class CrashTests(Xunit.Abstractions.ITestOutputHelper output) : BucketTes
     }
 
     private static bool Crashes(Action action) =>
-        Record.Exception(action) is { } error && (error is SimulatedCrashException ? true : throw new InvalidOperationException(null, error));
+        Record.Exception(action) is { } error
+            && (error is SimulatedCrashException ? true : throw new InvalidOperationException(null, error));
 
     private void CrashEverywhere(Durability durability, Action<Bucket, int> run, Action<Bucket>? check = null)
     {

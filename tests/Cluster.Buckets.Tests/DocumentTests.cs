@@ -186,5 +186,6 @@ public class DocumentTests : BucketTest
         Assert.Equal(53, bucket.ReadChanges(bucket.Status.FirstChange - 1)[^1].Sequence);
     }
 
-    private sealed record Person([property: JsonPropertyName("_id")] ObjectId Id, string Name, decimal Sum, ulong Big, DateTimeOffset At, double X);
+    private sealed record Person(
+        [property: JsonPropertyName("_id")] ObjectId Id, string Name, decimal Sum, ulong Big, DateTimeOffset At, double X);
 }

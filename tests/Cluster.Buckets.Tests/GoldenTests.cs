@@ -11,8 +11,10 @@ public class GoldenTests : BucketTest
         ["text"] = "é\0\"",
         ["values"] = new BsonArray
         {
-            BsonMinKey.Value, BsonNull.Value, double.NaN, -1, 0.1, 2.0, new BsonDecimal128(2.50m), long.MaxValue, "a", new BsonDocument("x", 1),
-            new BsonArray { 1 }, new BsonBinaryData([0, 1]), ObjectId.Empty, true, new BsonDateTime(-1), new BsonDateTime(1_700_000_000_123),
+            BsonMinKey.Value, BsonNull.Value, double.NaN, -1, 0.1, 2.0, new BsonDecimal128(2.50m), long.MaxValue, "a",
+            new BsonDocument("x", 1),
+            new BsonArray { 1 }, new BsonBinaryData([0, 1]), ObjectId.Empty, true,
+            new BsonDateTime(-1), new BsonDateTime(1_700_000_000_123),
             new BsonTimestamp(1, 2), new BsonRegularExpression("a", "i"), new BsonJavaScript("f"), BsonMaxKey.Value,
         },
     };
@@ -54,6 +56,7 @@ public class GoldenTests : BucketTest
         bucket.Verify();
         Assert.Equal([AllTypes.ToBson(), Doc(1, 9000).ToBson()], bucket.Find<byte[]>());
         Assert.Equal([new("_id", true, false), new("values", false, true), new BucketIndex("n,-pad", true, false)], bucket.Status.Indexes);
-        Assert.Equal([(ChangeKind.Insert, 2), (ChangeKind.Delete, 2)], bucket.ReadChanges(2).Select(change => (change.Kind, (int)change.Id)));
+        Assert.Equal([(ChangeKind.Insert, 2), (ChangeKind.Delete, 2)],
+            bucket.ReadChanges(2).Select(change => (change.Kind, (int)change.Id)));
     }
 }

@@ -55,7 +55,8 @@ public class ModelTests : BucketTest
             random.Shuffle(keys);
             foreach (byte[] key in keys)
             {
-                if (random.Next(100) < putPercent) trees.Put(Root, key, model[key] = Bytes(random.Next(1 << random.Next(15))), replace: true);
+                if (random.Next(100) < putPercent)
+                    trees.Put(Root, key, model[key] = Bytes(random.Next(1 << random.Next(15))), replace: true);
                 else Assert.Equal(model.Remove(key, out byte[]? old) ? old.Length : -1, trees.Remove(Root, key));
             }
 
@@ -67,7 +68,8 @@ public class ModelTests : BucketTest
             verifier.CheckRemainingPages();
             using var cursor = new TreeCursor(snapshot, Root);
             foreach (var (i, (key, value)) in model.Index())
-                Assert.True((i == 0 ? cursor.Seek([]) : cursor.Move(1)) && cursor.Key.SequenceEqual(key) && cursor.Value.SequenceEqual(value));
+                Assert.True((i == 0 ? cursor.Seek([]) : cursor.Move(1))
+                    && cursor.Key.SequenceEqual(key) && cursor.Value.SequenceEqual(value));
             foreach (byte[] key in model.Keys.Reverse().Skip(1)) Assert.True(cursor.Move(-1) && cursor.Key.SequenceEqual(key));
             if (model.Count == 0) Assert.Equal(snapshot.PageCount - 2, new MetaPage(snapshot.Read(0)).FreeCount);
         }
@@ -84,7 +86,8 @@ public class ModelTests : BucketTest
         foreach (var document in matches)
         {
             if (delete) model.Remove(document);
-            document.Set("b", document.GetValue("a", BsonNull.Value)).Set("count", document["count"].AsInt32 + 1).Set("a", value).Remove("c");
+            document.Set("b", document.GetValue("a", BsonNull.Value)).Set("count", document["count"].AsInt32 + 1)
+                .Set("a", value).Remove("c");
         }
     }
 

@@ -14,7 +14,8 @@ internal static class NaiveQueries
     });
 
     public static int Compare(BsonDocument a, BsonDocument b, string sort) => sort.Split(',')
-        .Select(field => (field[0] == '-' ? -1 : 1) * Compare(SortValue(a, field), SortValue(b, field))).FirstOrDefault(order => order != 0);
+        .Select(field => (field[0] == '-' ? -1 : 1) * Compare(SortValue(a, field), SortValue(b, field)))
+            .FirstOrDefault(order => order != 0);
 
     private static BsonValue SortValue(BsonDocument document, string field)
     {

@@ -52,7 +52,8 @@ internal sealed class RandomQueries(Random random, bool plain)
     private string Text() => new string('a', plain ? 0 : Pick(0, 0, 0, 498, 509, 600)) + Pick("", "a", "ab", "a\0", "b", "é");
 
     private BsonValue Number() => Pick<BsonValue>(
-        random.Next(-2, 3), (long)random.Next(3), random.Next(-3, 4) / 2.0, new BsonDecimal128(1.50m), long.MaxValue - random.Next(2), -0.0);
+        random.Next(-2, 3), (long)random.Next(3), random.Next(-3, 4) / 2.0, new BsonDecimal128(1.50m),
+        long.MaxValue - random.Next(2), -0.0);
 
     private T Pick<T>(params T[] options) => options[random.Next(options.Length)];
 }

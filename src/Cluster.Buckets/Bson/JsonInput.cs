@@ -9,7 +9,7 @@ namespace Cluster.Buckets;
 internal static class JsonInput
 {
     /// <summary>Leaves room for a request and a type wrapper around the deepest document.</summary>
-    private static readonly JsonDocumentOptions Options = new() { MaxDepth = RawBson.DepthMax + 8 };
+    private static readonly JsonReaderOptions Options = new() { MaxDepth = RawBson.DepthMax + 8, AllowMultipleValues = true };
 
     public static BsonDocument ParseDocument(string json) => AsDocument(Parse(Encoding.UTF8.GetBytes(json)), "the JSON text");
 
@@ -17,13 +17,28 @@ internal static class JsonInput
         value as BsonDocument ?? throw BucketException.Invalid($"{what} must be an object, not {value.BsonType}");
 
     /// <param name="exact">Keep a fraction as a decimal if a double would lose digits.</param>
-    public static BsonValue Parse(ReadOnlyMemory<byte> json, bool exact = false)
+    public static BsonValue Parse(ReadOnlyMemory<byte> json, bool exact = false) =>
+        ParseValues(json, exact) is [var value] ? value : throw BucketException.Invalid("invalid JSON: expected exactly one value");
+
+    /// <summary>Reads any number of objects, or arrays of objects.</summary>
+    public static BsonArray ParseMany(ReadOnlyMemory<byte> json) =>
+        new(ParseValues(json, exact: false).SelectMany(value => value as BsonArray ?? [value])
+            .Select(item => AsDocument(item, "a document")));
+
+    private static List<BsonValue> ParseValues(ReadOnlyMemory<byte> json, bool exact)
     {
         if (json.Span is [0xFF, 0xFE, ..] or [0xFE, 0xFF, ..]) throw BucketException.Invalid("the text is UTF-16; convert it to UTF-8");
         try
         {
-            using var parsed = JsonDocument.Parse(json.Span.StartsWith(Encoding.UTF8.Preamble) ? json[3..] : json, Options);
-            return Convert(parsed.RootElement, exact);
+            var values = new List<BsonValue>();
+            var reader = new Utf8JsonReader(json.Span.StartsWith(Encoding.UTF8.Preamble) ? json.Span[3..] : json.Span, Options);
+            while (reader.Read())
+            {
+                using var parsed = JsonDocument.ParseValue(ref reader);
+                values.Add(Convert(parsed.RootElement, exact));
+            }
+
+            return values;
         }
         catch (Exception e) when (e is JsonException or FormatException or InvalidOperationException or OverflowException
             or ArgumentException or BsonException)

@@ -23,6 +23,15 @@ internal static class JsonText
         return Encoding.UTF8.GetString(buffer.WrittenSpan);
     }
 
+    public static void WriteLines(IBufferWriter<byte> target, List<byte[]> documents)
+    {
+        foreach (byte[] document in documents)
+        {
+            Write(target, RawValue.Document(document));
+            target.Write("\n"u8);
+        }
+    }
+
     /// <param name="plain">Write ids, dates, decimals and binary data as System.Text.Json expects them, without type wrappers.</param>
     public static void Write(IBufferWriter<byte> target, RawValue value, bool plain = false)
     {

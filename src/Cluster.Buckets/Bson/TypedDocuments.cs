@@ -22,8 +22,10 @@ internal sealed class TypedDocuments(JsonSerializerOptions? options)
             return RawBson.Decode(bytes);
         }
 
-        var document = JsonInput.AsDocument(JsonInput.Parse(JsonSerializer.SerializeToUtf8Bytes(value, Options), exact: true), "a document");
-        if (document.TryGetValue(RawBson.IdName, out var id) && (id.IsBsonNull || id == BsonObjectId.Empty)) document.Remove(RawBson.IdName);
+        var document =
+            JsonInput.AsDocument(JsonInput.Parse(JsonSerializer.SerializeToUtf8Bytes(value, Options), exact: true), "a document");
+        if (document.TryGetValue(RawBson.IdName, out var id) && (id.IsBsonNull || id == BsonObjectId.Empty))
+            document.Remove(RawBson.IdName);
         return document;
     }
 

@@ -24,7 +24,8 @@ internal struct CatalogCounters
 /// <summary>The roots, counters and index definitions in page 0. The first index is that of _id.</summary>
 internal sealed record Catalog(long Sequence, CatalogCounters Counters, StoredIndex[] Indexes)
 {
-    public static readonly Catalog Empty = new(0, default, [new StoredIndex(OrderedField.ParseList(RawBson.IdName), IndexTraits.Unique, 0)]);
+    public static readonly Catalog Empty =
+        new(0, default, [new StoredIndex(OrderedField.ParseList(RawBson.IdName), IndexTraits.Unique, 0)]);
 
     private const int DefinitionHeaderSize = 7;
 

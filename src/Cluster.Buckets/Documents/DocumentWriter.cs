@@ -58,7 +58,8 @@ internal sealed class DocumentWriter
 
     public bool EnsureIndex(string fields, bool unique, bool sparse)
     {
-        var index = new StoredIndex(OrderedField.ParseList(fields), (unique ? IndexTraits.Unique : 0) | (sparse ? IndexTraits.Sparse : 0), 0);
+        var index = new StoredIndex(
+            OrderedField.ParseList(fields), (unique ? IndexTraits.Unique : 0) | (sparse ? IndexTraits.Sparse : 0), 0);
         if (_indexes.Find(other => other.Name == index.Name) is { } existing)
         {
             if (index.Name == RawBson.IdName || (existing.IsUnique == unique && existing.IsSparse == sparse)) return false;

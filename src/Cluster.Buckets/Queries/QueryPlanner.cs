@@ -123,7 +123,8 @@ internal static class QueryPlanner
         if (sort.Length == 0 || index.HasArrays || index.HasLongKeys) return 0;
         for (int skip = 0; skip <= constants && skip + sort.Length <= index.Fields.Length; skip++)
         {
-            int sum = sort.Zip(index.Fields[skip..], (a, b) => a.Path.Text != b.Path.Text ? 0 : a.IsDescending == b.IsDescending ? 1 : -1).Sum();
+            int sum = sort.Zip(
+                index.Fields[skip..], (a, b) => a.Path.Text != b.Path.Text ? 0 : a.IsDescending == b.IsDescending ? 1 : -1).Sum();
             if (Math.Abs(sum) == sort.Length) return Math.Sign(sum);
         }
 

@@ -29,7 +29,9 @@ internal sealed class UpdateExpressions(DateTimeOffset now)
                 var items = array.Select(item => Compile(item, depth + 1)).ToList();
                 return document => new BsonArray(items.Select(item => item(document)));
             case BsonDocument call when call.Names.FirstOrDefault(name => name.StartsWith('$')) is { } name:
-                return call.ElementCount == 1 ? CompileCall(name, call[0], depth) : throw BucketException.Invalid($"{name} must stand alone");
+                return call.ElementCount == 1
+                    ? CompileCall(name, call[0], depth)
+                    : throw BucketException.Invalid($"{name} must stand alone");
             case BsonDocument nested:
                 var fields = nested.Select(field => (field.Name, Value: Compile(field.Value, depth + 1))).ToList();
                 return document => new BsonDocument(fields.Select(field => new BsonElement(field.Name, field.Value(document))));
@@ -86,7 +88,8 @@ internal sealed class UpdateExpressions(DateTimeOffset now)
             checked
             {
                 if (a is BsonDateTime time && b.IsNumeric) return new BsonDateTime(time.MillisecondsSinceEpoch + sign * (long)b.ToDouble());
-                if (a is BsonDateTime to && b is BsonDateTime from && sign < 0) return to.MillisecondsSinceEpoch - from.MillisecondsSinceEpoch;
+                if (a is BsonDateTime to && b is BsonDateTime from && sign < 0)
+                    return to.MillisecondsSinceEpoch - from.MillisecondsSinceEpoch;
                 if (!a.IsNumeric || !b.IsNumeric) throw BucketException.Invalid($"cannot add or subtract {a.BsonType} and {b.BsonType}");
                 if (a.IsDecimal128 || b.IsDecimal128) return new BsonDecimal128(a.ToDecimal() + sign * b.ToDecimal());
                 if (a.IsDouble || b.IsDouble) return a.ToDouble() + sign * b.ToDouble();
@@ -102,7 +105,8 @@ internal sealed class UpdateExpressions(DateTimeOffset now)
 
     private static BsonDateTime ParseTime(BsonValue text) =>
         text.IsString
-        && DateTimeOffset.TryParseExact(text.AsString, IsoFormats, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var time)
+        && DateTimeOffset.TryParseExact(
+            text.AsString, IsoFormats, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var time)
             ? new BsonDateTime(time.ToUnixTimeMilliseconds())
             : throw BucketException.Invalid("$isoDateTime needs a string such as 2026-01-31T12:00:00Z");
 }

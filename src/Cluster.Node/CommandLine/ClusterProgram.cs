@@ -28,6 +28,7 @@ internal static class ClusterProgram
         root.Add(ArchiveVerb.Create());
         root.Add(SlotVerb.Create());
         root.Add(SqliteVerb.CreateEmpty());
+        root.Add(arguments is [BucketVerb.Name, ..] ? BucketVerb.Create() : BucketVerb.CreateEmpty());
         foreach (var verb in ClusterVerbs.Create()) root.Add(verb);
         root.Add(VersionVerb.Create());
         if (UsageError.OfVerbs(root, arguments) is { } unknown) return Refuse(errors, unknown);

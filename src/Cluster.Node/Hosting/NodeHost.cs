@@ -8,6 +8,7 @@ using Cluster.Actors.Slots;
 using Cluster.Actors.Slots.Changes;
 using Cluster.Actors.Time;
 using Cluster.Actors.Topology;
+using Cluster.Node.BucketCluster;
 using Cluster.Node.CommandLine;
 using Cluster.Node.Configuration;
 using Cluster.Node.Http;
@@ -272,6 +273,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         if (_health.Sqlite is { } sqlite) await sqlite.DisposeAsync().ConfigureAwait(false);
         await HandOverAsync().ConfigureAwait(false);
         if (_listeners is not null) await _listeners.DisposeAsync().ConfigureAwait(false);
+        if (_health.Buckets is { IsValueCreated: true } buckets) await buckets.Value.DisposeAsync().ConfigureAwait(false);
         if (_actors is not null) await _actors.StopAsync(LeaveTimeout).ConfigureAwait(false);
         await _becomingReady.ConfigureAwait(false);
         if (_health.Restore?.Test is { } test) await test.DisposeAsync().ConfigureAwait(false);
@@ -311,6 +313,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         while (MayWait() && !(availability.KnowsAllLeaders && queues.All(queue => queue.IsServed)))
             await timer.WaitForNextTickAsync().ConfigureAwait(false);
         if (_stopping) return;
+        _health.Buckets = new(() => new ClusterBuckets(_settings, _resp!, _logs));
         _health.Sqlite?.Start(_node!, _logs);
         _resp!.Backend = new RespBackend(shards.Router, shards.Directory)
         {

@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Globalization;
+using Cluster.Node.BucketCluster;
 using Cluster.Node.Resp;
 using Cluster.Node.SqliteCluster;
 using Microsoft.AspNetCore.Http;
@@ -39,6 +40,12 @@ internal sealed class HttpEndpoints(RespServices resp, NodeHealth health, Topolo
         if (path.StartsWithSegments(SlotsEndpoint.Path, StringComparison.Ordinal))
         {
             await Answer(context, await slots.HandleAsync(context, body).ConfigureAwait(false), Json, body, null).ConfigureAwait(false);
+            return;
+        }
+
+        if (path.StartsWithSegments(BucketEndpoint.Path, StringComparison.Ordinal))
+        {
+            await new BucketEndpoint(resp, health, context).HandleAsync().ConfigureAwait(false);
             return;
         }
 

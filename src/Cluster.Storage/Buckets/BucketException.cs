@@ -34,6 +34,9 @@ public enum BucketError
 
     /// <summary>The requested changes are no longer retained.</summary>
     ChangeGap,
+
+    /// <summary>A write over HTTP matched another number of documents than it expected.</summary>
+    UnexpectedCount,
 }
 
 public sealed class BucketException(BucketError error, string message, Exception? inner = null) : Exception(message, inner)

@@ -24,13 +24,20 @@ internal sealed class ProgressLine : IDisposable
         _told = time.GetTimestamp();
     }
 
+    private bool IsDue => _terminal is not null && _time.GetElapsedTime(_told) >= Interval;
+
     public void Show(string what, long done, long total)
     {
-        if (_terminal is null || _time.GetElapsedTime(_told) < Interval) return;
-        _told = _time.GetTimestamp();
+        if (!IsDue) return;
         double percent = total == 0 ? 100 : Math.Min(100.0, 100.0 * done / total);
-        string text = string.Create(CultureInfo.InvariantCulture, $"{what}: {percent:F1} % of {total >> 20} MiB");
-        _terminal.Write("\r" + text.PadRight(_width));
+        Show(string.Create(CultureInfo.InvariantCulture, $"{what}: {percent:F1} % of {total >> 20} MiB"));
+    }
+
+    public void Show(string text)
+    {
+        if (!IsDue) return;
+        _told = _time.GetTimestamp();
+        _terminal!.Write("\r" + text.PadRight(_width));
         _width = text.Length;
     }
 

@@ -32,6 +32,7 @@ internal static class NodeAlarms
         if (health.Certificate?.NotAfter.ToUniversalTime() is { } end && end - DateTime.UtcNow < CertificateNotice)
             yield return $"the certificate is not valid after {end:u}";
         foreach (string alarm in health.Sqlite?.Alarms ?? []) yield return alarm;
+        foreach (string alarm in health.Buckets is { IsValueCreated: true } buckets ? buckets.Value.Alarms : []) yield return alarm;
     }
 
     private static List<string> OfData(RespBackend backend, Guid self)

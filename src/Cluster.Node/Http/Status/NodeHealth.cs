@@ -1,4 +1,5 @@
 using Cluster.Actors.Time;
+using Cluster.Node.BucketCluster;
 using Cluster.Node.Hosting;
 using Cluster.Node.SqliteCluster;
 using Cluster.Storage.Log;
@@ -24,6 +25,9 @@ public sealed class NodeHealth
 
     /// <summary>Null without SQLite databases.</summary>
     internal ClusterDatabases? Sqlite { get; set; }
+
+    /// <summary>Created by the first request for a bucket.</summary>
+    internal Lazy<ClusterBuckets>? Buckets { get; set; }
 
     internal SpaceGuard? Space { get; set; }
 

@@ -150,7 +150,9 @@ internal sealed class BatchCodec(bool compress, bool deltas, byte[]? key)
                 continue;
             }
 
-            var old = version.Page < basis?.PageCount && page.Type != PageType.Free ? basis.Read(version.Page, oldScratch) : PageDelta.Zeros;
+            var old = version.Page < basis?.PageCount && page.Type != PageType.Free
+                ? basis.Read(version.Page, oldScratch)
+                : PageDelta.Zeros;
             int size = PageDelta.Write(page, old, body[(length + DeltaHeaderSize)..]);
             MemoryMarshal.Write(body[length..], new DeltaHeader(version, old.Sequence, (ushort)size));
             length += DeltaHeaderSize + size;

@@ -88,7 +88,9 @@ internal sealed class BatchReceiver(Pager pager)
             entry.Bytes.CopyTo(page.Bytes);
         }
 
-        return page.IsIntact(id) && page.Sequence == entry.Version.Sequence ? page : throw BucketException.BadBatch($"page {id} is damaged");
+        return page.IsIntact(id) && page.Sequence == entry.Version.Sequence
+            ? page
+            : throw BucketException.BadBatch($"page {id} is damaged");
     }
 
     private BucketState CheckResult(PageTransaction transfer, BucketState before, DecodedBatch last)

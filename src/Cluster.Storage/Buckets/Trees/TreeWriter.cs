@@ -144,7 +144,7 @@ internal sealed class TreeWriter(PageTransaction pages)
         return child;
     }
 
-    /// <summary>Merges a leaf with a neighbour if they fit in one page. The path then leads to the emptied leaf, which is returned.</summary>
+    /// <summary>Merges a leaf with a neighbour if they fit in one page. Returns the emptied leaf, to which the path then leads.</summary>
     private TreeNode Merge(TreeNode leaf)
     {
         var (parentId, index) = _path[^1];

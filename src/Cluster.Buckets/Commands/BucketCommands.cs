@@ -1,0 +1,105 @@
+using MongoDB.Bson;
+
+namespace Cluster.Buckets;
+
+/// <summary>Yields the reply as BSON documents. A write has committed when this returns; a read may run during the enumeration.</summary>
+internal delegate IEnumerable<byte[]> BucketCommand(Bucket bucket, CancellationToken cancellation);
+
+/// <summary>The commands that HTTP and the command line share (docs/bucket-cluster.md).</summary>
+internal static class BucketCommands
+{
+    public static readonly string[] Reads = ["find", "count", "explain", "changes", "status", "verify"];
+    public static readonly string[] Writes = ["insert", "replace", "update", "delete", "index", "drop-index", "transaction", "vacuum"];
+
+    private const int ChangesMax = 10_000;
+
+    public static bool MayCreate(string name) => name is "insert" or "replace" or "index" or "transaction";
+
+    public static BucketCommand Parse(string name, BsonDocument values)
+    {
+        var arguments = new CommandArguments(values);
+        var command = Parse(name, arguments);
+        arguments.RejectUnknown();
+        return command;
+    }
+
+    private static BucketCommand Parse(string name, CommandArguments arguments)
+    {
+        switch (name)
+        {
+            case "find":
+                var compiled = new CompiledQuery(arguments.Query(needsFilter: false));
+                return (bucket, cancellation) => bucket.Run<byte[]>(compiled, cancellation);
+            case "count" or "explain":
+                var query = arguments.Query(needsFilter: false);
+                return Reply(bucket => name == "count" ? new { count = bucket.Count(query) } : bucket.Explain(query));
+            case "changes":
+                long? after = arguments.Number("after");
+                int limit = (int)Math.Clamp(arguments.Number("limit") ?? 1000, 1, ChangesMax);
+                return (bucket, _) => bucket.ReadChanges(after, limit).Select(Describe);
+            case "status" or "verify" or "vacuum":
+                return Reply(bucket =>
+                {
+                    if (name == "verify") bucket.Verify();
+                    if (name == "vacuum") bucket.Vacuum();
+                    return bucket.Status;
+                });
+            case "transaction":
+                var steps = arguments.Documents("commands").ConvertAll(ParseStep);
+                return Reply(bucket =>
+                    bucket.Write(open => new BsonDocument("results", new BsonArray(steps.ConvertAll(step => step(open))))));
+            default:
+                var write = ParseWrite(name, arguments);
+                return Reply(bucket => bucket.Write(write));
+        }
+    }
+
+    private static Func<BucketTransaction, BsonDocument> ParseStep(BsonDocument step)
+    {
+        var arguments = new CommandArguments(step);
+        var write = ParseWrite(arguments.Text("command"), arguments);
+        arguments.RejectUnknown();
+        return write;
+    }
+
+    private static Func<BucketTransaction, BsonDocument> ParseWrite(string name, CommandArguments arguments)
+    {
+        switch (name)
+        {
+            case "insert":
+                var documents = arguments.Documents("documents").ConvertAll(RawBson.Encode);
+                return transaction => new("ids", new BsonArray(documents.ConvertAll(transaction.Insert)));
+            case "replace":
+                var (id, document, upsert) = (arguments.Required("id"), arguments.Document("document"), arguments.Flag("upsert"));
+                return transaction => new("existed", transaction.Replace(id, document, upsert));
+            case "update" or "delete":
+                var (query, expected) = (arguments.Query(needsFilter: true), arguments.Number("expect"));
+                if (name == "delete") return transaction => new("deleted", Expect(transaction.Delete(query), expected));
+                var update = arguments.Document("update");
+                return transaction => new("matched", Expect(transaction.Update(query, update), expected));
+            case "index":
+                var (fields, unique, sparse) = (arguments.Text("fields"), arguments.Flag("unique"), arguments.Flag("sparse"));
+                return transaction => new("created", transaction.EnsureIndex(fields, unique, sparse));
+            case "drop-index":
+                string index = arguments.Text("fields");
+                return transaction => new("existed", transaction.DropIndex(index));
+            default:
+                throw BucketException.Invalid($"a transaction takes insert, replace, update, delete, index and drop-index, not {name}");
+        }
+    }
+
+    private static long Expect(long matches, long? expected) => matches == (expected ?? matches)
+        ? matches
+        : throw new BucketException(BucketError.UnexpectedCount, $"the filter matches {matches} documents, not {expected}");
+
+    private static BucketCommand Reply(Func<Bucket, object> run) => (bucket, _) => [bucket.Types.Encode(run(bucket))];
+
+    private static byte[] Describe(BucketChange change) => RawBson.Encode(new BsonDocument
+    {
+        { "sequence", change.Sequence },
+        { "kind", change.Kind.ToString().ToLowerInvariant() },
+        { "id", change.Id },
+        { "time", change.Time.UtcDateTime.ToString("O") },
+        { "document", change.Document, change.Document is not null },
+    });
+}

@@ -1,0 +1,175 @@
+using System.Buffers;
+using System.Diagnostics;
+using Cluster.Actors.PageLogs;
+using Cluster.Buckets;
+using Cluster.Node.Http;
+using Cluster.Node.Resp;
+using Cluster.Storage;
+using Microsoft.AspNetCore.Http;
+using MongoDB.Bson;
+using static Microsoft.AspNetCore.Http.StatusCodes;
+
+namespace Cluster.Node.BucketCluster;
+
+/// <summary>Serves one request below /api/buckets (docs/bucket-cluster.md).</summary>
+internal sealed class BucketEndpoint(RespServices resp, NodeHealth health, HttpContext context)
+{
+    public const string Path = "/api/buckets";
+
+    private const string Json = "application/json; charset=utf-8";
+    private const int SmallBodyBytes = 64 << 10;
+
+    private static readonly TimeSpan ChangePoll = TimeSpan.FromMilliseconds(20);
+
+    private ClusterBuckets Buckets =>
+        resp.Backend is null ? throw new PageLogException(PageLogProblem.Unavailable, "the node is starting") : health.Buckets!.Value;
+
+    private CancellationToken Aborted => context.RequestAborted;
+
+    public async Task HandleAsync()
+    {
+        context.Response.Headers.CacheControl = "no-store";
+        context.Response.ContentType = Json;
+        try
+        {
+            await RouteAsync(new BucketRequest(context)).ConfigureAwait(false);
+        }
+        catch (Exception e) when (Classify(e) is var (status, code))
+        {
+            if (context.Response.HasStarted || Aborted.IsCancellationRequested)
+            {
+                context.Abort(); // The client must not take a part of the result for all of it.
+                return;
+            }
+
+            (context.Response.StatusCode, context.Response.ContentType) = (status, Json);
+            string message = e switch
+            {
+                OperationCanceledException => "the shard did not reply within cluster.write-timeout, or the node is stopping",
+                ObjectDisposedException => "this node has closed its copy of the bucket; repeat the request",
+                _ => e.Message,
+            };
+            await ReplyAsync(new BsonDocument { ["error"] = message, ["code"] = code }).ConfigureAwait(false);
+        }
+    }
+
+    private static (int Status, string Code)? Classify(Exception e) => e switch
+    {
+        BadHttpRequestException bad =>
+            (bad.StatusCode, bad.StatusCode == Status404NotFound ? "NotFound" : nameof(BucketError.InvalidInput)),
+        BucketException { Error: var error } => (error switch
+        {
+            BucketError.InvalidInput or BucketError.InvalidCursor => Status400BadRequest,
+            BucketError.DuplicateKey or BucketError.UnexpectedCount => Status409Conflict,
+            BucketError.ChangeGap => Status410Gone,
+            _ => Status503ServiceUnavailable,
+        }, error.ToString()),
+        UnknownOutcomeException => (Status504GatewayTimeout, "UnknownOutcome"),
+        IOException or StorageException or UnauthorizedAccessException or OperationCanceledException or ObjectDisposedException =>
+            (Status503ServiceUnavailable, "Unavailable"),
+        _ => null,
+    };
+
+    private static BadHttpRequestException NoBucket(string name) => new($"the cluster has no bucket {name}", Status404NotFound);
+
+    private async Task RouteAsync(BucketRequest request)
+    {
+        if (context.Request.Headers[BucketPeers.TargetHeader] is [var target] && target != resp.NodeId.ToString())
+            throw new BadHttpRequestException($"this is not node {target}", Status421MisdirectedRequest);
+        var body = await Buckets.Bodies.ReadAsync(context).ConfigureAwait(false);
+        if (request.Command == BucketRequest.List)
+            await ReplyAsync(new BsonDocument("buckets", new BsonArray(await Buckets.ListAsync().ConfigureAwait(false))))
+                .ConfigureAwait(false);
+        else if (BucketCommands.Reads.Contains(request.Command))
+            await ReadAsync(request, await ParseAsync(request, body).ConfigureAwait(false)).ConfigureAwait(false);
+        else
+            await WriteAsync(request, body).ConfigureAwait(false);
+    }
+
+    private Task<BucketCommand> ParseAsync(BucketRequest request, ReadOnlyMemory<byte> body) =>
+        body.Length <= SmallBodyBytes ? Task.FromResult(request.Parse(body)) : Buckets.RunBlockingAsync(() => request.Parse(body), Aborted);
+
+    private async Task WriteAsync(BucketRequest request, ReadOnlyMemory<byte> body)
+    {
+        var (name, shard, isDrop) = (request.Bucket, Buckets.ShardOf(request.Bucket), request.Command == BucketRequest.Drop);
+        if (isDrop && (!body.IsEmpty || context.Request.Query.Count > 0))
+            throw new BadHttpRequestException($"this would delete the whole bucket; to delete documents, POST to {Path}/{name}/delete");
+        // This read also waits for an election, so the write is not forwarded to a leader that is gone.
+        var head = await Buckets.ReadHeadAsync(name).ConfigureAwait(false);
+        if (isDrop ? head.Position == 0 : !BucketLog.Exists(head) && !BucketCommands.MayCreate(request.Command)) throw NoBucket(name);
+        if (await Buckets.Peers.TryForwardAsync(context, body, shard).ConfigureAwait(false)) return;
+        byte[] reply = [];
+        if (isDrop)
+        {
+            await Buckets[name].DeleteAsync().ConfigureAwait(false);
+            reply = RawBson.Encode(new BsonDocument("deletedBytes", head.Bytes));
+        }
+        else
+        {
+            var command = await ParseAsync(request, body).ConfigureAwait(false);
+            if (head.Position == 0) await Buckets.RegisterAsync(name).ConfigureAwait(false);
+            await Buckets[name].WriteAsync(head, bucket => reply = command(bucket, Aborted).Single()).ConfigureAwait(false);
+        }
+
+        Buckets.Peers.WakeReplicas(name, shard, now: isDrop || head.Position == 0);
+        await SendAsync([reply], isAll: true).ConfigureAwait(false);
+    }
+
+    private async Task ReadAsync(BucketRequest request, BucketCommand command)
+    {
+        if (request.IsList) context.Response.ContentType = "application/x-ndjson";
+        long start = Stopwatch.GetTimestamp();
+        do
+        {
+            var head = await Buckets.ReadHeadAsync(request.Bucket, request.IsLocal).ConfigureAwait(false);
+            if (!BucketLog.Exists(head))
+            {
+                await Buckets.DiscardDeletedAsync(request.Bucket, head).ConfigureAwait(false);
+                throw NoBucket(request.Bucket);
+            }
+
+            var reading = Buckets[request.Bucket].ReadAsync(head, request.IsLocal, bucket => StreamAsync(request, bucket, command));
+            if (await reading.ConfigureAwait(false)) return;
+            if (request.IsOneDocument) throw new BadHttpRequestException("no document has that _id", Status404NotFound);
+            while (MayWait() && (await Buckets.ReadHeadAsync(request.Bucket, local: true).ConfigureAwait(false)).Revision <= head.Revision)
+                await Task.Delay(ChangePoll, Aborted).ConfigureAwait(false);
+        }
+        while (MayWait());
+
+        bool MayWait() => Stopwatch.GetElapsedTime(start) < request.Wait && health.NotReadyBecause != "stopping";
+    }
+
+    /// <summary>Returns whether there was any result.</summary>
+    private async Task<bool> StreamAsync(BucketRequest request, Bucket bucket, BucketCommand command)
+    {
+        using var results = Results().GetEnumerator();
+        for (bool isFirst = true; ; isFirst = false)
+        {
+            var some = await Buckets.RunBlockingAsync(() => Bucket.ReadSome(results), Aborted).ConfigureAwait(false);
+            if (some.Count == 0) return !isFirst;
+            bool isLast = some.Sum(document => document.Length) < Bucket.BytesPerAsyncRead;
+            await SendAsync(some, isAll: isFirst && isLast).ConfigureAwait(false);
+            if (isLast) return true;
+        }
+
+        IEnumerable<byte[]> Results()
+        {
+            foreach (byte[] result in command(bucket, Aborted))
+            {
+                yield return request.Command != "status"
+                    ? result
+                    : RawBson.Encode(RawBson.Decode(result).Add("shard", Buckets.ShardOf(request.Bucket).Shard));
+            }
+        }
+    }
+
+    private Task ReplyAsync(BsonDocument reply) => SendAsync([RawBson.Encode(reply)], isAll: true);
+
+    private async Task SendAsync(List<byte[]> documents, bool isAll)
+    {
+        var lines = new ArrayBufferWriter<byte>();
+        JsonText.WriteLines(lines, documents);
+        if (isAll) context.Response.ContentLength = lines.WrittenCount;
+        await context.Response.Body.WriteAsync(lines.WrittenMemory, Aborted).ConfigureAwait(false);
+    }
+}

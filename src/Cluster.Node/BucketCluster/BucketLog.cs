@@ -1,0 +1,65 @@
+using Cluster.Actors.PageLogs;
+using Cluster.Buckets;
+using Cluster.Node.SqliteCluster;
+
+namespace Cluster.Node.BucketCluster;
+
+/// <summary>How a bucket uses a page log (docs/formats/page-log.md). An entry is the batches of one transfer.</summary>
+internal static class BucketLog
+{
+    public const int TransactionLevel = 0;
+    public const int DeletionLevel = 8;
+    public const int SnapshotLevel = 9;
+
+    public static bool IsBeingDeleted(PageLogHead head) => head.Levels[DeletionLevel].Last > 0;
+
+    public static bool Exists(PageLogHead head) => head.Position > 0 && !IsBeingDeleted(head);
+
+    /// <summary>The bytes of an entry: in memory for one batch, else in a temporary file.</summary>
+    public static Stream Write(IEnumerable<ReplicationBatch> batches, string folder, out long sequence, CancellationToken cancellation)
+    {
+        Stream? entry = null;
+        sequence = 0;
+        try
+        {
+            foreach (var batch in batches)
+            {
+                cancellation.ThrowIfCancellationRequested();
+                entry ??= batch.Next.PartSequence == 0 ? new MemoryStream() : Bucket.CreateScratchFile(folder);
+                entry.Write(BitConverter.GetBytes(batch.Data.Length));
+                entry.Write(batch.Data);
+                sequence = batch.Next.Sequence;
+            }
+
+            entry!.Position = 0;
+            return entry;
+        }
+        catch
+        {
+            entry?.Dispose();
+            throw;
+        }
+    }
+
+    /// <summary>Blocks.</summary>
+    public static IEnumerable<byte[]> Read(IPageLogReader log, PageLogEntry entry, CancellationToken cancellation)
+    {
+        ReadOnlyMemory<byte> rest = default;
+        long part = 0, left = entry.Bytes;
+        while (left > 0) yield return Take(BitConverter.ToUInt32(Take(sizeof(uint))));
+
+        byte[] Take(uint length)
+        {
+            if ((left -= length) < 0) throw new PageLogException(PageLogProblem.Unreadable, $"{entry} of {log.Name} is damaged");
+            byte[] bytes = new byte[length];
+            for (int filled = 0, count; filled < length; filled += count, rest = rest[count..])
+            {
+                if (rest.IsEmpty) rest = log.ReadPartAsync(entry.Level, entry.Last, part++, cancellation).Await();
+                count = Math.Min(rest.Length, bytes.Length - filled);
+                rest[..count].CopyTo(bytes.AsMemory(filled));
+            }
+
+            return bytes;
+        }
+    }
+}

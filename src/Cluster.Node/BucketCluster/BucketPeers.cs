@@ -1,0 +1,99 @@
+using System.Collections.Concurrent;
+using System.Net;
+using Cluster.Actors.Peers.Security;
+using Cluster.Actors.Shards;
+using Cluster.Node.Http;
+using Cluster.Node.Resp;
+using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.Logging;
+
+namespace Cluster.Node.BucketCluster;
+
+/// <summary>Requests about buckets to other nodes. They only save time: safety rests on the lease.</summary>
+internal sealed class BucketPeers : IDisposable
+{
+    /// <summary>Names the node for which a request is meant. Such a request is not forwarded again.</summary>
+    public const string TargetHeader = "Cluster-Node";
+
+    private const long WakeIntervalMillis = 10_000;
+
+    private readonly ConcurrentDictionary<string, long> _nextWake = [];
+    private readonly RespServices _resp;
+    private readonly NodeHttp _http;
+    private readonly ILogger _log;
+
+    public BucketPeers(RespServices resp, SharedSecrets secrets, ILogger log)
+    {
+        (_resp, _http, _log) = (resp, new NodeHttp(secrets, resp.WriteTimeout), log);
+        _http.Client.Timeout = Timeout.InfiniteTimeSpan; // Building an index may take long.
+    }
+
+    /// <summary>Passes a write to the shard's leader, so that nodes do not compete for the lease. False if this node must run it.</summary>
+    public async Task<bool> TryForwardAsync(HttpContext context, ReadOnlyMemory<byte> body, ShardCell shard)
+    {
+        if (context.Request.Headers.ContainsKey(TargetHeader) || shard.Leadership.Leader is not { } leader) return false;
+        using var request = RequestTo(leader, context.Request.Method, BucketRequest.RawTarget(context));
+        if (request is null) return false;
+        // With content, even empty, the client never repeats a request by itself.
+        request.Content = new ReadOnlyMemoryContent(body);
+        using var deposed = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted);
+        try
+        {
+            var sending = _http.Client.SendAsync(request, deposed.Token);
+            while (!sending.IsCompleted)
+            {
+                await ((Task)sending).WaitAsync(_resp.WriteTimeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                if (!sending.IsCompleted && shard.Leadership.Leader != leader) await deposed.CancelAsync().ConfigureAwait(false);
+            }
+
+            using var reply = await sending.ConfigureAwait(false);
+            if (reply.StatusCode == HttpStatusCode.MisdirectedRequest) return false;
+            context.Response.StatusCode = (int)reply.StatusCode;
+            context.Response.ContentLength = reply.Content.Headers.ContentLength;
+            await reply.Content.CopyToAsync(context.Response.Body).ConfigureAwait(false);
+            return true;
+        }
+        catch (Exception e) when (WasNotSent(e))
+        {
+            return false;
+        }
+        catch (Exception e) when (e is HttpRequestException or OperationCanceledException or ObjectDisposedException)
+        {
+            throw new UnknownOutcomeException(e);
+        }
+    }
+
+    /// <summary>Makes the shard's other replicas open their copies, so that one of them can take over without a rebuild.</summary>
+    public void WakeReplicas(string name, ShardCell shard, bool now)
+    {
+        if (!now && Environment.TickCount64 < _nextWake.GetValueOrDefault(name)) return;
+        _nextWake[name] = Environment.TickCount64 + WakeIntervalMillis;
+        foreach (var replica in shard.Replicas) _ = WakeAsync(name, replica.Node);
+    }
+
+    public void Dispose() => _http.Dispose();
+
+    /// <summary>The client's only timeout is that of connecting.</summary>
+    private static bool WasNotSent(Exception e) => e is OperationCanceledException { InnerException: TimeoutException }
+        or HttpRequestException { HttpRequestError: HttpRequestError.ConnectionError or HttpRequestError.NameResolutionError };
+
+    private async Task WakeAsync(string name, Guid node)
+    {
+        using var request = RequestTo(node, HttpMethods.Get, $"{BucketEndpoint.Path}/{name}");
+        using var timeout = new CancellationTokenSource(_resp.WriteTimeout);
+        try
+        {
+            if (request is not null) (await _http.Client.SendAsync(request, timeout.Token).ConfigureAwait(false)).Dispose();
+        }
+        catch (Exception e) when (e is HttpRequestException or OperationCanceledException or ObjectDisposedException)
+        {
+            _log.LogDebug("Node {Node} did not open bucket {Name}: {Problem}", node, name, e.Message);
+        }
+    }
+
+    private HttpRequestMessage? RequestTo(Guid node, string method, string target) =>
+        node != _resp.NodeId && _resp.Topology.Current.Find(node) is { } other
+        && Uri.TryCreate($"http://{other.Http}{target}", UriKind.Absolute, out var uri)
+            ? new HttpRequestMessage(new HttpMethod(method), uri) { Headers = { { TargetHeader, node.ToString() } } }
+            : null;
+}

@@ -1,0 +1,178 @@
+using Cluster.Actors.PageLogs;
+using Cluster.Buckets;
+using Cluster.Node.SqliteCluster;
+
+namespace Cluster.Node.BucketCluster;
+
+/// <summary>
+/// One bucket of the cluster on this node (docs/design/buckets.md). Thread-safe. Callers pass a head that they have just read.
+/// Invariants:
+///   I1 a transaction reaches the copy only after a quorum has it;
+///   I2 a write runs on a copy that has the whole log, under a lease that had not ended when the request arrived.
+/// </summary>
+internal sealed class ClusterBucket : IAsyncDisposable
+{
+    private const long IdleMillis = 300_000;
+
+    private readonly BucketContext _context;
+    private readonly SemaphoreSlim _turn = new(1);
+    private readonly Lock _gate = new();
+    private readonly BucketCopy _copy;
+    private readonly RepeatedStep _following;
+    private volatile BucketLease? _lease;
+    private bool _hasAppended;
+    private bool _isClosing;
+    private int _readers;
+    private long _usedAt = Environment.TickCount64;
+
+    public ClusterBucket(BucketContext context) =>
+        (_context, _copy, _following) = (context, new BucketCopy(context, Append), new RepeatedStep("catching up", context.Logger));
+
+    public bool IsOpen => _copy.IsOpen;
+
+    public string? Problem => IsOpen ? _following.Problem ?? _lease?.Problem : null;
+
+    /// <summary>The bucket has everything up to the head. It stays open during the read, unless it is deleted or damaged.</summary>
+    public async Task<T> ReadAsync<T>(PageLogHead head, bool local, Func<Bucket, Task<T>> read)
+    {
+        Bucket? bucket;
+        lock (_gate) (bucket, _readers) = (_isClosing ? null : _copy.At(head, local), _readers + 1);
+        try
+        {
+            if (bucket is null) await InTurnAsync(() => bucket = _copy.At(head, local) ?? _copy.CatchUp(local)).ConfigureAwait(false);
+            return await read(bucket!).ConfigureAwait(false);
+        }
+        catch (Exception e) when (BucketCopy.IsDamage(e))
+        {
+            await InTurnAsync(() => Rebuild(e)).ConfigureAwait(false);
+            throw;
+        }
+        finally
+        {
+            lock (_gate) (_usedAt, _readers) = (Environment.TickCount64, _readers - 1);
+        }
+    }
+
+    /// <param name="write">Commits at most one transaction.</param>
+    public Task WriteAsync(PageLogHead head, Action<Bucket> write) => ChangeAsync(() =>
+    {
+        if (_lease?.HasEnded(head) != false) Acquire();
+        if (BucketLog.IsBeingDeleted(_lease!.Head)) _lease.Delete();
+        var bucket = _copy.At(_lease.Head, local: false) ?? _copy.CatchUp(local: false);
+        if (bucket.Sequence != _lease.Head.Position) throw new PageLogException(PageLogProblem.LeaseLost, "another node has taken over");
+        write(bucket);
+        _lease.CompactIfDue(bucket);
+    });
+
+    /// <summary>Takes a new lease, because each deletion needs a generation of its own.</summary>
+    public Task DeleteAsync() => ChangeAsync(() =>
+    {
+        Acquire();
+        _hasAppended = true;
+        _lease!.Delete();
+        EndLease();
+        _copy.Discard();
+    });
+
+    /// <summary>Applies new transactions of this node's replica, and closes a copy that is deleted or idle. Skips a busy bucket.</summary>
+    public async Task TendAsync(PageLogHead local)
+    {
+        bool isCurrent = _copy.At(local, local: true) is not null && _lease?.HasEnded(local) != true && _following.Problem is null;
+        if ((isCurrent && !IsIdle()) || !await _turn.WaitAsync(0).ConfigureAwait(false)) return;
+        await RunAndReleaseAsync(() => _following.TryRun(() => Tend(local), _context.Stop)).ConfigureAwait(false);
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await _turn.WaitAsync().ConfigureAwait(false);
+        await RunAndReleaseAsync(Close).ConfigureAwait(false);
+    }
+
+    private void Tend(PageLogHead local)
+    {
+        if (_lease?.HasEnded(local) == true) EndLease();
+        if (_lease is null && _copy.At(local, local: true) is null)
+        {
+            if (BucketLog.Exists(local)) _copy.CatchUp(local: true);
+            else _copy.Discard();
+            lock (_gate) _usedAt = Environment.TickCount64;
+        }
+
+        lock (_gate) _isClosing = IsIdle();
+        if (_isClosing) Close();
+        lock (_gate) _isClosing = false;
+    }
+
+    private bool IsIdle()
+    {
+        lock (_gate) return _readers == 0 && Environment.TickCount64 - _usedAt > IdleMillis;
+    }
+
+    private Task ChangeAsync(Action change) => InTurnAsync(() =>
+    {
+        _hasAppended = false;
+        try
+        {
+            change();
+        }
+        catch (Exception e) when (_hasAppended)
+        {
+            EndLease();
+            throw new UnknownOutcomeException(e);
+        }
+        catch (Exception e) when (BucketCopy.IsDamage(e))
+        {
+            Rebuild(e);
+            throw;
+        }
+        finally
+        {
+            lock (_gate) _usedAt = Environment.TickCount64;
+        }
+    });
+
+    private void Append(IEnumerable<ReplicationBatch> batches)
+    {
+        _hasAppended = true;
+        _lease!.Commit(batches); // I1
+    }
+
+    private void Acquire()
+    {
+        EndLease();
+        _lease = new BucketLease(_context);
+    }
+
+    private void EndLease() => Interlocked.Exchange(ref _lease, null)?.Dispose();
+
+    private void Rebuild(Exception cause)
+    {
+        EndLease();
+        _copy.Rebuild(cause);
+    }
+
+    private void Close()
+    {
+        EndLease();
+        _copy.Dispose();
+    }
+
+    private async Task InTurnAsync(Action work)
+    {
+        if (!await _turn.WaitAsync(_context.Timeout, _context.Stop).ConfigureAwait(false))
+            throw new PageLogException(PageLogProblem.Unavailable, "the bucket is busy with other writes or is catching up");
+        await RunAndReleaseAsync(work).ConfigureAwait(false);
+    }
+
+    private Task RunAndReleaseAsync(Action work) => Blocking.Start(() =>
+    {
+        try
+        {
+            work();
+        }
+        finally
+        {
+            _turn.Release();
+        }
+    });
+}

@@ -1,0 +1,78 @@
+using System.Buffers;
+using System.Text;
+using Cluster.Buckets;
+using Cluster.Node.BucketCluster;
+using Cluster.Node.Configuration;
+using Cluster.Node.SqliteCluster;
+using MongoDB.Bson;
+
+namespace Cluster.Node.CommandLine;
+
+/// <summary>Runs commands on a bucket file or on a bucket of a cluster.</summary>
+internal sealed class BucketTarget(string location, CancellationToken cancellation) : IDisposable
+{
+    private Bucket? _bucket;
+    private HttpClient? _http;
+
+    public async Task RunAsync(string command, BsonDocument arguments, Action<string> print)
+    {
+        cancellation.ThrowIfCancellationRequested();
+        if (location.Contains("://", StringComparison.Ordinal)) await PostAsync(command, arguments, print).ConfigureAwait(false);
+        else RunOnFile(command, arguments, print);
+    }
+
+    public void Dispose()
+    {
+        _http?.Dispose();
+        _bucket?.Dispose();
+    }
+
+    private void RunOnFile(string name, BsonDocument arguments, Action<string> print)
+    {
+        var command = BucketCommands.Parse(name, arguments);
+        if (!BucketCommands.MayCreate(name) && !File.Exists(location))
+            throw new SettingsException($"there is no file {location}; for a bucket of a cluster, use cluster://HOST:HTTP-PORT/NAME");
+        _bucket ??= Bucket.Open(location, new BucketOptions { ReadOnly = BucketCommands.Reads.Contains(name) });
+        using var results = command(_bucket, cancellation).GetEnumerator();
+        for (var lines = new ArrayBufferWriter<byte>(); Bucket.ReadSome(results) is { Count: > 0 } some; lines.ResetWrittenCount())
+        {
+            JsonText.WriteLines(lines, some);
+            print(Encoding.UTF8.GetString(lines.WrittenSpan));
+        }
+    }
+
+    private async Task PostAsync(string command, BsonDocument arguments, Action<string> print)
+    {
+        if (_http is null)
+            OperatorSecret.ShowTo(_http = new(new SocketsHttpHandler { UseProxy = false }) { Timeout = Timeout.InfiniteTimeSpan });
+        using var request =
+            new HttpRequestMessage(HttpMethod.Post, $"{Url()}/{command}") { Content = new StringContent(JsonText.Of(arguments)) };
+        using var reply = await _http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancellation).ConfigureAwait(false);
+        using var text = new StreamReader(await reply.Content.ReadAsStreamAsync(cancellation).ConfigureAwait(false));
+        char[] buffer = new char[1 << 16];
+        while (await text.ReadBlockAsync(buffer, cancellation).ConfigureAwait(false) is var count
+            && (count > 0 || !reply.IsSuccessStatusCode))
+        {
+            if (!reply.IsSuccessStatusCode) throw ErrorOf((int)reply.StatusCode, new string(buffer, 0, count));
+            print(new string(buffer, 0, count));
+        }
+    }
+
+    private static Exception ErrorOf(int status, string body)
+    {
+        string message = body.StartsWith("{\"error\":\"", StringComparison.Ordinal) && body.EndsWith("}\n", StringComparison.Ordinal)
+            ? JsonInput.ParseDocument(body)[0].AsString
+            : $"HTTP {status}: {body[..Math.Min(body.Length, 300)]}";
+        return status < 500 ? new SettingsException(message) : new IOException(message);
+    }
+
+    private string Url()
+    {
+        if (Uri.TryCreate(location, UriKind.Absolute, out var url)
+            && url is { Scheme: "cluster" or "http" or "https", Port: > 0, Query: "" }
+            && url.AbsolutePath.Trim('/').Split('/') is ([_] or ["api", "buckets", _]) and [.., var name]
+                && SqliteClusterSettings.IsName(name))
+            return $"{(url.Scheme == "https" ? "https" : "http")}://{url.Host}:{url.Port}{BucketEndpoint.Path}/{name}";
+        throw new SettingsException($"expected cluster://HOST:HTTP-PORT/NAME, with a name of {SqliteClusterSettings.NameRule}");
+    }
+}

@@ -1,0 +1,63 @@
+using Cluster.Node.CommandLine;
+using Xunit;
+
+namespace Cluster.Node.Tests.BucketCluster;
+
+public sealed class BucketVerbTests : IDisposable
+{
+    private readonly TemporaryFolder _folder = new();
+
+    private string Bucket => Path.Combine(_folder.Path, "b");
+
+    public void Dispose() => _folder.Dispose();
+
+    [Fact]
+    public async Task Imported_lines_can_be_indexed_changed_and_exported()
+    {
+        const string First = """{"_id":1,"n":0.1,"at":{"$date":"2026-01-31T12:00:00Z"},"s":"é"}""", Second = """{"_id":2,"n":2.0}""";
+        Assert.Equal("""{"imported":2}""", await ImportAsync(0, $"\uFEFF{First}\r\n\r\n  {Second}"));
+        Assert.Equal($"{First}\n{Second}", await RunAsync(0, "export"));
+        await RunAsync(0, "index", "-n", "--unique");
+        Assert.Contains("""{"kind":"points","indexes":["-n"]""", await RunAsync(0, "explain", """{"n": 2}"""));
+        Assert.Equal(Second, await RunAsync(0, "find", "--sort", "-n", "--limit", "1"));
+        Assert.Contains("already has", await RunAsync(2, "update", "{}", """{"n": 5}"""));
+        Assert.Equal("""{"deleted":1}""", await RunAsync(0, "delete", """{"_id": 1}"""));
+        Assert.StartsWith("""{"documents":1,""", await RunAsync(0, "verify"));
+        using (var file = File.OpenHandle(Bucket, access: FileAccess.Write)) RandomAccess.Write(file, [1], 10_000);
+        Assert.Contains("page 1", await RunAsync(1, "verify"));
+    }
+
+    [Fact]
+    public async Task A_failed_import_names_the_bad_line_and_the_imported_ones()
+    {
+        string line = $$"""{"pad":"{{new string('x', 3 << 20)}}"}""";
+        string errors = await ImportAsync(2, $"{line}\n{line}\nname,age\n");
+        Assert.Contains("lines 1 to 1 were imported", errors);
+        Assert.Contains("line 3", errors);
+        Assert.Equal("""{"count":1}""", await RunAsync(0, "count"));
+    }
+
+    [Theory]
+    [InlineData("there is no file", "find")]
+    [InlineData("invalid JSON", "find", "{a: 1}")]
+    [InlineData("--uniq", "index", "--uniq")]
+    [InlineData("at least 0", "find", "--limit", "-1")]
+    public async Task A_wrong_invocation_is_refused_and_creates_nothing(string message, string verb, params string[] rest)
+    {
+        Assert.Contains(message, await RunAsync(2, verb, rest));
+        Assert.False(File.Exists(Bucket));
+    }
+
+    private Task<string> ImportAsync(int exitCode, string text)
+    {
+        File.WriteAllText(Bucket + ".ndjson", text);
+        return RunAsync(exitCode, "import", Bucket + ".ndjson");
+    }
+
+    private async Task<string> RunAsync(int exitCode, string verb, params string[] rest)
+    {
+        using var text = new StringWriter();
+        Assert.True(await ClusterProgram.RunAsync(["bucket", verb, Bucket, .. rest], text, text) == exitCode, text.ToString());
+        return text.ToString().TrimEnd();
+    }
+}

@@ -1,0 +1,137 @@
+using Cluster.Actors.PageLogs;
+using Cluster.Buckets;
+using Cluster.Node.BucketCluster;
+using Cluster.Node.Tests.PageLogs;
+using Cluster.Node.Tests.Resp;
+using Microsoft.Extensions.Logging.Abstractions;
+using MongoDB.Bson;
+using Xunit;
+
+namespace Cluster.Node.Tests.BucketCluster;
+
+/// <summary>Several nodes' views of one bucket on one real shard.</summary>
+public sealed class ClusterBucketTests : IAsyncLifetime
+{
+    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);
+
+    private readonly LiveShards _shards = new(1);
+    private readonly TemporaryFolder _folder = new();
+    private readonly ObservedKeys _keys;
+    private PageLog _log;
+
+    public ClusterBucketTests() => _log = new PageLog(_keys = new ObservedKeys(_shards.Backend.Router), "bucket/b");
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public async Task DisposeAsync()
+    {
+        await _shards.DisposeAsync();
+        _folder.Dispose();
+    }
+
+    [Fact]
+    public async Task A_deposed_writer_commits_nothing_and_then_sees_its_successors_writes()
+    {
+        await using ClusterBucket a = Node("a"), b = Node("b");
+        await InsertAsync(a, 1);
+        var stale = await HeadAsync();
+        await InsertAsync(b, 2);
+        await Assert.ThrowsAsync<UnknownOutcomeException>(() => a.WriteAsync(stale, bucket => bucket.Insert(new { _id = 3 })));
+        Assert.Equal(BucketError.DuplicateKey, (await Assert.ThrowsAsync<BucketException>(() => InsertAsync(a, 2))).Error);
+        await InsertAsync(a, 4);
+        await b.WriteAsync(await HeadAsync(), bucket => Assert.Equal(1, bucket.Delete(BucketQuery.ById(4))));
+        Assert.Equal(("1 2", "1 2"), (await IdsAsync(a), await IdsAsync(b)));
+    }
+
+    [Theory]
+    [InlineData(false, "1 3")]
+    [InlineData(true, "1 2 3")]
+    public async Task After_an_unknown_outcome_the_copy_follows_the_log(bool arrives, string expected)
+    {
+        await using ClusterBucket a = Node("a"), b = Node("b");
+        await InsertAsync(a, 1);
+        FailWrite(1, arrives);
+        await Assert.ThrowsAsync<UnknownOutcomeException>(() => InsertAsync(a, 2));
+        await InsertAsync(a, 3);
+        Assert.Equal((expected, expected), (await IdsAsync(a), await IdsAsync(b)));
+    }
+
+    [Fact]
+    public async Task A_snapshot_replaces_old_transactions_and_serves_new_and_stale_copies()
+    {
+        await using ClusterBucket a = Node("a"), stale = Node("b"), empty = Node("c");
+        await InsertAsync(a, 1);
+        Assert.Equal("1", await IdsAsync(stale));
+        await InsertAsync(a, 2);
+        await InsertAsync(a, 3, bytes: 5 << 20);
+        using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(10));
+        using var patience = new CancellationTokenSource(Patience);
+        while ((await HeadAsync()).Levels[BucketLog.TransactionLevel].Start < 2) await timer.WaitForNextTickAsync(patience.Token);
+        await InsertAsync(a, 4);
+        Assert.Equal(("1 2 3 4", "1 2 3 4"), (await IdsAsync(stale), await IdsAsync(empty)));
+    }
+
+    [Theory]
+    [InlineData(1, "1 2")]
+    [InlineData(2, "2")]
+    [InlineData(3, "2")]
+    [InlineData(4, "2")]
+    [InlineData(5, "2")]
+    public async Task An_interrupted_deletion_removes_all_or_nothing(int records, string expected)
+    {
+        await using ClusterBucket a = Node("a"), b = Node("b"), empty = Node("c");
+        await InsertAsync(a, 1);
+        FailWrite(records, arrives: true);
+        await Assert.ThrowsAnyAsync<Exception>(b.DeleteAsync);
+        Assert.Equal(records == 1, BucketLog.Exists(await HeadAsync()));
+        await InsertAsync(a, 2);
+        Assert.Equal((expected, expected), (await IdsAsync(a), await IdsAsync(empty)));
+        await b.DeleteAsync();
+        await a.TendAsync(await HeadAsync());
+        Assert.Equal((1, false), (await _keys.CountStoredAsync(), Directory.Exists(Path.Combine(_folder.Path, "a"))));
+    }
+
+    [Fact]
+    public async Task A_damaged_copy_and_one_from_another_history_are_rebuilt()
+    {
+        await using (var a = Node("a")) await InsertAsync(a, 1);
+        using (var file = File.OpenHandle(Path.Combine(_folder.Path, "a", "0.bucket"), access: FileAccess.Write))
+            RandomAccess.Write(file, [1], 10_000);
+        await using (var a = Node("a"))
+        {
+            await Assert.ThrowsAsync<BucketException>(() => IdsAsync(a));
+            Assert.Equal("1", await IdsAsync(a));
+        }
+
+        _log = new PageLog(_keys, "bucket/other");
+        await using (var b = Node("b")) await InsertAsync(b, 2);
+        await using (var a = Node("a")) Assert.Equal("2", await IdsAsync(a));
+    }
+
+    private ClusterBucket Node(string name) => new(
+        new BucketContext(_log, Guid.NewGuid(), Path.Combine(_folder.Path, name), Patience, NullLogger.Instance, default)
+        {
+            SnapshotAfterBytes = 1 << 20,
+        });
+
+    private void FailWrite(int number, bool arrives) => _keys.OnWrite = async send =>
+    {
+        var reply = number != 1 || arrives ? await send() : default;
+        return --number == 0 ? throw new IOException("lost") : reply;
+    };
+
+    private Task<PageLogHead> HeadAsync() => _log.ReadHeadAsync(default);
+
+    private async Task InsertAsync(ClusterBucket node, int id, int bytes = 0)
+    {
+        byte[] noise = new byte[bytes];
+        new Random(id).NextBytes(noise);
+        await node.WriteAsync(await HeadAsync(), bucket => bucket.Insert(new BsonDocument { ["_id"] = id, ["noise"] = noise }));
+    }
+
+    private async Task<string> IdsAsync(ClusterBucket node) => await node.ReadAsync(await HeadAsync(), local: false, bucket =>
+    {
+        bucket.Verify();
+        return Task.FromResult(string.Join(' ', bucket.Find().Select(document => document["_id"])));
+    });
+}

@@ -25,6 +25,8 @@ internal sealed class DatabaseMonitor(
     /// <summary>A transaction id keeps its meaning while this count stays the same.</summary>
     public int Rebases { get; private set; }
 
+    public bool IsOpen => _capture is not null;
+
     /// <summary>Every commit from before this time is staged or uploaded. Null: none is known to be.</summary>
     public DateTimeOffset? CapturedAt => Volatile.Read(ref _capturedTicks) is > 0 and var ticks ? new(ticks, TimeSpan.Zero) : null;
 
@@ -122,7 +124,7 @@ internal sealed class DatabaseMonitor(
         // The application may still want to choose the page size of an empty file.
         bool wasMissing = _isMissing;
         _isMissing = !SqliteRestore.HasContent(path);
-        if (_isMissing && !wasMissing) options.Logger.LogInformation("{Path}: waiting for the database to be created", path);
+        if (_isMissing && !wasMissing) options.Logger.LogWarning("{Path}: the database does not exist yet; waiting for it", path);
         if (_isMissing) return null;
         if (_orphanedWal is { Exists: true } wal)
         {

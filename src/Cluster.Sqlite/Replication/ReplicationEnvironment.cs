@@ -30,11 +30,15 @@ internal static class ReplicationEnvironment
         string? Get(string name) => ValueOf(environment, name);
     }
 
-    public static ReplicaOptions WithKeys(ReplicaOptions target, Func<string, string?> environment) => target with
+    /// <summary>An empty key variable, as from a missing secret, must not mean plaintext. Either key alone encrypts.</summary>
+    public static ReplicaOptions WithKeys(ReplicaOptions target, Func<string, string?> environment)
     {
-        AgeRecipients = ValueOf(environment, "AGE_RECIPIENT") is { } recipient ? [recipient] : [],
-        AgeIdentities = ValueOf(environment, "AGE_IDENTITY") is { } identity ? [identity] : [],
-    };
+        string? recipient = ValueOf(environment, "AGE_RECIPIENT"), identity = ValueOf(environment, "AGE_IDENTITY");
+        if ((recipient ?? identity) is null
+            && Array.Find(["REPLICATE_AGE_RECIPIENT", "REPLICATE_AGE_IDENTITY"], name => environment(name) is not null) is { } empty)
+            throw new FormatException($"{empty} is set but empty; give it a key, or unset it for a replica without encryption");
+        return target with { AgeRecipients = recipient is null ? [] : [recipient], AgeIdentities = identity is null ? [] : [identity] };
+    }
 
     private static string? ValueOf(Func<string, string?> environment, string name) =>
         environment("REPLICATE_" + name)?.Trim() is { Length: > 0 } value ? value : null;

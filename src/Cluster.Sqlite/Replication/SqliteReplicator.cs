@@ -60,6 +60,9 @@ public sealed class SqliteReplicator : IAsyncDisposable
         }
     }
 
+    /// <summary>False while the database does not exist.</summary>
+    internal bool IsOpen => _monitor.IsOpen;
+
     internal ReplicationCounters Counters { get; } = new();
 
     /// <summary>Starts to replicate to a folder, a file:// URL or an s3:// URL. The database need not exist yet.</summary>

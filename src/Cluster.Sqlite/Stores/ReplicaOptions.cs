@@ -49,7 +49,16 @@ public sealed record ReplicaOptions
 
     /// <summary>Parses a folder, a <c>file://</c> URL or an <c>s3://</c> URL.</summary>
     /// <exception cref="ObjectStoreException">The message names what is wrong.</exception>
-    public static ReplicaOptions Parse(string urlOrPath) => IsUrl(urlOrPath) ? ReplicaUrl.Parse(urlOrPath) : new() { Path = urlOrPath };
+    public static ReplicaOptions Parse(string urlOrPath)
+    {
+        if (IsUrl(urlOrPath))
+            return ReplicaUrl.Parse(urlOrPath);
+
+        // A mistyped URL must not become a local folder.
+        return ReplicaUrl.MistypedScheme().Match(urlOrPath) is { Success: true } typo
+            ? throw ReplicaUrl.Invalid($"a URL begins with s3:// or file://, not '{typo.Value}'; put ./ before a folder of that name")
+            : new() { Path = urlOrPath };
+    }
 
     /// <summary>The location, without secrets.</summary>
     public override string ToString() => Bucket is null ? Path : $"s3://{Bucket}/{Path.Trim('/')}";

@@ -11,6 +11,9 @@ internal static partial class ReplicaUrl
     [GeneratedRegex(@"^\s*(?<scheme>[A-Za-z][A-Za-z0-9+]*)://(?<host>[^/?]*)(?<path>[^?]*)\??(?<query>.*)")]
     public static partial Regex Pattern();
 
+    [GeneratedRegex(@"^\s*([a-z][a-z0-9]*:/?|(s3|file);?//)", RegexOptions.IgnoreCase)]
+    public static partial Regex MistypedScheme();
+
     public static ReplicaOptions Parse(string url)
     {
         var parts = Pattern().Match(url.Trim()).Groups;

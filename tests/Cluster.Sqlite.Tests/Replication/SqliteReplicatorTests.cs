@@ -187,6 +187,8 @@ public class SqliteReplicatorTests : ReplicatorTestBase
         Assert.Equal(90, options.SyncInterval.TotalSeconds);
         variables["REPLICATE_SYNC_INTERVAL"] = "5";
         Assert.Contains("REPLICATE_SYNC_INTERVAL", Assert.Throws<FormatException>(() => Read()).Message);
+        variables["REPLICATE_AGE_RECIPIENT"] = "";
+        Assert.Contains("REPLICATE_AGE_RECIPIENT is set but empty", Assert.Throws<FormatException>(() => Read()).Message);
 
         (ReplicaOptions, SqliteReplicatorOptions)? Read() => ReplicationEnvironment.Read(variables.GetValueOrDefault, new());
     }

@@ -30,7 +30,7 @@ internal static class ControlVerbs
         ];
     }
 
-    private static string Absolute(string replica) => ReplicaOptions.IsUrl(replica) ? replica : SqliteConfig.ExpandPath(replica);
+    private static string Absolute(string replica) => ReplicaOptions.IsUrl(replica) ? replica : ReplicaSettings.ParseUrl(replica).Path;
 
     private static string ListOf(JsonObject reply) => string.Join('\n', reply["databases"]!.AsArray()
         .Select(database => $"{database!["path"]} [{database["status"]}] (last sync: {TimeOf(database["last_sync_at"])})")
@@ -84,6 +84,14 @@ internal static class ControlVerbs
             DefaultValueFactory = _ => SqliteConfig.DefaultSocketPath,
         };
         var timeout = new Option<int>("--timeout") { Description = "In seconds.", DefaultValueFactory = _ => seconds };
+        timeout.CustomParser = result =>
+        {
+            string text = result.Tokens[0].Value;
+            if (GoDuration.TryParse(text, out var duration) || GoDuration.TryParse(text + "s", out duration))
+                return (int)Math.Ceiling(duration.TotalSeconds);
+            result.AddError($"-timeout: expected seconds or a duration such as 2m, got '{text}'.");
+            return 0;
+        };
         command.Add(socket);
         command.Add(timeout);
         return (socket, timeout);

@@ -14,8 +14,10 @@ internal static class DatabaseVerbs
         var config = new ConfigOptions(command);
         command.SetAction(parsed => TextTable.Write(
             parsed.InvocationConfiguration.Output,
-            [["path", "replica"], .. config.Load(parsed).Discover().Select(database => new[] { database.Path, database.Replica.Type })]));
+            [["path", "replica", "location"], .. config.Load(parsed).Discover().Select(RowOf)]));
         return command;
+
+        static string[] RowOf(DatabaseConfig database) => [database.Path, database.Replica.Type, $"{database.Replica}"];
     }
 
     private static Command CreateStatus()

@@ -83,7 +83,11 @@ internal sealed class ReplicateVerb
         };
         if (parsed.GetValue(_exec) is { } exec) config = config with { Exec = exec };
         if (parsed.GetValue(_socket) is { } socket) config = config with { SocketPath = SqliteConfig.ExpandPath(socket) };
-        if (parsed.GetValue(_restore)) config = config with { Databases = [.. config.Databases.Select(Restoring)] };
+        if (parsed.GetValue(_restore))
+        {
+            var folders = config.Folders.Select(folder => folder with { Root = Restoring(folder.Root) });
+            config = config with { Databases = [.. config.Databases.Select(Restoring)], Folders = [.. folders] };
+        }
 
         // LOG_LEVEL may be meant for the child process, so a value that is unknown here is no error.
         var level = parsed.GetValue(_level) is { } name
@@ -106,7 +110,7 @@ internal sealed class ReplicateVerb
     private async Task<int> SyncOnceAsync(ParseResult parsed, SqliteConfig config, ILogger log, CancellationToken cancellation)
     {
         int code = ExitCode.Ok;
-        foreach (var (path, replica, settings) in config.DiscoverForWriting())
+        foreach (var (path, replica, settings) in await config.DiscoverForWritingAsync(cancellation).ConfigureAwait(false))
         {
             try
             {

@@ -16,6 +16,7 @@ internal static class SqliteLtxVerb
         command.SetAction(async (parsed, cancellation) =>
         {
             await using var store = source.Open(parsed, out _);
+            if (store.Type == "file" && !Path.Exists(store.Address)) throw new SettingsException($"{store.Address} does not exist");
             WriteTable(parsed.InvocationConfiguration.Output, (parsed.GetValue(level) ?? "0").Trim().ToLowerInvariant() switch
             {
                 "all" => await store.ListAllAsync(cancellation).ConfigureAwait(false),

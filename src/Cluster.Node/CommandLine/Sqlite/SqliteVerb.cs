@@ -46,7 +46,7 @@ internal static class SqliteVerb
 
     /// <summary>A fault of the input or the surroundings, whose message says enough.</summary>
     public static bool IsOperatingError(Exception e) => e is SettingsException or StorageException or IOException or InvalidDataException
-        or UnauthorizedAccessException or NodeRefusedException or PlatformNotSupportedException;
+        or UnauthorizedAccessException or FormatException or NodeRefusedException or PlatformNotSupportedException;
 
     /// <summary>Gives each flag the dashes that it was declared with. The parser alone would take an unknown flag for a path.</summary>
     private static string[] NormalizeFlags(Command command, string[] arguments)

@@ -85,7 +85,7 @@ public sealed class ReplicationServiceTests : IAsyncLifetime
     {
         await StartAsync("");
         Assert.Contains("'status': 'registered'", await RunAsync("register -socket @/s -replica @/r @/a.db"));
-        Assert.Contains("'replicated_txid': 1", await RunAsync("sync --wait -timeout=90 -socket=@/s @/a.db"));
+        Assert.Contains("'replicated_txid': 1", await RunAsync("sync --wait -timeout=1m30s -socket=@/s @/a.db"));
         Assert.Contains("'status': 'stopped'", await RunAsync("stop @/a.db --socket @/s"));
         Assert.Contains("@/a.db [stopped] (last sync: 2", await RunAsync("list -socket @/s"));
         Assert.Equal("1 cluster: sync failed: database not open: @/a.db\n", await RunAsync("sync -socket @/s @/a.db"));
@@ -98,7 +98,7 @@ public sealed class ReplicationServiceTests : IAsyncLifetime
     [Fact]
     public async Task A_reset_continues_after_the_position_of_the_replica()
     {
-        Assert.EndsWith("@/a.db  file\n", await RunAsync("databases -config @/c.yml"));
+        Assert.EndsWith("@/a.db  file     @/r\n", await RunAsync("databases -config @/c.yml"));
         Assert.StartsWith("0 ", await RunAsync("replicate -once @/a.db file://@/r"));
         Assert.Matches("ok +0000000000000001", await RunAsync("status -config @/c.yml"));
         Assert.StartsWith("0 ", await RunAsync("reset -config @/c.yml @/a.db"));
@@ -107,7 +107,32 @@ public sealed class ReplicationServiceTests : IAsyncLifetime
         Assert.True(File.Exists(Expand("@/r/ltx/9/0000000000000001-0000000000000002.ltx")));
     }
 
+    [Fact]
+    public async Task The_databases_of_a_lost_folder_are_restored_from_their_replicas()
+    {
+        File.WriteAllText(Expand("@/c.yml"), Expand("dbs: [{ dir: @/d, pattern: '*.db', recursive: true, replica: { path: @/r } }]"));
+        Directory.CreateDirectory(Expand("@/d/sub"));
+        string[] databases = ["@/d/b.db", "@/d/sub/c d.db"];
+        Array.ForEach(databases, Write);
+        Assert.StartsWith("0 ", await RunAsync("replicate -once -config @/c.yml"));
+        Directory.Delete(Expand("@/d"), recursive: true);
+        Assert.StartsWith("0 ", await RunAsync("replicate -once -restore-if-db-not-exists -config @/c.yml"));
+        Assert.All(databases, path => Assert.True(SqliteConnection.IsDatabase(Expand(path))));
+    }
+
+    [Fact]
+    public async Task A_database_is_healthy_only_once_it_exists()
+    {
+        await StartAsync(OneDatabase.Replace("a.db", "b.db"));
+        Assert.Contains("replicate_healthy{db='@/b.db'} 0", await SendAsync("metrics"));
+        Write("@/b.db");
+        await UntilAsync("metrics", "replicate_healthy{db='@/b.db'} 1");
+    }
+
     [Theory]
+    [InlineData("ltx file://@/none", "does not exist")]
+    [InlineData("register -socket @/s -replica s3//b @/a.db", "not 's3//'")]
+    [InlineData("list -socket @/s -timeout soon", "expected seconds")]
     [InlineData("replicate @/a.db", "must specify a replica URL")]
     [InlineData("replicate -confg @/c.yml", "Did you mean `--config`?")]
     [InlineData("replicate -config @/none.yml", "config file not found")]
@@ -153,11 +178,12 @@ public sealed class ReplicationServiceTests : IAsyncLifetime
     [Theory]
     [InlineData("url: 's3://b/x/y'", "bucket: b, path: /x//y")]
     [InlineData("url: 's3://b/x'", "bucket: b, path: ./x")]
-    public void Two_spellings_of_one_replica_are_rejected(string first, string second)
+    public async Task Two_spellings_of_one_replica_are_rejected(string first, string second)
     {
         string yaml = $$"""dbs: [{ path: @/a.db, replica: { {{first}} } }, { path: @/b.db, replica: { {{second}} } }]""";
         var config = SqliteConfigReader.Read("f", Expand(yaml), null);
-        Assert.Contains("the same replica", Assert.Throws<SettingsException>(config.DiscoverForWriting).Message);
+        var error = await Assert.ThrowsAsync<SettingsException>(() => config.DiscoverForWritingAsync(default));
+        Assert.Contains("the same replica", error.Message);
     }
 
     [Fact]

@@ -48,7 +48,14 @@ public class SqliteConfigTests
         ["f:1: mcp-addr: unknown key, ignored.", "f:2: dbs[0].replica.sync_interval: unknown key, ignored. Did you mean `sync-interval`?"],
         Read("mcp-addr: x\ndbs: [{ path: a, replica: { path: r, sync_interval: 1s } }]").Warnings);
 
+    [Fact]
+    public void Variables_without_a_value_are_named() => Assert.Equal(
+        ["f:2: $UNSET is not set", "f:3: a default for $KEY is not supported"],
+        Read("# $COMMENT\nregion: ${UNSET}x\nbucket: ${KEY:-b}").Warnings.Select(warning => warning.Split(';')[0]));
+
     [Theory]
+    [InlineData("exec: a\n\tregion: b", "f:2: invalid YAML: indent with spaces")]
+    [InlineData("dbs: [{ path: a, replica: { url: 's3:/b/x' } }]", "not 's3:/'")]
     [InlineData("dbs: [", "invalid YAML")]
     [InlineData("exec: a\nexec: b", "f:2: invalid YAML")]
     [InlineData("text", "expected keys with values")]
@@ -75,8 +82,8 @@ public class SqliteConfigTests
     [InlineData("dbs: [{ path: a, replica: { type: sftp, path: r } }]", "'sftp' is not supported")]
     [InlineData("dbs: [{ path: a, replica: { path: r } }, { path: ./a, replica: { path: s } }]", "listed twice")]
     [InlineData("dbs: [{ path: a, replica: { path: /r } }, { path: b, replica: { url: 'file:///r/' } }]", "the same replica")]
-    public void A_mistake_is_rejected_with_its_cause(string text, string cause) =>
-        Assert.Contains(cause, Assert.Throws<SettingsException>(() => Read(text).DiscoverForWriting()).Message);
+    public async Task A_mistake_is_rejected_with_its_cause(string text, string cause) =>
+        Assert.Contains(cause, (await Assert.ThrowsAsync<SettingsException>(() => Read(text).DiscoverForWritingAsync(default))).Message);
 
     [Fact]
     public void A_database_of_a_folder_gets_its_relative_path_appended()

@@ -56,6 +56,11 @@ internal sealed partial record FolderConfig(DatabaseConfig Root, Regex Pattern, 
         }.Order(StringComparer.Ordinal);
     }
 
+    /// <summary>The databases that have a replica, whether or not their files exist.</summary>
+    public async Task<IEnumerable<DatabaseConfig>> FindReplicatedAsync(CancellationToken cancellation) =>
+        (await ReplicaSearch.FindAsync(Root.Replica, cancellation).ConfigureAwait(false))
+        .Select(relative => Path.GetFullPath(Path.Join(Root.Path, relative))).Where(Covers).Select(DatabaseAt);
+
     public bool Covers(string path) => Matches(Path.GetFileName(path))
         && (Recursive ? path.StartsWith(Root.Path.TrimEnd('/') + '/', StringComparison.Ordinal) : Path.GetDirectoryName(path) == Root.Path);
 

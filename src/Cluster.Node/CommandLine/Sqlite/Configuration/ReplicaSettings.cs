@@ -74,7 +74,7 @@ internal static class ReplicaSettings
 
         return (type ?? (bucket is null ? "file" : "s3")) switch
         {
-            "file" => new() { Path = SqliteConfig.ExpandPath(path ?? throw section.Error("url", "url or path is required")) },
+            "file" => ParseUrl(path ?? throw section.Error("url", "url or path is required")),
             "s3" => new() { Path = path ?? "", Bucket = bucket ?? defaultBucket ?? throw section.Error("bucket", "is required") },
             _ => throw section.Error("type", $"'{type}' is not supported; the types are file and s3"),
         };

@@ -39,7 +39,7 @@ internal sealed record SqliteConfig
 
     public bool LogsToStandardError { get; init; }
 
-    /// <summary>One line for each key that is ignored.</summary>
+    /// <summary>One line for each ignored key and each unset variable.</summary>
     public IReadOnlyList<string> Warnings { get; init; } = [];
 
     /// <summary>Strips sqlite:// and sqlite3://, expands ~ and makes the path absolute.</summary>
@@ -56,11 +56,16 @@ internal sealed record SqliteConfig
         .Concat(Folders.SelectMany(folder => folder.Candidates().Where(FolderConfig.IsDatabase).Select(folder.DatabaseAt)))
         .DistinctBy(database => database.Path);
 
-    /// <summary>Rejects a folder that would never yield a database, and databases that would overwrite each other's files.</summary>
-    public List<DatabaseConfig> DiscoverForWriting()
+    /// <summary>
+    /// Adds the databases that a folder will restore.
+    /// Rejects a folder that would never yield a database, and databases that would overwrite each other's files.
+    /// </summary>
+    public async Task<List<DatabaseConfig>> DiscoverForWritingAsync(CancellationToken cancellation)
     {
-        List<DatabaseConfig> found = [];
-        foreach (var database in Discover())
+        List<DatabaseConfig> candidates = [.. Discover()], found = [];
+        foreach (var folder in Folders.Where(folder => folder.Root.Options.RestoreIfMissing))
+            candidates.AddRange(await folder.FindReplicatedAsync(cancellation).ConfigureAwait(false));
+        foreach (var database in candidates.DistinctBy(database => database.Path))
         {
             database.RejectSharing(found);
             found.Add(database);

@@ -22,12 +22,8 @@ internal static partial class SqliteConfigReader
     /// <summary>Without <paramref name="environment"/>, variables are not expanded.</summary>
     public static SqliteConfig Read(string file, string text, Func<string, string?>? environment)
     {
-        if (environment is not null)
-        {
-            text = Variable().Replace(text, match =>
-                match.Groups["name"].Value is var name and not "PID" ? environment(name) ?? "" : $"{Environment.ProcessId}");
-        }
-
+        List<string> warnings = [];
+        if (environment is not null) text = ExpandVariables(file, text, environment, warnings);
         var top = new YamlSection(file, "", ParseYaml(file, text));
         var options = ReadReplicaSchedule(top, ReadDefaults(top));
         var replica = ReplicaSettings.ReadShared(top);
@@ -47,9 +43,19 @@ internal static partial class SqliteConfigReader
             Folders = folders,
             Defaults = options,
             ReplicaOf = url => ReplicaSettings.Complete(ReplicaSettings.ParseUrl(url), replica),
-            Warnings = [.. top.UnknownKeys().Select(unknown => Warning(unknown.Section, unknown.Key, unknown.Nearest))],
+            Warnings = [.. warnings, .. top.UnknownKeys().Select(unknown => Warning(unknown.Section, unknown.Key, unknown.Nearest))],
         };
     }
+
+    private static string ExpandVariables(string file, string text, Func<string, string?> environment, List<string> warnings) =>
+        string.Join('\n', text.Split('\n').Select((line, index) => line.TrimStart() is ['#', ..] ? line : Variable().Replace(line, match =>
+        {
+            string name = match.Groups["name"].Value;
+            if ((name == "PID" ? $"{Environment.ProcessId}" : environment(name)) is { } value) return value;
+            string cause = name.Split(':', '-') is [var bare, _, ..] ? $"a default for ${bare} is not supported" : $"${name} is not set";
+            warnings.Add($"{file}:{index + 1}: {cause}; the variable is replaced by nothing.");
+            return "";
+        })));
 
     private static YamlNode? ParseYaml(string file, string text)
     {
@@ -61,6 +67,9 @@ internal static partial class SqliteConfigReader
         }
         catch (Exception e) when (e is YamlException or InvalidOperationException or ArgumentException)
         {
+            // The parser reports a tab at the start of the value before it.
+            int tab = Array.FindIndex(text.Split('\n'), line => line.TrimStart(' ').StartsWith('\t') && line.Trim() is [not '#', ..]);
+            if (tab >= 0) throw new SettingsException($"{file}:{tab + 1}: invalid YAML: indent with spaces, not with tabs");
             throw new SettingsException(
                 e is YamlException at ? $"{file}:{at.Start.Line}: invalid YAML: {e.Message}" : $"{file}: invalid YAML");
         }

@@ -1,3 +1,5 @@
+using Cluster.Node.Hosting;
+
 namespace Cluster.Node.CommandLine.Sqlite;
 
 /// <summary>
@@ -8,13 +10,17 @@ internal static class GarbageLimit
 {
     private const long BytesMin = 2 << 20;
 
+    /// <summary>Every 15 s, free memory goes back to the system. Most of it is the scratch memory of the JIT compiler.</summary>
+    private const int TicksPerRelease = 60;
+
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(250);
 
     public static IDisposable Start()
     {
-        long limit = BytesMin;
+        long limit = BytesMin, ticks = 0;
         return new Timer(_ =>
         {
+            if (++ticks % TicksPerRelease == 0) StartupMemory.Release();
             if (GC.GetTotalMemory(forceFullCollection: false) < limit) return;
             GC.Collect();
             limit = BytesMin + (2 * GC.GetTotalMemory(forceFullCollection: false));

@@ -44,7 +44,7 @@ internal sealed class ReplicationService(ILogger log)
 
     private async Task OpenAsync(SqliteConfig config, CancellationToken cancellation)
     {
-        var databases = config.DiscoverForWriting();
+        var databases = await config.DiscoverForWritingAsync(cancellation).ConfigureAwait(false);
         if (config.SocketPath is { } path) _servers.Add(await ServeControlAsync(path, config).ConfigureAwait(false));
         if (config.MetricsAddress is { } address) _servers.Add(await ServeMetricsAsync(address).ConfigureAwait(false));
         foreach (var batch in databases.Chunk(8))

@@ -1,0 +1,28 @@
+using Cluster.Storage.Sqlite;
+
+namespace Cluster.Sqlite;
+
+/// <summary>Finds the replicas below a folder or a key prefix.</summary>
+internal static class ReplicaSearch
+{
+    /// <summary>Their paths relative to <paramref name="root"/>.</summary>
+    public static async Task<List<string>> FindAsync(ReplicaOptions root, CancellationToken cancellation)
+    {
+        if (root.Bucket is null)
+        {
+            var files = Directory.Exists(root.Path) ? Directory.EnumerateFiles(root.Path, "*.ltx", SearchOption.AllDirectories) : [];
+            return ReplicasOf(files.Select(file => Path.GetRelativePath(root.Path, file)), depth: 3);
+        }
+
+        await using var store = (ObjectReplicaStore)ReplicaStore.Open(root);
+        return ReplicasOf((await store.ListObjectsAsync("", cancellation).ConfigureAwait(false)).Select(item => item.Name), depth: 2);
+    }
+
+    /// <summary>A file is at ltx/LEVEL/NAME in a folder, and at LEVEL/NAME in a bucket.</summary>
+    private static List<string> ReplicasOf(IEnumerable<string> files, int depth) =>
+    [
+        .. files.Select(file => file.Split('/'))
+            .Where(parts => parts.Length > depth && !parts.Contains("..") && LtxFormat.TryParseFileName(parts[^1], out _, out _))
+            .Select(parts => string.Join('/', parts[..^depth])).Distinct(),
+    ];
+}

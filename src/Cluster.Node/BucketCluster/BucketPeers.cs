@@ -17,6 +17,9 @@ internal sealed class BucketPeers : IDisposable
 
     private const long WakeIntervalMillis = 10_000;
 
+    /// <summary>Normalizing a path would turn the deletion of the document ".." into the deletion of its bucket.</summary>
+    private static readonly UriCreationOptions Verbatim = new() { DangerousDisablePathAndQueryCanonicalization = true };
+
     private readonly ConcurrentDictionary<string, long> _nextWake = [];
     private readonly RespServices _resp;
     private readonly NodeHttp _http;
@@ -93,7 +96,7 @@ internal sealed class BucketPeers : IDisposable
 
     private HttpRequestMessage? RequestTo(Guid node, string method, string target) =>
         node != _resp.NodeId && _resp.Topology.Current.Find(node) is { } other
-        && Uri.TryCreate($"http://{other.Http}{target}", UriKind.Absolute, out var uri)
+        && Uri.TryCreate($"http://{other.Http}{target}", Verbatim, out var uri)
             ? new HttpRequestMessage(new HttpMethod(method), uri) { Headers = { { TargetHeader, node.ToString() } } }
             : null;
 }

@@ -21,8 +21,8 @@ internal sealed class BucketRequest
     public BucketRequest(HttpContext context)
     {
         _context = context;
-        _path =
-            [.. RawTarget(context).Split('?')[0].Split('/', StringSplitOptions.RemoveEmptyEntries).Skip(2).Select(Uri.UnescapeDataString)];
+        string rawPath = RawTarget(context).Split('?')[0];
+        _path = [.. rawPath.Split('/', StringSplitOptions.RemoveEmptyEntries).Skip(2).Select(Uri.UnescapeDataString)];
         Command = _path switch
         {
             [] => ByMethod(get: List),
@@ -38,6 +38,10 @@ internal sealed class BucketRequest
                 + string.Join(", ", [.. BucketCommands.Reads, .. BucketCommands.Writes]),
                 StatusCodes.Status404NotFound),
         };
+
+        // Clients and proxies shorten NAME/documents/.. to NAME/.
+        if (Command == Drop && rawPath != $"{BucketEndpoint.Path}/{Bucket}")
+            throw new BadHttpRequestException($"to delete the whole bucket, use exactly the path {BucketEndpoint.Path}/{Bucket}");
     }
 
     public string Bucket => _path[0];

@@ -13,7 +13,9 @@ internal static class BucketApi
     public static async Task<(int Status, string Body)> SendAsync(Member node, string request)
     {
         string[] parts = request.Replace('\'', '"').Split(' ', 3);
-        using var message = new HttpRequestMessage(new HttpMethod(parts[0]), $"http://127.0.0.1:{node.HttpPort}/api/buckets{parts[1]}");
+        var verbatim = new UriCreationOptions { DangerousDisablePathAndQueryCanonicalization = true };
+        var url = new Uri($"http://127.0.0.1:{node.HttpPort}/api/buckets{parts[1]}", verbatim);
+        using var message = new HttpRequestMessage(new HttpMethod(parts[0]), url);
         if (parts is [_, _, var body]) message.Content = new StringContent(body);
         try
         {

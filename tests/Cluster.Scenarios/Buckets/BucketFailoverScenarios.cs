@@ -26,6 +26,7 @@ public class BucketFailoverScenarios(ITestOutputHelper output)
         {
             await cluster.StartAsync();
             int[] stored = await KillUnderLoadAsync(cluster);
+            await AssertForwardingKeepsIdsAsync(cluster);
             long moment = (DateTime.UtcNow - DateTime.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond;
             await LinesAsync(cluster.All[0], "POST /b/delete {'filter':{}}");
             await ArchiveCommand.SucceedsAsync(
@@ -41,6 +42,15 @@ public class BucketFailoverScenarios(ITestOutputHelper output)
             (_isWriting, _isWatching) = (false, false);
             output.WriteLine(cluster.Logs());
             throw;
+        }
+    }
+
+    private static async Task AssertForwardingKeepsIdsAsync(ThreeNodes cluster)
+    {
+        foreach (var node in cluster.All)
+        {
+            foreach (string id in new[] { "%2E%2E", @"..\..\b", "1#2" })
+                Assert.Equal("""{"deleted":0}""", (await LinesAsync(node, $"DELETE /b/documents/{id}"))[0].GetRawText());
         }
     }
 

@@ -28,6 +28,8 @@ public class BucketHttpScenarios
         ("POST /b/delete", 400, "is required"),
         ("POST /b/find {'n':1}", 400, "unknown argument"),
         ("DELETE /b?filter={}", 400, "whole bucket"),
+        ("DELETE /b/", 400, "whole bucket"),
+        ("DELETE //b", 400, "whole bucket"),
         ("GET /b/delete", 405, "POST"),
         ("GET /b/changes?after=5&wait=30", 200, "{'sequence':6,'kind':'delete','id':9,"),
         ("GET /b/changes?after=7", 400, "InvalidCursor"),

@@ -61,6 +61,20 @@ internal sealed class HttpPageLog : IPageLogReader, IDisposable
 
     public void Dispose() => _client.Dispose();
 
+    /// <summary>The routes report errors as JSON. The check of the secret reports plain text.</summary>
+    internal static string ErrorOf(byte[] body)
+    {
+        string text = Encoding.UTF8.GetString(body, 0, Math.Min(body.Length, 400)).ReplaceLineEndings("");
+        try
+        {
+            return (JsonNode.Parse(text) as JsonObject)?["error"]?.ToString() ?? text;
+        }
+        catch (JsonException)
+        {
+            return text;
+        }
+    }
+
     private async Task<byte[]> GetAsync(FormattableString path, CancellationToken cancellation)
     {
         try
@@ -74,8 +88,7 @@ internal sealed class HttpPageLog : IPageLogReader, IDisposable
                 HttpStatusCode.ServiceUnavailable => PageLogProblem.Unavailable,
                 _ => PageLogProblem.Unreadable,
             };
-            string text = Encoding.UTF8.GetString(body, 0, Math.Min(body.Length, 400)).ReplaceLineEndings("");
-            throw new PageLogException(problem, $"HTTP {(int)response.StatusCode}: {text}");
+            throw new PageLogException(problem, $"HTTP {(int)response.StatusCode}: {ErrorOf(body)}");
         }
         catch (Exception e) when (e is HttpRequestException or TaskCanceledException && !cancellation.IsCancellationRequested)
         {

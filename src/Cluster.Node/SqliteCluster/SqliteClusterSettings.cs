@@ -8,7 +8,7 @@ public sealed record SqliteClusterSettings(
     IReadOnlyList<string> Databases, string Folder, TimeSpan SyncInterval, TimeSpan CompactionInterval,
     TimeSpan TransactionRetention, TimeSpan Retention, int KeepSetAside)
 {
-    internal const string NameRule = "1 to 64 letters, digits, '-' or '_'";
+    internal const string NameRule = "1 to 64 letters, digits, hyphens or underscores";
 
     internal static bool IsName(string name) =>
         name.Length is > 0 and <= 64 && name.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_');

@@ -37,7 +37,8 @@ internal sealed class SqliteEndpoint(RespServices resp, NodeHealth health, HttpC
         }
         catch (OperationCanceledException) when (!context.RequestAborted.IsCancellationRequested)
         {
-            await FailAsync(Status503ServiceUnavailable, "not done within cluster.write-timeout; repeat the request").ConfigureAwait(false);
+            const string cause = "not done within cluster.write-timeout: the shard is busy or has no quorum. Repeat the request";
+            await FailAsync(Status503ServiceUnavailable, cause).ConfigureAwait(false);
         }
     }
 

@@ -73,7 +73,8 @@ bool RunMany()
     ulong next = (ulong)Number("--from", 1000);
     ulong end = next + (ulong)Number("--seeds", 1000);
     var (ledger, watch) = (new SeedLedger(arguments.GetValueOrDefault("--ledger")), Stopwatch.StartNew());
-    while (next < end && watch.Elapsed.TotalMinutes < Number("--minutes", long.MaxValue) && ledger.Failures.Count() < Number("--failures", 20))
+    while (next < end && watch.Elapsed.TotalMinutes < Number("--minutes", long.MaxValue)
+        && ledger.Failures.Count() < Number("--failures", 20))
     {
         if (ledger.FreeFrom(next, Math.Min(SeedLedger.BlockSeeds, (long)(end - next))) is > 0 and var seeds)
         {

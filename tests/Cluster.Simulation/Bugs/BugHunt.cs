@@ -33,10 +33,12 @@ internal static class BugHunt
     public static SimulationOptions OptionsOf(string bug, ulong seed)
     {
         var options = new SimulationOptions { Seed = seed, Shards = 1, Places = false, HasSlotHolders = false, Recovers = false };
-        options = Enum.TryParse(bug, out SeamBug seam) ? options with { SeamBug = seam } : options with { CoreBug = Enum.Parse<PlantedBug>(bug) };
+        options =
+            Enum.TryParse(bug, out SeamBug seam) ? options with { SeamBug = seam } : options with { CoreBug = Enum.Parse<PlantedBug>(bug) };
         return (options.CoreBug, options.SeamBug) switch
         {
-            (PlantedBug.LeaseFromReceiveTime or PlantedBug.LeaseKeptAfterTimeoutNow, _) => options with { Reads = ReadMode.Lease },
+            (PlantedBug.LeaseFromReceiveTime, _) => options with { Reads = ReadMode.Lease },
+            (PlantedBug.LeaseKeptAfterTimeoutNow, _) => options with { Reads = ReadMode.Lease, LateTransfers = 1 },
             (_, SeamBug.ParkedEchoCountsFromNow) => options with { Parks = true, Reads = ReadMode.Lease },
             (_, SeamBug.StaleEpochAccepted) => options with { Places = true },
             (_, SeamBug.OldGenerationAccepted) => options with { Recovers = true },

@@ -55,7 +55,8 @@ internal sealed class BugInjector(SimulationOptions options)
                 break;
             case (SeamBug.HeldBatchOvertaken, Wake) when replica.Core is { IsLeading: true }:
                 var held = PrivateState.PartOf<HeldBatches>(replica.Host);
-                foreach (var client in replica.Process.Unanswered.Where(client => client.Batch.Progress.Order == 0 && held.IsHeld(client.Lane)))
+                foreach (var client in replica.Process.Unanswered.Where(client =>
+                    client.Batch.Progress.Order == 0 && held.IsHeld(client.Lane)))
                     client.Lane = client;
                 break;
             case (SeamBug.ForwardStreamsForgotten, PeerUp) when replica.Core is { CanAppend: true } core:

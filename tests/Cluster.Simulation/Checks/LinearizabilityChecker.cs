@@ -137,7 +137,8 @@ internal sealed class LinearizabilityChecker
             }
 
             bool isInTurn = _before[i] < 0 || (done & (UInt128.One << _before[i])) != 0;
-            if (i >= from && isInTurn && Admits(operation, known, state, out nextState) && _seen.Add((done | (UInt128.One << i), nextState)))
+            if (i >= from && isInTurn && Admits(operation, known, state, out nextState)
+                && _seen.Add((done | (UInt128.One << i), nextState)))
                 return i;
             if (known)
                 earliestReturn = Math.Min(earliestReturn, operation.ReturnedAt);

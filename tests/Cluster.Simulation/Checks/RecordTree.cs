@@ -15,6 +15,8 @@ internal sealed class RecordTree(Configuration first)
     /// <summary>The largest number of voters in any configuration so far.</summary>
     public int MostVoters { get; private set; } = first.Voters.Length;
 
+    public int FewestVoters { get; private set; } = first.Voters.Length;
+
     public SeenRecord? Find(Term term, Lsn lsn) => lsn.IsNone ? Root : _records.GetValueOrDefault(KeyOf(term, lsn));
 
     /// <summary>Returns the store's last record. Records that are new to the tree are read from the store.</summary>
@@ -34,6 +36,7 @@ internal sealed class RecordTree(Configuration first)
             using (slice)
                 last = new SeenRecord(last, RecordView.FromTrusted(slice!.Range(0)), now);
             _records.Add(KeyOf(last.Term, last.Lsn), last);
+            FewestVoters = Math.Min(FewestVoters, last.Configuration.Voters.Length);
             MostVoters = Math.Max(MostVoters, last.Configuration.Voters.Length);
         }
 

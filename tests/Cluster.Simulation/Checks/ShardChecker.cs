@@ -149,7 +149,8 @@ internal sealed class ShardChecker(SimulatedWorld world, ShardGroup shard)
             _ => true,
         };
         if (!isMet)
-            world.Fail($"{replica}: acknowledges record {record.Lsn} under {policy} with {(own ? "its" : "no")} own copy and {others} more");
+            world.Fail(
+                $"{replica}: acknowledges record {record.Lsn} under {policy} with {(own ? "its" : "no")} own copy and {others} more");
         world.Coverage.Count(policy);
     }
 

@@ -124,7 +124,8 @@ internal sealed class ClientPool
         long id = ++_world.Coverage.Operations;
         var operation = new Operation(id, kind, key, id, _world.Loop.Now);
         if (key.Workload == KeyWorkload.Register)
-            operation.ValueBytes = (int)(_random.Chance(0.15) ? _random.Between(400, 3 * DrawnSettings.LargeBatchBytes) : _random.Between(8, 200));
+            operation.ValueBytes =
+                (int)(_random.Chance(0.15) ? _random.Between(400, 3 * DrawnSettings.LargeBatchBytes) : _random.Between(8, 200));
         _operations.Add(operation);
         return operation;
     }
@@ -167,7 +168,9 @@ internal sealed class ClientPool
             return Outcome.Unknown;
 
         // A transaction may abort although the value is unchanged, for example after a failover.
-        return operation.Kind == OperationKind.CompareAndSet && replies.ReplyTo(index).Kind == ReplyKind.Nil ? Outcome.Rejected : Outcome.Ok;
+        return operation.Kind == OperationKind.CompareAndSet && replies.ReplyTo(index).Kind == ReplyKind.Nil
+            ? Outcome.Rejected
+            : Outcome.Ok;
     }
 
     public void Complete(Operation operation, Outcome outcome, CommandBatch? replies, int index)
@@ -246,7 +249,8 @@ internal sealed class ClientPool
         ValueCodec.Add(batch, operation);
         _world.Trace(process.Node, $"client sends in the background: {operation}");
         int shard = operation.History.Shard;
-        new ClientBatch(_world, connection, shard, batch, replies => Complete(operation, OutcomeOf(operation, replies, 0), replies, 0)).Send();
+        new ClientBatch(_world, connection, shard, batch, replies =>
+            Complete(operation, OutcomeOf(operation, replies, 0), replies, 0)).Send();
         if (_random.Chance(0.2))
             Read(process, shard, fromReplica: true);
     });

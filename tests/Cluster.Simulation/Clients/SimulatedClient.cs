@@ -69,7 +69,8 @@ internal sealed class SimulatedClient(SimulatedWorld world, ClientPool pool, Sim
         }
 
         _inFlight++;
-        StepAfter(_inFlight < _depth ? random.Around(random.Chance(0.5) ? 200 : pool.ThinkMicros) : random.Chance(0.3) ? 150_000 : 1_500_000);
+        StepAfter(
+            _inFlight < _depth ? random.Around(random.Chance(0.5) ? 200 : pool.ThinkMicros) : random.Chance(0.3) ? 150_000 : 1_500_000);
         int shard = pool.IsCalm && !IsServed ? Array.IndexOf(_calmReplies, _calmReplies.Min()) : random.Below(world.DataShards);
         if (namesWrites)
             SendNamed(connection, shard);

@@ -29,7 +29,8 @@ internal sealed class SlotHolder(SimulatedWorld world, SimulationRandom random, 
         else if (random.Chance(0.03))
             Drop(replica);
         else
-            replica.Ask(new ReadRecords(shard.Slots.Consumed[slot.Created], 4096), reply => Consume(replica, slot, (CommittedRecords)reply));
+            replica.Ask(new ReadRecords(shard.Slots.Consumed[slot.Created], 4096), reply =>
+                Consume(replica, slot, (CommittedRecords)reply));
     }
 
     private void Drop(SimulatedReplica replica)

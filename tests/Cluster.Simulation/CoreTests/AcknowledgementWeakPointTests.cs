@@ -11,7 +11,8 @@ public sealed class AcknowledgementWeakPointTests
     private static readonly Guid Two = TestReplica.Id(2);
     private static readonly Guid Stranger = TestReplica.Id(7);
 
-    private static readonly WritePolicy[] Waiting = [WritePolicy.Quorum, WritePolicy.AckN(1), WritePolicy.AckN(2), WritePolicy.All, WritePolicy.Regions(2)];
+    private static readonly WritePolicy[] Waiting =
+        [WritePolicy.Quorum, WritePolicy.AckN(1), WritePolicy.AckN(2), WritePolicy.All, WritePolicy.Regions(2)];
 
     /// <summary>A voter's commit LSN may be outdated: its copy may have committed later records.</summary>
     [Fact]
@@ -81,7 +82,8 @@ public sealed class AcknowledgementWeakPointTests
         TestReplica leader = Regional(new TestReplica(TestReplica.Voters(3), 0)).Lead().Append(4);
         leader.Do(core => core.FlushedThrough(core.Last, leader.Now));
         foreach (Guid sender in (Guid[])[One, Two])
-            leader.Do(core => core.Receive(sender, leader.Pull(1, 5) with { Applied = new Lsn(5), Durable = new Lsn(2), DurableTerm = core.LastTerm }, leader.Now));
+            leader.Do(core => core.Receive(
+                sender, leader.Pull(1, 5) with { Applied = new Lsn(5), Durable = new Lsn(2), DurableTerm = core.LastTerm }, leader.Now));
         Assert.All(Waiting, policy => Assert.Equal(new Lsn(2), leader.Core.ReachedBy(policy)));
     }
 
@@ -107,14 +109,16 @@ public sealed class AcknowledgementWeakPointTests
     [Fact]
     public void A_new_leader_counts_only_copies_acknowledged_in_its_term()
     {
-        TestReplica leader = Regional(new TestReplica(TestReplica.Voters(3), 0, TestReplica.Timeline((1, 1)), new Lsn(50), commit: new Lsn(20))).Elect();
+        TestReplica leader =
+            Regional(new TestReplica(TestReplica.Voters(3), 0, TestReplica.Timeline((1, 1)), new Lsn(50), commit: new Lsn(20))).Elect();
         leader.Do(core => core.FlushedThrough(core.Last, leader.Now));
         Assert.Equal(new Lsn(20), leader.Core.Commit);
         Assert.Equal(Lsn.None, leader.Core.ReachedBy(WritePolicy.AckN(1)));
         Assert.Equal(Lsn.None, leader.Core.ReachedBy(WritePolicy.All));
         Assert.Equal(Lsn.None, leader.Core.ReachedBy(WritePolicy.Regions(2)));
         leader.Do(core => core.Receive(One, leader.Ack(51), leader.Now));
-        Assert.Equal((new Lsn(51), new Lsn(51), Lsn.None), (leader.Core.Commit, leader.Core.ReachedBy(WritePolicy.AckN(1)), leader.Core.ReachedBy(WritePolicy.All)));
+        Assert.Equal((new Lsn(51), new Lsn(51), Lsn.None),
+            (leader.Core.Commit, leader.Core.ReachedBy(WritePolicy.AckN(1)), leader.Core.ReachedBy(WritePolicy.All)));
     }
 
     /// <summary>The leader in one region, the other two voters in a second one.</summary>

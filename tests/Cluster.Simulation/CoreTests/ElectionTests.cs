@@ -20,7 +20,8 @@ public sealed class ElectionTests
     public void A_single_voter_does_not_lead_before_its_vote_is_durable()
     {
         var replica = new TestReplica(TestReplica.Voters(1), 0, state: new ReplicaState(new Term(4), null, 1));
-        Assert.Equal([EffectKind.RoleChanged, EffectKind.PersistState, EffectKind.AppendNoOp, EffectKind.RoleChanged], replica.Effects.Select(e => e.Kind));
+        Assert.Equal([EffectKind.RoleChanged, EffectKind.PersistState, EffectKind.AppendNoOp, EffectKind.RoleChanged],
+            replica.Effects.Select(e => e.Kind));
         Assert.Equal(new Term(5), replica.Core.Term);
     }
 
@@ -144,7 +145,8 @@ public sealed class ElectionTests
     [Fact]
     public void A_learner_never_campaigns()
     {
-        var learner = new TestReplica(new Configuration(Lsn.None, [new Member(TestReplica.Id(0), 1)], [new Member(TestReplica.Id(1), 1)]), 1);
+        var learner =
+            new TestReplica(new Configuration(Lsn.None, [new Member(TestReplica.Id(0), 1)], [new Member(TestReplica.Id(1), 1)]), 1);
         learner.TickAfter(10 * TestReplica.ElectionTimeout);
         Assert.Equal(ReplicaRole.Learner, learner.Core.Role);
         Assert.Empty(learner.Sent<VoteRequest>());

@@ -17,7 +17,8 @@ public sealed class IncarnationTests
         Assert.Equal(-1, doubtful.Last(EffectKind.PersistState).State.Incarnation);
         Assert.Equal(ReplicaRole.Learner, doubtful.Core.Role);
         // The doubt is saved, so it survives a clean restart.
-        TestReplica again = new TestReplica(Three, 1, TestReplica.Timeline((1, 1)), new Lsn(5), state: new ReplicaState(new Term(1), null, -1));
+        TestReplica again =
+            new TestReplica(Three, 1, TestReplica.Timeline((1, 1)), new Lsn(5), state: new ReplicaState(new Term(1), null, -1));
         Assert.Equal(ReplicaRole.Learner, again.Core.Role);
     }
 
@@ -91,7 +92,10 @@ public sealed class IncarnationTests
         doubtful.Do(core => core.Receive(TestReplica.Id(0), TestMessages.Notice(2), doubtful.Now));
         Pull pull = doubtful.Last<Pull>();
         doubtful.HoldSaves = true;
-        var refusal = new PullAnswer { Number = pull.Number, Term = new Term(2), Outcome = PullOutcome.NotRegistered, After = pull.After, SentAt = 3, Incarnation = 4 };
+        var refusal = new PullAnswer
+        {
+            Number = pull.Number, Term = new Term(2), Outcome = PullOutcome.NotRegistered, After = pull.After, SentAt = 3, Incarnation = 4,
+        };
         doubtful.Do(core => core.Receive(TestReplica.Id(0), refusal, doubtful.Now));
         Assert.Equal(new ReplicaState(new Term(2), Two, 4), doubtful.Last(EffectKind.PersistState).State);
         Assert.Empty(doubtful.Sent<Pull>());
@@ -104,10 +108,14 @@ public sealed class IncarnationTests
     [Fact]
     public void An_older_incarnation_is_not_taken()
     {
-        TestReplica replica = new TestReplica(Three, 1, TestReplica.Timeline((1, 1)), new Lsn(5), state: new ReplicaState(new Term(1), null, 6));
+        TestReplica replica =
+            new TestReplica(Three, 1, TestReplica.Timeline((1, 1)), new Lsn(5), state: new ReplicaState(new Term(1), null, 6));
         replica.Do(core => core.Receive(TestReplica.Id(0), TestMessages.Notice(1), replica.Now));
         Pull pull = replica.Last<Pull>();
-        var refusal = new PullAnswer { Number = pull.Number, Term = new Term(1), Outcome = PullOutcome.NotRegistered, After = pull.After, SentAt = 3, Incarnation = 5 };
+        var refusal = new PullAnswer
+        {
+            Number = pull.Number, Term = new Term(1), Outcome = PullOutcome.NotRegistered, After = pull.After, SentAt = 3, Incarnation = 5,
+        };
         replica.Do(core => core.Receive(TestReplica.Id(0), refusal, replica.Now));
         Assert.Equal(6, replica.Core.Incarnation);
         Assert.Equal(ResyncCause.NotRegistered, replica.Last(EffectKind.NeedsResync).Cause);
@@ -149,7 +157,8 @@ public sealed class IncarnationTests
     public void A_folder_lost_during_a_change_of_voters_is_not_made_up_for_by_the_voter_that_was_removed()
     {
         TermTable terms = TestReplica.Timeline((1, 1), (3, 13));
-        var holder = new TestReplica(Three.Without(Two).At(new Lsn(20)), 1, terms, new Lsn(21), commit: new Lsn(13), state: new ReplicaState(new Term(4), null, 1));
+        var holder = new TestReplica(
+            Three.Without(Two).At(new Lsn(20)), 1, terms, new Lsn(21), commit: new Lsn(13), state: new ReplicaState(new Term(4), null, 1));
         holder.TickAfter(3 * TestReplica.ElectionTimeout);
         VoteRequest question = holder.Last<VoteRequest>();
         var granted = new VoteReply { PreVote = true, Term = new Term(4), Incarnation = 1, Round = question.Round, Granted = true };

@@ -99,7 +99,8 @@ public sealed class LeaderTests
     [Fact]
     public void A_pull_of_released_records_gets_PositionGone()
     {
-        TestReplica leader = new TestReplica(Three, 0, TestReplica.Timeline((1, 9)), new Lsn(20), commit: new Lsn(20), first: new Lsn(10)).Elect();
+        TestReplica leader =
+            new TestReplica(Three, 0, TestReplica.Timeline((1, 9)), new Lsn(20), commit: new Lsn(20), first: new Lsn(10)).Elect();
         leader.Do(core => core.Receive(One, Pull(leader, 1, 8, 1), leader.Now));
         Assert.Equal(PullOutcome.PositionGone, leader.Last(EffectKind.SendPullAnswer).PullAnswer.Outcome);
         Assert.Equal(new Lsn(10), leader.Last(EffectKind.SendPullAnswer).PullAnswer.Oldest);
@@ -201,7 +202,8 @@ public sealed class LeaderTests
             if (i == 1_000)
                 before = GC.GetAllocatedBytesForCurrentThread();
             long now = leader.Now + i * 100;
-            var pull = new Pull { Number = 100 + i, Term = term, Incarnation = 1, After = core.Last, AfterTerm = term, MaxBytes = 1024, WaitMicros = 1_000, Echo = now };
+            var pull = new Pull { Number = 100 + i, Term = term, Incarnation = 1, After = core.Last, AfterTerm = term, MaxBytes =
+                1024, WaitMicros = 1_000, Echo = now };
             core.Receive(One, pull, now);
             core.LeaderAppended(core.Last + 3, now);
             core.FlushedThrough(core.Last, now);

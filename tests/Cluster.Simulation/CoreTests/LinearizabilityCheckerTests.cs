@@ -11,13 +11,16 @@ public sealed class LinearizabilityCheckerTests
 
     [Fact]
     public void A_stale_read_is_found() =>
-        Assert.False(Judge(Done(OperationKind.Set, 1, 0, 10, 1), Done(OperationKind.Set, 2, 20, 30, 1), Done(OperationKind.Get, 0, 40, 50, 1)));
+        Assert.False(
+            Judge(Done(OperationKind.Set, 1, 0, 10, 1), Done(OperationKind.Set, 2, 20, 30, 1), Done(OperationKind.Get, 0, 40, 50, 1)));
 
     [Fact]
     public void Concurrent_operations_may_take_effect_in_any_order()
     {
-        Assert.True(Judge(Done(OperationKind.Set, 1, 0, 30, 1), Done(OperationKind.Set, 2, 10, 20, 1), Done(OperationKind.Get, 0, 40, 50, 1)));
-        Assert.True(Judge(Done(OperationKind.Set, 1, 0, 30, 1), Done(OperationKind.Set, 2, 10, 20, 1), Done(OperationKind.Get, 0, 40, 50, 2)));
+        Assert.True(
+            Judge(Done(OperationKind.Set, 1, 0, 30, 1), Done(OperationKind.Set, 2, 10, 20, 1), Done(OperationKind.Get, 0, 40, 50, 1)));
+        Assert.True(
+            Judge(Done(OperationKind.Set, 1, 0, 30, 1), Done(OperationKind.Set, 2, 10, 20, 1), Done(OperationKind.Get, 0, 40, 50, 2)));
     }
 
     [Fact]

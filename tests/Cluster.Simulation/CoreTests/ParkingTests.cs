@@ -137,7 +137,8 @@ public sealed class ParkingTests
     {
         TestReplica leader = new TestReplica(Three, 0, settings: new ReplicaSettings { Reads = ReadMode.Lease }).Lead();
         foreach (Guid member in (Guid[])[One, Two])
-            leader.Do(core => core.Receive(member, leader.Pull(1, 1) with { Applied = new Lsn(1), Durable = new Lsn(1), DurableTerm = core.Term }, leader.Now));
+            leader.Do(core => core.Receive(
+                member, leader.Pull(1, 1) with { Applied = new Lsn(1), Durable = new Lsn(1), DurableTerm = core.Term }, leader.Now));
         return leader;
     }
 

@@ -12,7 +12,9 @@ public sealed class PolicyTests
     private static readonly Guid One = TestReplica.Id(1);
     private static readonly Guid Two = TestReplica.Id(2);
 
-    /// <summary>Voters 0..n-1: own flush, then acks of the others, what each policy has reached. The no-op is 1, records 2..10 follow.</summary>
+    /// <summary>
+    /// Voters 0..n-1: own flush, then acks of the others, what each policy has reached. The no-op is 1, records 2..10 follow.
+    /// </summary>
     [Theory]
     [InlineData(3, 10, "10 1", "local 10 ack1 10 ack2 1 quorum 10 all 1")]
     [InlineData(3, 5, "10 1", "local 5 ack1 5 ack2 1 quorum 5 all 1")]
@@ -32,7 +34,9 @@ public sealed class PolicyTests
             Assert.Equal((words[i], long.Parse(words[i + 1])), (words[i], leader.Core.ReachedBy(Parse(words[i])).Value));
     }
 
-    /// <summary>Two of four copies meet every majority of the four. They miss one of the three that an earlier leader may count on.</summary>
+    /// <summary>
+    /// Two of four copies meet every majority of the four. They miss one of the three that an earlier leader may count on.
+    /// </summary>
     [Fact]
     public void Ack_n_waits_until_the_no_op_of_a_new_leader_is_committed()
     {
@@ -48,7 +52,8 @@ public sealed class PolicyTests
     public void A_region_counts_once_and_the_leaders_own_only_when_it_has_flushed()
     {
         TestReplica leader = new TestReplica(TestReplica.Voters(5), 0).Lead().Append(9);
-        leader.Core.RegionsChanged(new Dictionary<Guid, int> { [leader.Node] = 0, [One] = 0, [Two] = 1, [TestReplica.Id(3)] = 1, [TestReplica.Id(4)] = 2 });
+        leader.Core.RegionsChanged(
+            new Dictionary<Guid, int> { [leader.Node] = 0, [One] = 0, [Two] = 1, [TestReplica.Id(3)] = 1, [TestReplica.Id(4)] = 2 });
         foreach (int node in (int[])[1, 2, 3])
             leader.Do(core => core.Receive(TestReplica.Id(node), leader.Ack(10), leader.Now));
         Assert.Equal(new Lsn(10), leader.Core.Commit);
@@ -99,7 +104,8 @@ public sealed class PolicyTests
         leader.Do(core => core.AddReplica(Two, vote: true, leader.Now));
         leader.Do(core => core.FlushedThrough(core.Last, leader.Now));
         for (int i = 0; i < 3; i++)
-            leader.Do(core => core.Receive(One, leader.Ack(core.Last.Value), leader.Now)).Do(core => core.Receive(Two, leader.Ack(core.Last.Value, incarnation: 2), leader.Now));
+            leader.Do(core => core.Receive(One, leader.Ack(core.Last.Value), leader.Now)).Do(core =>
+                core.Receive(Two, leader.Ack(core.Last.Value, incarnation: 2), leader.Now));
         Assert.Equal(3, leader.Core.Configuration.Voters.Length);
         queue.Add(2, ReplyDependency.BlindWrite(leader.Core.Last.Next, WritePolicy.AckN(2)));
         Assert.False(queue.TryTakeImpossible(out _, out _));

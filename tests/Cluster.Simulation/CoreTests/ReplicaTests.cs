@@ -200,7 +200,10 @@ public sealed class ReplicaTests
     {
         TestReplica replica = Following(1, new TermTable(), Lsn.None);
         Pull pull = replica.Last<Pull>();
-        var gone = new PullAnswer { Number = pull.Number, Term = pull.Term, Outcome = PullOutcome.PositionGone, Oldest = new Lsn(50), SentAt = 9 };
+        var gone = new PullAnswer
+        {
+            Number = pull.Number, Term = pull.Term, Outcome = PullOutcome.PositionGone, Oldest = new Lsn(50), SentAt = 9,
+        };
         replica.Do(core => core.Receive(Leader, gone, replica.Now));
         Assert.Equal(ResyncCause.PositionGone, replica.Last(EffectKind.NeedsResync).Cause);
         Assert.Equal(new Lsn(50), replica.Last(EffectKind.NeedsResync).Oldest);

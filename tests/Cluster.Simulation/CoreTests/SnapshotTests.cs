@@ -111,7 +111,8 @@ public sealed class SnapshotTests
         replica.WrongDigest = 42;
         var answer = new PullAnswer
         {
-            Number = pull.Number, Term = new Term(3), After = pull.After, Last = new Lsn(6), SentAt = 4, DigestLsn = new Lsn(6), Digest = 43,
+            Number = pull.Number, Term = new Term(3), After = pull.After, Last = new Lsn(6), SentAt = 4,
+            DigestLsn = new Lsn(6), Digest = 43,
         };
         replica.Do(core => core.Receive(Leader, answer, replica.Now));
         Effect effect = replica.Last(EffectKind.Diverged);

@@ -31,7 +31,8 @@ internal static class TestMessages
 
     public static LeaderNotice Notice(long term, long sentAt = 1) => new() { Term = new Term(term), SentAt = sentAt };
 
-    public static VoteRequest VoteRequest(long term, long lastLsn = 0, long lastTerm = 0, bool preVote = false, long transferFrom = 0) => new()
+    public static VoteRequest VoteRequest(
+        long term, long lastLsn = 0, long lastTerm = 0, bool preVote = false, long transferFrom = 0) => new()
     {
         PreVote = preVote,
         Term = new Term(term),
@@ -86,5 +87,6 @@ internal static class TestMessages
     }
 
     /// <summary>Appends clients' records.</summary>
-    public static TestReplica Append(this TestReplica leader, int count) => leader.Do(core => core.LeaderAppended(core.Last + count, leader.Now));
+    public static TestReplica Append(this TestReplica leader, int count) =>
+        leader.Do(core => core.LeaderAppended(core.Last + count, leader.Now));
 }

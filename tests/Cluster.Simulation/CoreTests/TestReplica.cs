@@ -132,10 +132,11 @@ internal sealed class TestReplica
     private void GrantAll(VoteRequest request)
     {
         Guid[] others = [.. Core.Configuration.Voters.Select(v => v.Node).Where(n => n != Node)];
+        var vote = new VoteReply { PreVote = request.PreVote, Term = request.Term, Incarnation = 1, Round = request.Round, Granted = true };
         Do(core =>
         {
             foreach (Guid other in others)
-                core.Receive(other, new VoteReply { PreVote = request.PreVote, Term = request.Term, Incarnation = 1, Round = request.Round, Granted = true }, Now);
+                core.Receive(other, vote, Now);
         });
     }
 

@@ -126,7 +126,8 @@ public sealed class TransferTests
         TestReplica leader = Heard();
         Transfer(leader, One);
         long term = leader.Core.Term.Value;
-        leader.Do(core => core.Receive(One, TestMessages.VoteRequest(term + 1, lastLsn: 1, lastTerm: term, transferFrom: term), leader.Now));
+        leader.Do(core =>
+            core.Receive(One, TestMessages.VoteRequest(term + 1, lastLsn: 1, lastTerm: term, transferFrom: term), leader.Now));
         Assert.Equal(LeadershipLoss.Transferred, leader.Last(EffectKind.RoleChanged).Loss);
         Assert.True(leader.Last<VoteReply>().Granted);
     }
@@ -163,7 +164,8 @@ public sealed class TransferTests
         target.TickAfter(3 * TestReplica.ElectionTimeout);
         VoteRequest question = target.Last<VoteRequest>();
         Assert.True(question.PreVote);
-        target.Do(core => core.Receive(Two, new VoteReply { PreVote = true, Term = new Term(4), Incarnation = 1, Round = question.Round, Granted = true }, target.Now));
+        target.Do(core => core.Receive(Two,
+            new VoteReply { PreVote = true, Term = new Term(4), Incarnation = 1, Round = question.Round, Granted = true }, target.Now));
         Assert.Equal(Term.None, target.Last<VoteRequest>().TransferFrom);
         Assert.Equal(new Term(5), target.Core.Term);
     }
@@ -209,7 +211,8 @@ public sealed class TransferTests
     {
         TestReplica leader = Heard();
         long term = leader.Core.Term.Value;
-        leader.Do(core => core.Receive(One, TestMessages.VoteRequest(term + 1, lastLsn: 1, lastTerm: term, transferFrom: term), leader.Now));
+        leader.Do(core =>
+            core.Receive(One, TestMessages.VoteRequest(term + 1, lastLsn: 1, lastTerm: term, transferFrom: term), leader.Now));
         Assert.True(leader.Core.IsLeading);
     }
 

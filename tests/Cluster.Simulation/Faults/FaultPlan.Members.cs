@@ -23,7 +23,7 @@ internal sealed partial class FaultPlan
     /// <summary>Sometimes the target acts late, and the old leader, with a fresh majority, does not learn of the election.</summary>
     public void TimeoutNowSent(SimulatedNode leader, SimulatedNode target)
     {
-        if (!Sometimes(0.08))
+        if (target.Process is { IsPaused: true } || !Sometimes(world.Options.LateTransfers))
             return;
         long delay = random.Between(300_000, 1_200_000);
         Pause(target, delay);
@@ -50,7 +50,8 @@ internal sealed partial class FaultPlan
             leader.Ask(HandOverShard.Instance);
         else
             Order(leader, CommandKind.Transfer, random.Pick(leader.Core!.Configuration.Voters.AsSpan()).Node);
-        Later(random.Around(500), () => Isolate(leader.Node, inward: true, outward: random.Chance(0.3), random.Between(300_000, 2_000_000)));
+        Later(random.Around(500), () =>
+            Isolate(leader.Node, inward: true, outward: random.Chance(0.3), random.Between(300_000, 2_000_000)));
     }
 
     private void ChangeMembers()
@@ -95,7 +96,8 @@ internal sealed partial class FaultPlan
         var batch = CommandBatch.Rent();
         batch.Add(kind, node.ToByteArray(bigEndian: true));
         var connection = new Connection(world, replica.Process);
-        new ClientBatch(world, connection, replica.Shard.Id, batch, replies => done?.Invoke(replies?.ReplyTo(0).Kind == ReplyKind.Ok)).Send();
+        new ClientBatch(world, connection, replica.Shard.Id, batch, replies =>
+            done?.Invoke(replies?.ReplyTo(0).Kind == ReplyKind.Ok)).Send();
     }
 
     /// <summary>

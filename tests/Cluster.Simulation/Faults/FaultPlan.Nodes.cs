@@ -49,7 +49,9 @@ internal sealed partial class FaultPlan
         world.Loop.After(duration, process.Resume);
     }
 
-    /// <summary>Tests leases. The machine resumes without a network, reads old messages as new and does not learn of a new leader.</summary>
+    /// <summary>
+    /// Tests leases. The machine resumes without a network, reads old messages as new and does not learn of a new leader.
+    /// </summary>
     private void Suspend(SimulatedNode node)
     {
         world.Coverage.Suspensions++;

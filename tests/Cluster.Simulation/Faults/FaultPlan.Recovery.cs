@@ -18,6 +18,9 @@ internal sealed partial class FaultPlan
 
     private void Recover()
     {
+        // A sole voter still has its quorum, and the product rejects a recovery that is not needed.
+        if (world.Shards.Any(static shard => shard.Records.FewestVoters == 1))
+            return;
         if (Array.Find(Nodes, VotesInEveryShard) is not { } survivor)
         {
             Later(500_000, Recover);

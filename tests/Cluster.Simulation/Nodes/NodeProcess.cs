@@ -156,7 +156,8 @@ internal sealed class NodeProcess
         _clockState = (Clocks.IsAgreed, Clocks.IsWrong, Clocks.Hybrid.Leaps.Epoch);
         if (_clockState == before)
             return;
-        _world.Trace(Node, $"clocks: agreed {Clocks.IsAgreed}, {Clocks.Verdict}, {Clocks.Hybrid.Leaps}, off by {_world.Clocks.ErrorOf(this)}");
+        _world.Trace(
+            Node, $"clocks: agreed {Clocks.IsAgreed}, {Clocks.Verdict}, {Clocks.Hybrid.Leaps}, off by {_world.Clocks.ErrorOf(this)}");
         _world.Coverage.LeapsFollowed += _clockState.Epoch != before.Epoch ? 1 : 0;
         if (!before.Agreed && Clocks.IsFounded)
             _world.Clocks.StartedFromWallClocks();

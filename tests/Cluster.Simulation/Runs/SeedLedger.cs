@@ -6,7 +6,8 @@ namespace Cluster.Simulation.Runs;
 
 /// <summary>Consecutive seeds that one commit has completed.</summary>
 internal sealed record SeedBlock(
-    string Commit, ulong First, long Seeds, int Workers, double WallSeconds, double ProcessorSeconds, Dictionary<string, long> Coverage, List<string> Failures);
+    string Commit, ulong First, long Seeds, int Workers, double WallSeconds, double ProcessorSeconds, Dictionary<string, long> Coverage,
+        List<string> Failures);
 
 /// <summary>The progress of a long run, one JSON line per block. An interrupted run resumes, and runs of one commit add up.</summary>
 internal sealed class SeedLedger
@@ -80,7 +81,8 @@ internal sealed class SeedLedger
     {
         var block = new SeedBlock(
             Commit, run.First, run.Seeds, run.Workers, run.Elapsed.TotalSeconds, run.Processor.TotalSeconds,
-            run.Coverage.All().ToDictionary(static one => one.Name, static one => one.Count), run.Failures.ConvertAll(static f => f.Message));
+            run.Coverage.All().ToDictionary(static one => one.Name, static one => one.Count),
+                run.Failures.ConvertAll(static f => f.Message));
         Blocks.Add(block);
         if (_path != null)
             File.AppendAllText(_path, JsonSerializer.Serialize(block) + "\n");

@@ -18,7 +18,8 @@ internal static class SeedReport
         text.AppendLine($"| seeds | {ledger.Seeds}: {Ranges(ledger)} |");
         text.AppendLine($"| failed | {failures.Count} |");
         text.AppendLine($"| virtual hours | {totals.GetValueOrDefault(nameof(Coverage.VirtualSeconds)) / 3600.0:F1} |");
-        text.AppendLine($"| wall time | {ledger.Blocks.Sum(static b => b.WallSeconds) / 60:F1} min, {ledger.Blocks.Max(static b => b.Workers)} threads |");
+        double minutes = ledger.Blocks.Sum(static b => b.WallSeconds) / 60;
+        text.AppendLine($"| wall time | {minutes:F1} min, {ledger.Blocks.Max(static b => b.Workers)} threads |");
         text.AppendLine($"| processor time per seed | {ledger.Blocks.Sum(static b => b.ProcessorSeconds) * 1000 / seeds:F0} ms |");
         text.AppendLine();
         text.AppendLine("| | total | per seed |");

@@ -95,7 +95,8 @@ internal sealed class Coverage
         EffectKind.TransferFailed => TransfersFailed++,
         EffectKind.AppendConfiguration => ConfigurationChanges++,
         EffectKind.NeedsResync => effect.Cause == ResyncCause.PositionGone ? PositionsGone++ : StrangersRejected++,
-        EffectKind.ReadsConfirmed => replica is { Current: Wake or EndBurst, Core.Configuration.Majority: > 1 } ? LeaseReads++ : ReadRounds++,
+        EffectKind.ReadsConfirmed =>
+            replica is { Current: Wake or EndBurst, Core.Configuration.Majority: > 1 } ? LeaseReads++ : ReadRounds++,
         EffectKind.RoleChanged => effect.Loss switch
         {
             LeadershipLoss.QuorumLost => QuorumsLost++,

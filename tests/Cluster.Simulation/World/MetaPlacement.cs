@@ -27,7 +27,8 @@ internal sealed class MetaPlacement(SimulatedWorld world, ShardGroup[] shards, T
         var nodes = world.Nodes.Select(static node =>
             new NodeEntry(node.Id, SimulatedWorld.NameOf(node.Id), "", "", "", $"r{SimulatedWorld.RegionOf(node.Index)}"));
         var voters = Array.ConvertAll(world.Shards, static shard => NodesOf(shard.FirstConfiguration.Voters));
-        var first = new TopologyContent(SimulatedWorld.FirstLineage.ClusterId, 1, world.Replicas, [.. nodes], voters[^1], [.. voters[..^1]]);
+        var first =
+            new TopologyContent(SimulatedWorld.FirstLineage.ClusterId, 1, world.Replicas, [.. nodes], voters[^1], [.. voters[..^1]]);
         var placement = new MetaPlacement(world, world.Shards, first, []);
         foreach (var node in world.Nodes)
             (node.Placement, node.Topology) = (placement, first);
@@ -58,7 +59,8 @@ internal sealed class MetaPlacement(SimulatedWorld world, ShardGroup[] shards, T
         meta.Node.Learn(current);
         if (!core.IsLeading || !world.Faults.IsActive || (current.Lineage == first.Lineage ? Plan(current) : first) is not { } next)
             return;
-        if (shards.Any(shard => next.PlacementOf(shard.Id).Length < 3 && !world.Faults.AreVotersIntact(shard, shard.CommittedConfiguration)))
+        if (shards.Any(shard =>
+            next.PlacementOf(shard.Id).Length < 3 && !world.Faults.AreVotersIntact(shard, shard.CommittedConfiguration)))
             return;
         proposed.Add(next);
         meta.Ask(new ProposeTopology(record?.Lsn ?? Lsn.None, BitConverter.GetBytes(proposed.Count - 1), next));
@@ -86,7 +88,8 @@ internal sealed class MetaPlacement(SimulatedWorld world, ShardGroup[] shards, T
         {
             var leader = shard.Leader;
             var members = leader?.Core!.Configuration ?? shard.CommittedConfiguration;
-            return new PlannedShard(shard.Id, current.PlacementOf(shard.Id), NodesOf(members.Voters), NodesOf(members.Learners), leader?.Node.Id);
+            return new PlannedShard(
+                shard.Id, current.PlacementOf(shard.Id), NodesOf(members.Voters), NodesOf(members.Learners), leader?.Node.Id);
         });
         var nodes = current.Nodes.Select(node => new PlannedNode(node.Id, node.Region, StandingOf(world.NodeOf(node.Id))));
         var moves = PlacementPlanner.Plan(new PlannerInput([.. nodes], [.. planned], world.Replicas, MovesPerNode));

@@ -44,6 +44,9 @@ internal sealed record SimulationOptions
     /// <summary>The run continues after the faults until clients have issued this many operations.</summary>
     public long OperationsMin { get; init; } = 200;
 
+    /// <summary>The probability that the target of a leadership transfer is paused just before its election.</summary>
+    public double LateTransfers { get; init; } = 0.08;
+
     public ReadMode? Reads { get; init; }
 
     /// <summary>Idle shards are parked.</summary>

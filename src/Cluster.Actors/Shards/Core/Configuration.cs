@@ -19,7 +19,8 @@ public sealed class Configuration
     /// <param name="learners">Those to be promoted first.</param>
     /// <param name="promoting">How many learners at the front are to become voters.</param>
     /// <param name="lastIncarnation">Highest ever given out; raised to the members' highest.</param>
-    public Configuration(Lsn lsn, ImmutableArray<Member> voters, ImmutableArray<Member> learners, int promoting = 0, long lastIncarnation = 0)
+    public Configuration(
+        Lsn lsn, ImmutableArray<Member> voters, ImmutableArray<Member> learners, int promoting = 0, long lastIncarnation = 0)
     {
         Invariant.Check(!voters.IsDefaultOrEmpty, "a configuration has a voter");
         Lsn = lsn;
@@ -98,7 +99,8 @@ public sealed class Configuration
     public Configuration WithVoter(Guid node)
     {
         int index = IndexOf(Learners, node);
-        return new Configuration(Lsn.None, Voters.Add(Learners[index]), Learners.RemoveAt(index), Promoting - (index < Promoting ? 1 : 0), LastIncarnation);
+        return new Configuration(
+            Lsn.None, Voters.Add(Learners[index]), Learners.RemoveAt(index), Promoting - (index < Promoting ? 1 : 0), LastIncarnation);
     }
 
     public Configuration Without(Guid node)

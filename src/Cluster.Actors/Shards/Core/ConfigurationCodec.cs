@@ -27,7 +27,8 @@ public static class ConfigurationCodec
     private const int MemberBytes = 24;
 
     public static int Size(Configuration configuration) =>
-        (NeedsV2(configuration) ? HeaderBytesV2 : HeaderBytes) + MemberBytes * (configuration.Voters.Length + configuration.Learners.Length);
+        (NeedsV2(configuration) ? HeaderBytesV2 : HeaderBytes)
+            + MemberBytes * (configuration.Voters.Length + configuration.Learners.Length);
 
     public static void Write(Configuration configuration, Span<byte> to)
     {
@@ -56,7 +57,8 @@ public static class ConfigurationCodec
         int learners = BinaryPrimitives.ReadUInt16LittleEndian(payload[4..]);
         int header = payload[0] == 2 ? HeaderBytesV2 : HeaderBytes;
         if (voters == 0 || payload.Length != header + MemberBytes * (voters + learners))
-            throw new ConfigurationFormatException($"configuration record {lsn}: {voters} voters, {learners} learners in {payload.Length} bytes");
+            throw new ConfigurationFormatException(
+                $"configuration record {lsn}: {voters} voters, {learners} learners in {payload.Length} bytes");
         int promoting = payload[0] == 2 ? BinaryPrimitives.ReadUInt16LittleEndian(payload[6..]) : 0;
         long lastIncarnation = payload[0] == 2 ? BinaryPrimitives.ReadInt64LittleEndian(payload[8..]) : 0;
         if (promoting > learners)

@@ -126,7 +126,10 @@ public enum ResyncCause : byte
 {
     None = 0,
 
-    /// <summary>The records after <see cref="Effect.Lsn"/> are gone at the leader, whose oldest is <see cref="Effect.Oldest"/> and newest <see cref="Effect.Head"/>.</summary>
+    /// <summary>
+    /// The records after <see cref="Effect.Lsn"/> are gone at the leader, whose oldest is <see cref="Effect.Oldest"/> and newest
+    /// <see cref="Effect.Head"/>.
+    /// </summary>
     PositionGone = 1,
 
     /// <summary>The leader's configuration does not list this replica in its incarnation.</summary>

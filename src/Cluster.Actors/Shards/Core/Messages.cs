@@ -35,7 +35,9 @@ public record struct Pull : IShardMessage
 
     public Term DurableTerm { get; set; }
 
-    /// <summary>Highest <see cref="PullAnswer.SentAt"/> or <see cref="LeaderNotice.SentAt"/> heard from this leader in this term; 0: none.</summary>
+    /// <summary>
+    /// Highest <see cref="PullAnswer.SentAt"/> or <see cref="LeaderNotice.SentAt"/> heard from this leader in this term; 0: none.
+    /// </summary>
     public long Echo { get; set; }
 
     /// <summary>Bytes that the replica already holds of the record after <see cref="After"/>: it wants the rest. 0: none.</summary>
@@ -106,7 +108,10 @@ public record struct PullAnswer
 
     public Term PartTerm { get; set; }
 
-    /// <summary>For Diverged: the leader's timeline, newest <see cref="ReplicaSettings.TimelineEntriesMax"/> entries that begin at or before After, in order.</summary>
+    /// <summary>
+    /// For Diverged: the leader's timeline, newest <see cref="ReplicaSettings.TimelineEntriesMax"/> entries that begin at or before After,
+    /// in order.
+    /// </summary>
     public TermStart[]? Timeline { get; set; }
 
     /// <summary>For Diverged: the end of the leader's log.</summary>
@@ -176,7 +181,9 @@ public record struct VoteReply : IShardMessage
 
     public bool Granted { get; set; }
 
-    /// <summary>The sender may have lost acknowledged records and neither votes nor counts before it is given a new incarnation (S3).</summary>
+    /// <summary>
+    /// The sender may have lost acknowledged records and neither votes nor counts before it is given a new incarnation (S3).
+    /// </summary>
     public bool Doubtful { get; set; }
 }
 

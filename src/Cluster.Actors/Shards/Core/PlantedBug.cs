@@ -20,7 +20,9 @@ internal enum PlantedBug : byte
     /// <summary>A vote is sent before it is durable.</summary>
     UnpersistedVote = 6,
 
-    /// <summary>A leader commits inherited records by counting copies, before a record of its own term is on a majority (figure 8).</summary>
+    /// <summary>
+    /// A leader commits inherited records by counting copies, before a record of its own term is on a majority (figure 8).
+    /// </summary>
     CountOlderTerm = 7,
 
     /// <summary>ack-n counts the other voters and forgets the leader's own disk.</summary>

@@ -23,7 +23,8 @@ public sealed class ReleaseQueue<T>
     private Lsn _flushed;
     private long _lastTicket;
 
-    public int Count => _uncommitted.Count + _unflushed.Count + _unfulfilled.Count + _unticketed.Count + _unconfirmed.Count + _released.Count;
+    public int Count =>
+        _uncommitted.Count + _unflushed.Count + _unfulfilled.Count + _unticketed.Count + _unconfirmed.Count + _released.Count;
 
     /// <summary>Replies wait for a leadership round that starts now.</summary>
     public bool WantsTicket => _unticketed.Count > 0;

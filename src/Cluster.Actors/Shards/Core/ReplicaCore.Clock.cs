@@ -33,7 +33,10 @@ public sealed partial class ReplicaCore
         if (BestTarget(now) is not { } best)
             return;
         _clockHandOverAt = now + _settings.TransferMicros + ClockRetryTimeouts * _settings.ElectionTimeoutMicros;
-        _transfer = new Transfer(best.Member.Node, TransferReason.ClockWrong, now, _settings.TransferMicros) { Mark = _last, IsFrozen = best.Durable >= _last };
+        _transfer = new Transfer(best.Member.Node, TransferReason.ClockWrong, now, _settings.TransferMicros)
+        {
+            Mark = _last, IsFrozen = best.Durable >= _last,
+        };
         AdvanceTransfer(now);
         Finish();
     }

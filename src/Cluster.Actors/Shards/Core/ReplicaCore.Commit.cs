@@ -61,7 +61,10 @@ public sealed partial class ReplicaCore
         Lsn durable = new(MajorityOf(static member => member.Durable.Value, _flushed.Value));
         if (durable > _commit && (durable >= _noOp || _settings.Planted == PlantedBug.CountOlderTerm))
         {
-            Invariant.Check(durable <= _last && (durable >= _noOp || _settings.Planted == PlantedBug.CountOlderTerm) && (_terms.TermAt(durable) == _term || _settings.Planted == PlantedBug.CountOlderTerm), "I4: only records of the own term are counted");
+            bool isOwnTerm = durable >= _noOp && _terms.TermAt(durable) == _term;
+            Invariant.Check(
+                durable <= _last && (isOwnTerm || _settings.Planted == PlantedBug.CountOlderTerm),
+                "I4: only records of the leader's term are counted");
             _commit = durable;
             ProgressVersion++;
             _effects.Add(EffectKind.CommitAdvanced).Lsn = _commit;

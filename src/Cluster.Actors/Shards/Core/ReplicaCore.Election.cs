@@ -24,7 +24,8 @@ public sealed partial class ReplicaCore
     private long _heldVoteRound;
 
     private long ElectionDelay() =>
-        (_clockIsWrong ? ClockCampaignTimeouts : 1) * _settings.ElectionTimeoutMicros + _random.Between(0, _settings.ElectionTimeoutMicros / 2);
+        (_clockIsWrong ? ClockCampaignTimeouts : 1) * _settings.ElectionTimeoutMicros
+            + _random.Between(0, _settings.ElectionTimeoutMicros / 2);
 
     /// <summary>The local state permits an election.</summary>
     private bool MayStand =>

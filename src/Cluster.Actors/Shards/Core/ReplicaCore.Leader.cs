@@ -212,7 +212,8 @@ public sealed partial class ReplicaCore
     {
         long next = QuorumLostAt();
         if (!_flushTarget.IsNone)
-            next = Math.Min(next, Math.Max(_flushBehindSince + _settings.FlushLagMicrosMax + 1, _transfer is null ? long.MinValue : NextTransferTickAt()));
+            next = Math.Min(next,
+                Math.Max(_flushBehindSince + _settings.FlushLagMicrosMax + 1, _transfer is null ? long.MinValue : NextTransferTickAt()));
         next = Math.Min(next, NextTransferTickAt());
         foreach (MemberProgress member in _members)
             next = Math.Min(next, member.HasPull ? AnswerDueAt(member) : member.SentAt + _settings.HeartbeatMicros);

@@ -17,7 +17,8 @@ public sealed partial class ReplicaCore
     public MemberView MemberAt(int index)
     {
         MemberProgress member = _members[index];
-        return new MemberView(member.Member, member.IsVoter, member.Durable, member.Applied, member.PullAfter, member.Echo, member.Snapshot);
+        return new MemberView(
+            member.Member, member.IsVoter, member.Durable, member.Applied, member.PullAfter, member.Echo, member.Snapshot);
     }
 
     /// <summary>A snapshot is being sent to a member. The shard is not parked until that has ended.</summary>

@@ -89,8 +89,11 @@ public sealed partial class ReplicaCore
         if (_commit < _noOp && _settings.Planted != PlantedBug.ConfigurationBeforeNoOp)
             return MembershipVerdict.TermNotCommitted;
         // The planted bug also ignores an inherited, uncommitted configuration.
-        bool pending = Configuration.Lsn > _commit && (Configuration.Lsn >= _noOp || _settings.Planted != PlantedBug.ConfigurationBeforeNoOp);
-        return _changing || (pending && _settings.Planted != PlantedBug.TwoChangesAtOnce) ? MembershipVerdict.ChangePending : MembershipVerdict.Started;
+        bool pending =
+            Configuration.Lsn > _commit && (Configuration.Lsn >= _noOp || _settings.Planted != PlantedBug.ConfigurationBeforeNoOp);
+        return _changing || (pending && _settings.Planted != PlantedBug.TwoChangesAtOnce)
+            ? MembershipVerdict.ChangePending
+            : MembershipVerdict.Started;
     }
 
     private MembershipVerdict Change(Configuration next, long now)

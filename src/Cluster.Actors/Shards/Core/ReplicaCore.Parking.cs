@@ -29,7 +29,8 @@ public sealed partial class ReplicaCore
                 return false;
             if (_role is ReplicaRole.Follower or ReplicaRole.Learner)
                 return _leader is not null && _pullOutstanding && !_needsResync;
-            return IsLeading && _transfer is null && !_changing && Configuration.Promoting == 0 && _readRequested <= _readConfirmed && MembersRest();
+            return IsLeading && _transfer is null && !_changing && Configuration.Promoting == 0 && _readRequested <= _readConfirmed
+                && MembersRest();
         }
     }
 

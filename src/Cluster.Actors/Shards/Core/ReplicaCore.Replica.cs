@@ -47,7 +47,8 @@ public sealed partial class ReplicaCore
     private bool AnswersPull(in PullAnswer answer) => _pullOutstanding && answer.Number == _pullNumber && answer.After == _last;
 
     private bool IsLateAndApplied(in PullAnswer answer) =>
-        _settings.Planted == PlantedBug.LateAnswerApplied && answer.Outcome == PullOutcome.Records && (_role is ReplicaRole.Follower or ReplicaRole.Learner)
+        _settings.Planted == PlantedBug.LateAnswerApplied && answer.Outcome == PullOutcome.Records
+            && (_role is ReplicaRole.Follower or ReplicaRole.Learner)
         && answer.PartTotal == 0 && (answer.After == _last || answer.Last == answer.After);
 
     public void Receive(Guid from, in LeaderNotice notice, long now)
@@ -201,7 +202,8 @@ public sealed partial class ReplicaCore
 
     private void SendAck()
     {
-        if (_leader is not { } leader || _role is not (ReplicaRole.Follower or ReplicaRole.Learner) || !PromisesDurable || InFlux || _incarnation <= 0)
+        if (_leader is not { } leader || _role is not (ReplicaRole.Follower or ReplicaRole.Learner) || !PromisesDurable || InFlux
+            || _incarnation <= 0)
             return;
         Lsn durable = AckableThrough;
         _effects.Send(leader, new Ack
@@ -218,7 +220,8 @@ public sealed partial class ReplicaCore
     /// <summary>A replica that is not pulling still echoes the leader's stamp, for check-quorum and reads (F2).</summary>
     private void SendEcho()
     {
-        if (_leader is not { } leader || _role is not (ReplicaRole.Follower or ReplicaRole.Learner) || !PromisesDurable || _incarnation <= 0)
+        if (_leader is not { } leader || _role is not (ReplicaRole.Follower or ReplicaRole.Learner) || !PromisesDurable
+            || _incarnation <= 0)
             return;
         _effects.Send(leader, new Ack { Term = _term, Incarnation = _incarnation, Echo = _echo });
     }

@@ -38,6 +38,7 @@ public sealed partial class ReplicaCore
             return;
         _stoodBackIn = _term;
         _voteRound++;
-        _electionAt = Math.Max(_electionAt, now + _random.Between(_settings.ElectionTimeoutMicros / 8, _settings.ElectionTimeoutMicros / 4));
+        _electionAt =
+            Math.Max(_electionAt, now + _random.Between(_settings.ElectionTimeoutMicros / 8, _settings.ElectionTimeoutMicros / 4));
     }
 }

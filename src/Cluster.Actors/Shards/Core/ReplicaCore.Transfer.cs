@@ -109,7 +109,10 @@ public sealed partial class ReplicaCore
         MemberProgress? chosen = target is { } wanted ? VoterAt(wanted) : BestTarget(now);
         if (chosen is null)
             return target is null ? TransferVerdict.NobodyReachable : TransferVerdict.NotAVoter;
-        _transfer = new Transfer(chosen.Member.Node, reason, now, _settings.TransferMicros) { Mark = _last, IsFrozen = chosen.Durable >= _last };
+        _transfer = new Transfer(chosen.Member.Node, reason, now, _settings.TransferMicros)
+        {
+            Mark = _last, IsFrozen = chosen.Durable >= _last,
+        };
         AdvanceTransfer(now);
         Finish();
         return TransferVerdict.Started;
@@ -280,7 +283,8 @@ public sealed partial class ReplicaCore
 
     /// <summary>R2: the mark is valid only in the transferred term. The leader honours it only if it has sent TimeoutNow.</summary>
     private bool IsTransfer(in VoteRequest request) =>
-        !request.PreVote && !request.TransferFrom.IsNone && request.TransferFrom == _term && (_role != ReplicaRole.Leader || _timeoutNowSent);
+        !request.PreVote && !request.TransferFrom.IsNone && request.TransferFrom == _term
+            && (_role != ReplicaRole.Leader || _timeoutNowSent);
 
     private long NextTransferTickAt() =>
         _transfer is { } transfer ? Math.Min(transfer.Deadline, Math.Min(transfer.HurryAt, transfer.RepeatAt)) : long.MaxValue;

@@ -2,7 +2,7 @@ using Cluster.Storage;
 
 namespace Cluster.Actors.Shards.Core;
 
-/// <summary>Times are µs on the monotonic clock whose readings are passed as `now`. All replicas of a shard should have the same.</summary>
+/// <summary>Times are monotonic µs. All replicas of a shard should have the same settings.</summary>
 public sealed record ReplicaSettings
 {
     /// <summary>
@@ -56,7 +56,8 @@ public sealed record ReplicaSettings
         Invariant.Check(AnswerBytesMax >= 1, "an answer holds at least a byte");
         Invariant.Check(TimelineEntriesMax >= 1, "a timeline answer holds at least an entry");
         Invariant.Check(CommitNoticeMicros >= 0 && FlushLagMicrosMax > 0 && FlushLagBytesMax > 0, "limits are positive");
-        Invariant.Check(ClockDriftPercent is > 0 and < 100 && TransferMicros > 0, "the drift bound is a part of the election timeout, and a transfer takes time");
+        Invariant.Check(ClockDriftPercent is > 0 and < 100 && TransferMicros > 0,
+            "the drift bound is a part of the election timeout, and a transfer takes time");
         return this;
     }
 }

@@ -13,7 +13,9 @@ public static class Timeline
         return terms.Entries[start..end].ToArray();
     }
 
-    /// <summary>Where terms begin among the records after <paramref name="after"/> through <paramref name="last"/>; null if nowhere.</summary>
+    /// <summary>
+    /// Where terms begin among the records after <paramref name="after"/> through <paramref name="last"/>; null if nowhere.
+    /// </summary>
     public static TermStart[]? StartsWithin(TermTable terms, Lsn after, Lsn last)
     {
         int start = terms.IndexAt(after) + 1;

@@ -48,7 +48,8 @@ public readonly record struct WritePolicy(CommitPolicy Kind, int Count)
 
     private static WritePolicy WithNumber(string text, string name, CommitPolicy kind) =>
         text.StartsWith(name, StringComparison.Ordinal)
-        && int.TryParse(text.AsSpan(name.Length), System.Globalization.NumberStyles.None, System.Globalization.CultureInfo.InvariantCulture, out int count)
+        && int.TryParse(text.AsSpan(name.Length), System.Globalization.NumberStyles.None, System.Globalization.CultureInfo.InvariantCulture,
+            out int count)
         && new WritePolicy(kind, count) is { IsValid: true } policy
             ? policy
             : default;

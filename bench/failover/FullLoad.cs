@@ -64,7 +64,7 @@ internal sealed class FullLoad(FaultyCluster cluster, bool large, bool spin)
             Console.WriteLine("| minutes | beside it | SET/s | cores busy | 64 MiB values | elections | handed over | lost links | seen unreachable | -UNKNOWN | refused | closed | other errors |");
             Console.WriteLine("|---:|---|---:|---:|---:|---:|---:|---:|---:|---:|---:|---:|---:|");
             Console.WriteLine(string.Create(CultureInfo.InvariantCulture,
-                $"| {seconds / 60:F1} | {(spin ? "spinning programs" : "–")} | {answered / seconds:F0} | {cores:F2} of {Environment.ProcessorCount} | {_large} | {counts.Elections} | {counts.HandedOver} | {counts.LinksLost} | {sightings} | {_unknown} | {_refused} | {_closed} | {_errors} |"));
+                $"| {seconds / 60:F1} | {(spin ? "spinning programs" : "–")} | {answered / seconds:F0} | {cores:F2} of {Environment.ProcessorCount} | {_large} | {counts.Elections} | {counts.Transferred} | {counts.LinksLost} | {sightings} | {_unknown} | {_refused} | {_closed} | {_errors} |"));
             return counts is { Elections: 0, LinksLost: 0 } && sightings == 0 && _unknown + _closed + _errors == 0;
         }
         finally
@@ -78,13 +78,13 @@ internal sealed class FullLoad(FaultyCluster cluster, bool large, bool spin)
     }
 
     /// <param name="Elections">Without those that a leader has asked for.</param>
-    /// <param name="HandedOver">Leaderships that went where the placement wants them, or away from a node that is not well.</param>
+    /// <param name="Transferred">Leaderships that went where the placement wants them, or away from a node that is not well.</param>
     /// <param name="LinksLost">Between any two nodes.</param>
-    private readonly record struct Counts(long Elections, long HandedOver, long LinksLost)
+    private readonly record struct Counts(long Elections, long Transferred, long LinksLost)
     {
-        public static Counts operator -(Counts a, Counts b) => new(a.Elections - b.Elections, a.HandedOver - b.HandedOver, a.LinksLost - b.LinksLost);
+        public static Counts operator -(Counts a, Counts b) => new(a.Elections - b.Elections, a.Transferred - b.Transferred, a.LinksLost - b.LinksLost);
 
-        public override string ToString() => $"{Elections} elections, {HandedOver} handed over, {LinksLost} links lost";
+        public override string ToString() => $"{Elections} elections, {Transferred} handed over, {LinksLost} links lost";
     }
 
     /// <summary>Sums over all nodes of what their metrics count.</summary>

@@ -42,7 +42,7 @@ public sealed class NodeGuardian : ReceiveActor, IWithTimers
     private IActorRef? _topology;
     private readonly Dictionary<int, IActorRef> _shards = [];
     private readonly List<IActorRef> _leaveAskers = [];
-    private LeadershipTransferQueue? _handOvers;
+    private LeadershipTransferQueue? _transfers;
     private bool _opening;
 
     public NodeGuardian(NodeContext node)
@@ -52,17 +52,17 @@ public sealed class NodeGuardian : ReceiveActor, IWithTimers
         Receive<TopologyKnown>(OnTopologyKnown);
         Receive<ShardsOpened>(OnShardsOpened);
         Receive<Status.Failure>(OnOpenFailed);
-        Receive<TransferAllLeaderships>(_ => OnHandOver());
+        Receive<TransferAllLeaderships>(_ => OnTransferAllLeaderships());
         Receive<SlotManagerEnded>(_ => OnSlotManagerEnded());
         Receive<SlotManagerDue>(_ => StartSlotManager());
-        Receive<ShardHandedOver>(_ =>
+        Receive<ReadyToLeave>(_ =>
         {
-            _handOvers?.Ended();
+            _transfers?.Ended();
             StartNextTransfers();
         });
         Receive<TransfersOverdue>(_ =>
         {
-            _handOvers?.Overdue();
+            _transfers?.Overdue();
             StartNextTransfers();
         });
         Receive<ThisActorSystemQuarantinedEvent>(_ => _node.Host.RebuildNeeded("a peer has quarantined this ActorSystem"));
@@ -169,12 +169,12 @@ public sealed class NodeGuardian : ReceiveActor, IWithTimers
         return actor;
     }
 
-    private void OnHandOver()
+    private void OnTransferAllLeaderships()
     {
         _leaveAskers.Add(Sender);
         if (_leaveAskers.Count > 1) return;
         foreach (var shard in _shards.Values) shard.Tell(NodeLeaves.Instance);
-        _handOvers = new LeadershipTransferQueue(_shards.Keys.Where(LeadsHere));
+        _transfers = new LeadershipTransferQueue(_shards.Keys.Where(LeadsHere));
         StartNextTransfers();
     }
 
@@ -182,7 +182,7 @@ public sealed class NodeGuardian : ReceiveActor, IWithTimers
 
     private void StartNextTransfers()
     {
-        if (_handOvers is not { } queue) return;
+        if (_transfers is not { } queue) return;
         while (queue.TryStart(out int shard))
         {
             _shards[shard].Tell(HandOverShard.Instance, Self);
@@ -190,7 +190,7 @@ public sealed class NodeGuardian : ReceiveActor, IWithTimers
         }
 
         if (!queue.IsDone) return;
-        _handOvers = null;
+        _transfers = null;
         Timers.Cancel("hand-over");
         foreach (var asker in _leaveAskers) asker.Tell(LeadershipsTransferred.Instance);
         _leaveAskers.Clear();

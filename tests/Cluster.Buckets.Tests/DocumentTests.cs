@@ -173,7 +173,7 @@ public class DocumentTests : BucketTest
         bucket.Delete("{}");
         var changes = await watched;
         Assert.Equal(
-            [(1, ChangeKind.Insert, Doc(1)), (2, ChangeKind.Update, null), (3, ChangeKind.Delete, null)],
+            [(1, BucketChangeKind.Insert, Doc(1)), (2, BucketChangeKind.Update, null), (3, BucketChangeKind.Delete, null)],
             changes.Select(change => (change.Sequence, change.Kind, change.Document)));
         var idle = bucket.WatchAsync().ToListAsync();
         bucket.Dispose();

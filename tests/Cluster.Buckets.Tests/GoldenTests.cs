@@ -56,7 +56,7 @@ public class GoldenTests : BucketTest
         bucket.Verify();
         Assert.Equal([AllTypes.ToBson(), Doc(1, 9000).ToBson()], bucket.Find<byte[]>());
         Assert.Equal([new("_id", true, false), new("values", false, true), new BucketIndex("n,-pad", true, false)], bucket.Status.Indexes);
-        Assert.Equal([(ChangeKind.Insert, 2), (ChangeKind.Delete, 2)],
+        Assert.Equal([(BucketChangeKind.Insert, 2), (BucketChangeKind.Delete, 2)],
             bucket.ReadChanges(2).Select(change => (change.Kind, (int)change.Id)));
     }
 }

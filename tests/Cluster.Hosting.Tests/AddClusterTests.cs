@@ -34,7 +34,7 @@ public sealed class AddClusterTests : IDisposable
     }
 
     [Fact]
-    public async Task A_host_that_does_not_wait_starts_unhealthy_while_the_seed_is_silent()
+    public async Task A_host_that_does_not_wait_starts_unhealthy_while_the_seed_is_unreachable()
     {
         using var seed = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         seed.Bind(new IPEndPoint(IPAddress.Loopback, 0));

@@ -12,7 +12,7 @@ internal sealed class ArchiveBacklogMonitor(ArchiveSettings settings, ShardDirec
 {
     private const int AlarmTenths = 5;
 
-    private readonly Dictionary<int, int> _told = [];
+    private readonly Dictionary<int, int> _reported = [];
 
     /// <summary>Returns the shards that must accept a gap now.</summary>
     public List<int> Look(IReadOnlyList<ShardArchiveStatus> shards)
@@ -36,8 +36,8 @@ internal sealed class ArchiveBacklogMonitor(ArchiveSettings settings, ShardDirec
     private void Tell(ShardArchiveStatus shard, bool wasStopped, bool isStopped)
     {
         int tenths = (int)Math.Min(10, shard.HeldBytes * 10 / settings.BehindBytesMax);
-        int told = _told.GetValueOrDefault(shard.Shard);
-        _told[shard.Shard] = tenths < AlarmTenths ? 0 : Math.Max(told, tenths);
+        int told = _reported.GetValueOrDefault(shard.Shard);
+        _reported[shard.Shard] = tenths < AlarmTenths ? 0 : Math.Max(told, tenths);
         if (isStopped && !wasStopped)
             log.Error("shard {0}: writes are rejected: {1} MiB of unarchived log have reached cluster.archive.max-behind-bytes. "
                 + "CLUSTER ARCHIVE STATUS shows the cause. Writes resume once it is fixed; CLUSTER ARCHIVE SNAPSHOT retries immediately",

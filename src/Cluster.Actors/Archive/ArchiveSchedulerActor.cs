@@ -59,7 +59,7 @@ public sealed class ArchiveSchedulerActor : ReceiveActor, IWithTimers
     private long? _excludedAt;
     private bool _hasNewShards;
     private bool _failing;
-    private bool _missingTold;
+    private bool _missingReported;
 
     public ArchiveSchedulerActor(NodeContext node, NodeShards shards, ArchiveContext archive)
     {
@@ -168,9 +168,9 @@ public sealed class ArchiveSchedulerActor : ReceiveActor, IWithTimers
             if (ended.More) Begin(ended.Round);
             if (ended.Round == _lease) LeaseKnown();
             if (_hasNewShards && ended.Round == _takeover) TellHeadsSoon();
-            if (!_missingTold && _archiver.Address is { } address)
+            if (!_missingReported && _archiver.Address is { } address)
             {
-                _missingTold = true;
+                _missingReported = true;
                 _log.Info("archiving to {0}", address);
                 foreach (string missing in _archiver.MissingProtections)
                     _log.Warning("the archive's store lacks a protection: {0}", missing);

@@ -36,7 +36,7 @@ internal sealed class ArchiveSlots(Action<int, SlotRequest> ask)
 
         public long AskedAt { get; set; } = long.MinValue / 2;
 
-        public Lsn Told { get; set; }
+        public Lsn Reported { get; set; }
     }
 
     public bool IsReady(int shard) => _states.TryGetValue(shard, out var state) && state.IsReady;
@@ -84,8 +84,8 @@ internal sealed class ArchiveSlots(Action<int, SlotRequest> ask)
     /// <summary>Whole segments are archived through this LSN.</summary>
     public void Archived(int shard, Lsn through)
     {
-        if (!_states.TryGetValue(shard, out var state) || !state.IsReady || through <= state.Told) return;
-        state.Told = through;
+        if (!_states.TryGetValue(shard, out var state) || !state.IsReady || through <= state.Reported) return;
+        state.Reported = through;
         ask(shard, new AdvanceSlot(ArchiveSource.SlotName, through, Tag: state));
     }
 

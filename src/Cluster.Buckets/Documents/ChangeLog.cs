@@ -30,13 +30,13 @@ internal sealed class ChangeLog(TreeWriter trees, long retainedBytes, DateTimeOf
             var entry = cursor.Value;
             var time = DateTimeOffset.FromUnixTimeMilliseconds(BinaryPrimitives.ReadInt64LittleEndian(entry[2..]));
             var document = RawBson.Decode(entry[HeaderSize..].ToArray());
-            changes.Add(new BucketChange(sequence, (ChangeKind)entry[0], document[RawBson.IdName], time, entry[1] != 0 ? document : null));
+            changes.Add(new BucketChange(sequence, (BucketChangeKind)entry[0], document[RawBson.IdName], time, entry[1] != 0 ? document : null));
         }
 
         return changes;
     }
 
-    public void Append(ref CatalogCounters counters, ChangeKind kind, ReadOnlySpan<byte> document)
+    public void Append(ref CatalogCounters counters, BucketChangeKind kind, ReadOnlySpan<byte> document)
     {
         var key = new NumberKey(++counters.LastChange);
         if (retainedBytes == 0 && counters.ChangeBytes == 0)
@@ -45,7 +45,7 @@ internal sealed class ChangeLog(TreeWriter trees, long retainedBytes, DateTimeOf
             return;
         }
 
-        bool isWhole = kind != ChangeKind.Delete && document.Length <= DocumentSizeMax;
+        bool isWhole = kind != BucketChangeKind.Delete && document.Length <= DocumentSizeMax;
         if (!isWhole) document = RawBson.OnlyId(RawBson.IdOf(document));
         int size = HeaderSize + document.Length;
         if (_entry.Length < size) _entry = new byte[size];

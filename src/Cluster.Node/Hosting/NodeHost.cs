@@ -29,7 +29,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
     private static readonly TimeSpan LeaveTimeout = TimeSpan.FromSeconds(8);
 
     /// <summary>The time allowed for all leadership transfers. Each transfer has its own shorter timeout.</summary>
-    private static readonly TimeSpan HandOverTimeout = TimeSpan.FromSeconds(4);
+    private static readonly TimeSpan LeadershipTransferTimeout = TimeSpan.FromSeconds(4);
 
     private static readonly TimeSpan LeaderPoll = TimeSpan.FromMilliseconds(5);
 
@@ -271,7 +271,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         _health.NotReadyBecause = "stopping";
         if (_listeners is not null) await _listeners.StopAcceptingClientsAsync().ConfigureAwait(false);
         if (_health.Sqlite is { } sqlite) await sqlite.DisposeAsync().ConfigureAwait(false);
-        await HandOverAsync().ConfigureAwait(false);
+        await TransferLeadershipsAsync().ConfigureAwait(false);
         if (_listeners is not null) await _listeners.DisposeAsync().ConfigureAwait(false);
         if (_health.Buckets is { IsValueCreated: true } buckets) await buckets.Value.DisposeAsync().ConfigureAwait(false);
         if (_actors is not null) await _actors.StopAsync(LeaveTimeout).ConfigureAwait(false);
@@ -283,19 +283,19 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         _logs.Dispose();
     }
 
-    private async Task HandOverAsync()
+    private async Task TransferLeadershipsAsync()
     {
         if (_guardian is not { } guardian || _node?.Shards is null) return;
         try
         {
-            await guardian.Ask<LeadershipsTransferred>(TransferAllLeaderships.Instance, HandOverTimeout).ConfigureAwait(false);
+            await guardian.Ask<LeadershipsTransferred>(TransferAllLeaderships.Instance, LeadershipTransferTimeout).ConfigureAwait(false);
         }
         catch (AskTimeoutException)
         {
             _log.LogWarning("not every leadership was transferred within {Seconds} s; "
                 + "clients of the remaining shards wait for an election. "
                 + "Run `cluster placement --at` against another node to list unreachable nodes",
-                HandOverTimeout.TotalSeconds);
+                LeadershipTransferTimeout.TotalSeconds);
         }
     }
 

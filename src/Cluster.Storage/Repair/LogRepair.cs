@@ -71,7 +71,7 @@ public static class LogRepair
         if (damage is not null && before.Manifest is { } merged && merged.RegardedCommit >= damage.Lsn)
             LowerManifest(environment, folder, merged, damage.Lsn - 1);
         if (damage is not null)
-            Cut(environment, folder, state, before, damage);
+            Truncate(environment, folder, state, before, damage);
         if (acceptLoss)
             state.Save(state.Current with { Doubtful = false });
         environment.CrashPoints.Reached("repair.done");
@@ -96,7 +96,7 @@ public static class LogRepair
         environment.CrashPoints.Reached("repair.manifest-lowered");
     }
 
-    private static void Cut(StorageEnvironment environment, string folder, ShardStateFile state, LogVerification before, LogDamage damage)
+    private static void Truncate(StorageEnvironment environment, string folder, ShardStateFile state, LogVerification before, LogDamage damage)
     {
         // Damage inside a segment ends that one; a damaged header or a gap leaves the segment before as it is.
         var last = before.Segments[^1];

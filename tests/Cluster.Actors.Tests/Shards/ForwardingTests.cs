@@ -278,7 +278,7 @@ public sealed class ForwardingTests
         Leads(Leader, 1);
         Submit("a");
         DeliverAll();
-        BeginHandOver();
+        BeginLeadershipTransfer();
         Submit("b", "c");
         _sender.Tick(now: 300_000);
         Assert.All(_wire.Sent, sent => Assert.Equal(0, ((ForwardRequest)sent.Message).Term)); // questions for the leader only
@@ -295,7 +295,7 @@ public sealed class ForwardingTests
     {
         Leads(Leader, 1);
         Submit("a");
-        BeginHandOver(); // says that nothing was accepted from "a" on
+        BeginLeadershipTransfer(); // says that nothing was accepted from "a" on
         _wire.Sent.Clear();
         Leads(Other, 2, 10_000);
         Submit("b");
@@ -310,7 +310,7 @@ public sealed class ForwardingTests
         Leads(Leader, 1);
         Submit("a");
         DeliverAll();
-        BeginHandOver();
+        BeginLeadershipTransfer();
         Submit("b");
         _receiver.ResumeLeading();
         Tell(ForwardOutcome.Refused);
@@ -324,7 +324,7 @@ public sealed class ForwardingTests
         Leads(Leader, 1);
         Submit("a");
         DeliverAll();
-        BeginHandOver();
+        BeginLeadershipTransfer();
         Submit("b");
         _receiver.ResumeLeading();
         for (int i = 1; i <= 3; i++) _sender.Tick(now: i * 200_000);
@@ -338,7 +338,7 @@ public sealed class ForwardingTests
     public void The_old_leaders_reply_still_counts_after_a_transfer(bool noticeCameFirst)
     {
         var accepted = AcceptWrite();
-        if (noticeCameFirst) BeginHandOver();
+        if (noticeCameFirst) BeginLeadershipTransfer();
         else _sender.TransferBegan(term: 1);
         Submit("b");
         _sender.NoLeader(2);
@@ -360,7 +360,7 @@ public sealed class ForwardingTests
     public void Batches_stay_in_order_when_the_leader_dies_during_a_transfer(bool linkBreaks)
     {
         AcceptWrite();
-        BeginHandOver();
+        BeginLeadershipTransfer();
         Submit("b");
         Leads(Other, 2);
         if (linkBreaks) _sender.LinkBroken(Leader);
@@ -398,7 +398,7 @@ public sealed class ForwardingTests
         _sender.LeaderIs(leader, term, now);
     }
 
-    private void BeginHandOver()
+    private void BeginLeadershipTransfer()
     {
         _receiver.StopLeading();
         Tell(ForwardOutcome.Moving);

@@ -42,7 +42,7 @@ public sealed class LocalShardTests : IDisposable
         _shard.Store.RequestFlush();
         Assert.True(SpinWait.SpinUntil(() => _shard.Store.Log.Failure is not null, Patience));
 
-        Assert.Throws<StorageFailedException>(() => _shard.Cut(Lsn.None));
+        Assert.Throws<StorageFailedException>(() => _shard.Truncate(Lsn.None));
 
         Assert.True(_shard.IsQuiet);
         _files.SyncsFail = false;
@@ -59,11 +59,11 @@ public sealed class LocalShardTests : IDisposable
         Assert.True(_shard.TryAttach(sink));
 
         _shard.SaveState(new ReplicaState(new Term(2), null, 1));
-        Assert.True(SpinWait.SpinUntil(() => sink.Told == 1, Patience));
-        _shard.Cut(Lsn.None);
-        Assert.True(SpinWait.SpinUntil(() => sink.Told == 2, Patience));
+        Assert.True(SpinWait.SpinUntil(() => sink.Notifications == 1, Patience));
+        _shard.Truncate(Lsn.None);
+        Assert.True(SpinWait.SpinUntil(() => sink.Notifications == 2, Patience));
 
-        Assert.Equal(0, sink.ToldWhileQuiet);
+        Assert.Equal(0, sink.NotifiedWhileQuiet);
         Assert.True(SpinWait.SpinUntil(() => _shard.IsQuiet, Patience));
     }
 
@@ -76,17 +76,17 @@ public sealed class LocalShardTests : IDisposable
 
     private sealed class Sink(LocalShard shard) : IShardMailbox
     {
-        private int _told;
+        private int _notifications;
 
-        public int Told => Volatile.Read(ref _told);
+        public int Notifications => Volatile.Read(ref _notifications);
 
-        public int ToldWhileQuiet { get; private set; }
+        public int NotifiedWhileQuiet { get; private set; }
 
         public void Post(object message)
         {
-            if (message is not (StateSaved or CutFinished)) return;
-            if (shard.IsQuiet) ToldWhileQuiet++;
-            Interlocked.Increment(ref _told);
+            if (message is not (StateSaved or TruncationFinished)) return;
+            if (shard.IsQuiet) NotifiedWhileQuiet++;
+            Interlocked.Increment(ref _notifications);
         }
     }
 }

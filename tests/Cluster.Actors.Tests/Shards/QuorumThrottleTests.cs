@@ -20,7 +20,7 @@ public sealed class QuorumThrottleTests
     public void A_quorum_that_keeps_up_causes_no_throttling()
     {
         Run(seconds: 10, demand: 5_000, quorum: 6_000);
-        Assert.Equal(0, _throttle.SlowedMicros + _throttle.SlowedNow(_now));
+        Assert.Equal(0, _throttle.ThrottledMicros + _throttle.ThrottledNow(_now));
     }
 
     [Fact]

@@ -12,7 +12,7 @@ public sealed partial class ResyncTests
     [Fact]
     public async Task Writes_are_throttled_during_a_slow_resync_and_released_after_it()
     {
-        using var shards = WithShortLog(settings => settings with { SlowedWritersBytesPerSecond = 16 });
+        using var shards = WithShortLog(settings => settings with { ThrottledWritersBytesPerSecond = 16 });
         var away = await LeaveBehind(shards);
         long passed = 0;
         // Only the manifest and one chunk arrive, so the receiver keeps asking.
@@ -33,7 +33,7 @@ public sealed partial class ResyncTests
         await writer.SetUntilAcknowledged(0, "more", "1");
         shards.Network.Passes = null;
         await Until(() => away.Cell.FullResyncs > 0 && shards.Nodes.All(n => double.IsPositiveInfinity(n.Cell.Resyncs.WritersLimit)));
-        Assert.Contains(shards.Nodes, n => n.Cell.Resyncs.WritersSlowedMicros > 0);
+        Assert.Contains(shards.Nodes, n => n.Cell.Resyncs.WritersThrottledMicros > 0);
         await writer.SetUntilAcknowledged(0, "first", "before");
         await ServesAll(shards, away);
     }

@@ -19,7 +19,7 @@ public sealed class ResyncThrottleTests
     {
         Run(seconds: 5, transfer: 12_500_000, demand: 9_000_000);
         Assert.False(_throttle.IsOn);
-        Assert.Equal(0, _throttle.SlowedMicros);
+        Assert.Equal(0, _throttle.ThrottledMicros);
     }
 
     [Fact]
@@ -57,7 +57,7 @@ public sealed class ResyncThrottleTests
         Assert.True(_throttle.Update(pace: null, _appended, _now));
         Assert.False(_throttle.IsOn);
         Assert.True(_throttle.MayWrite(_appended, _now));
-        Assert.InRange(_throttle.SlowedMicros, 1_000_000, 3_000_000);
+        Assert.InRange(_throttle.ThrottledMicros, 1_000_000, 3_000_000);
         Assert.False(_throttle.Update(pace: null, _appended, _now));
     }
 

@@ -11,7 +11,7 @@ public sealed class SnapshotOfferTests : ShardTestKit
 {
     private volatile bool _hearsLongLog;
     private volatile bool _getsAllChunks;
-    private volatile bool _isCutting;
+    private volatile bool _isTruncating;
 
     [Fact]
     public async Task A_snapshot_that_arrives_during_a_truncation_is_dropped_if_the_new_leaders_log_suffices()
@@ -41,12 +41,12 @@ public sealed class SnapshotOfferTests : ShardTestKit
         replica.Files.FailingSyncs = path =>
         {
             if (!Path.GetFileName(path).Contains("cut", StringComparison.Ordinal)) return false;
-            _isCutting = true;
+            _isTruncating = true;
             return !disk.Wait(Patience);
         };
         _hearsLongLog = true;
         await Lead(longLog);
-        await Until(() => _isCutting);
+        await Until(() => _isTruncating);
         Sys.EventStream.Subscribe(TestActor, typeof(Info));
         _getsAllChunks = true;
         await FishForMessageAsync<Info>(line => $"{line.Message}".Contains("cannot be installed yet", StringComparison.Ordinal), Patience);

@@ -25,7 +25,7 @@ public class NodeCertificateTests
 
         (certificate, key, string thumbprint) = Issue();
         Replace("node.pem", certificate);
-        await log.Told.WaitAsync(Patience);
+        await log.Reported.WaitAsync(Patience);
         Assert.NotEqual(thumbprint, shown.Current.Thumbprint);
         Replace("node.key", key);
         await renewed.Task.WaitAsync(Patience);
@@ -44,10 +44,10 @@ public class NodeCertificateTests
         var log = new ErrorSignal();
         using var shown = new NodeCertificate(files, log, time);
         await log.Warned.WaitAsync(Patience);
-        Assert.False(log.Told.IsCompleted);
+        Assert.False(log.Reported.IsCompleted);
 
         time.Advance(TimeSpan.FromHours(1));
-        await log.Told.WaitAsync(Patience);
+        await log.Reported.WaitAsync(Patience);
     }
 
     private static (string Certificate, string Key, string Thumbprint) Issue()
@@ -59,12 +59,12 @@ public class NodeCertificateTests
 
     private sealed class ErrorSignal : ILogger
     {
-        private readonly TaskCompletionSource _told = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        private readonly TaskCompletionSource _reported = new(TaskCreationOptions.RunContinuationsAsynchronously);
         private readonly TaskCompletionSource _warned = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
         public Task Warned => _warned.Task;
 
-        public Task Told => _told.Task;
+        public Task Reported => _reported.Task;
 
         public IDisposable? BeginScope<TState>(TState state)
             where TState : notnull => null;
@@ -73,7 +73,7 @@ public class NodeCertificateTests
 
         public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
         {
-            if (logLevel == LogLevel.Error) _told.TrySetResult();
+            if (logLevel == LogLevel.Error) _reported.TrySetResult();
             if (logLevel == LogLevel.Warning) _warned.TrySetResult();
         }
     }

@@ -59,7 +59,7 @@ public class CheckerTests
     [InlineData("after", "1.1;2.0;1.0;")]
     [InlineData("nobody", "1.0;2.0;1.1;3.0;")]
     [InlineData("after", "1.0;2.1;2.0;1.1;")]
-    public void A_list_that_lost_or_doubled_or_turned_round_elements_is_refused(string? expected, string final)
+    public void A_list_with_lost_duplicated_or_reordered_elements_is_refused(string? expected, string final)
     {
         Operation[] appends = [.. Parse("1 Append 1.0; 4 1 2|2 Append 2.0; 8 3 4|1 Append 1.1; 12 5 6|2 Append 2.1; ? 7 -")];
         string? verdict = ListChecker.Check("list", appends, ["", "1.0;"], final);
@@ -69,14 +69,14 @@ public class CheckerTests
 
     /// <summary>Its connection is gone, and somebody else has written meanwhile.</summary>
     [Fact]
-    public void An_append_of_unknown_outcome_that_comes_late_is_refused_by_mistake() =>
+    public void A_late_append_of_unknown_outcome_is_accepted() =>
         Assert.Null(ListChecker.Check("list", Parse("1 Append 1.0; ? 1 -|2 Append 2.1; 4 2 3|3 Append 3.2; 12 4 5"), [], "2.1;1.0;3.2;"));
 
     [Theory]
     [InlineData("after", "1 Append 1.0; ? 1 -|1 Append 1.1; 4 2 3", "1.1;1.0;")]
     [InlineData("begun later", "1 Append 1.0; 4 1 2|2 Append 2.1; ? 3 -", "2.1;1.0;")]
     [InlineData("long with", "1 Append 1.0; 4 1 4|2 Append 2.1; 8 2 3", "2.1;1.0;")]
-    public void Writes_of_one_connection_are_turned_round_or_an_answer_names_another_place(string expected, string history, string final) =>
+    public void Reordered_writes_of_one_connection_and_replies_with_a_wrong_position_are_refused(string expected, string history, string final) =>
         Assert.Contains(expected, ListChecker.Check("list", Parse(history), [], final), StringComparison.Ordinal);
 
     [Fact]

@@ -157,7 +157,7 @@ internal sealed class FlipImage : ILogListener
             if (random.Next(4) == 0)
                 Wait(store, scheduler, 10);
             if (random.Next(60) == 0)
-                CutSomething(store, scheduler);
+                TruncateSomething(store, scheduler);
         }
 
         // The state file is saved with the first of these writes and does not cover the second.
@@ -172,7 +172,7 @@ internal sealed class FlipImage : ILogListener
     }
 
     /// <summary>Truncates and saves an uncommitted tail.</summary>
-    private static void CutSomething(ShardStore store, ManualScheduler scheduler)
+    private static void TruncateSomething(ShardStore store, ManualScheduler scheduler)
     {
         var keep = store.CommitLsn;
         for (var i = 0; i < 5; i++)

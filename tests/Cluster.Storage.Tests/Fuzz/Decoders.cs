@@ -68,7 +68,7 @@ internal sealed class Decoders
                 static bytes => ShardFolderState.TryRead(bytes, out _, out _), Sealing.Head(ShardFolderState.Bytes)),
             new("shard state file", Samples(ShardStateFile.FileName), ReadShardState, Sealing.Head(ShardFolderState.Bytes)),
             new("node file", [_disk.ReadAll(Path.Combine(FlipImage.Root, NodeStateFile.FileName))], ReadNodeFile, Sealing.StateFile),
-            new("cut intent", [CutIntentBytes()], ReadCutIntent, Sealing.StateFile),
+            new("cut intent", [TruncationIntentBytes()], ReadTruncationIntent, Sealing.StateFile),
             new("shard manifest", Samples(ShardManifestFile.FileName), ReadManifest, Sealing.StateFile),
             new("data file header", [dataFile[..DataFileHeader.Bytes]], static bytes => DataFileHeader.TryRead(bytes, out _),
                 Sealing.Head(DataFileHeader.Bytes)),
@@ -100,7 +100,7 @@ internal sealed class Decoders
         return (manifest, chunk[..length]);
     }
 
-    private byte[] CutIntentBytes()
+    private byte[] TruncationIntentBytes()
     {
         new TruncationIntent { Keep = new Lsn(7), Shortened = new Lsn(3), Length = 900, HeaderOffset = 200, Header = new byte[BatchHeader.Bytes] }.Save(_files, Folder, ICrashPoints.None);
         return _files.ReadAll(Path.Combine(Folder, TruncationIntent.FileName));
@@ -168,7 +168,7 @@ internal sealed class Decoders
         _image.OpenNode(_files);
     }
 
-    private void ReadCutIntent(byte[] bytes)
+    private void ReadTruncationIntent(byte[] bytes)
     {
         Put(Path.Combine(Folder, TruncationIntent.FileName), bytes);
         TruncationIntent.Load(_files, Folder);

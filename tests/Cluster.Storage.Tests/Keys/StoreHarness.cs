@@ -120,7 +120,7 @@ internal sealed class StoreHarness : IDisposable, ILogListener
         Model.CommitThrough(commit);
     }
 
-    public void Cut(Lsn keep)
+    public void Truncate(Lsn keep)
     {
         TruncateStore(keep);
         Model.TruncateAfter(keep);

@@ -15,7 +15,7 @@ public sealed class CachedReadTests : IDisposable
     private readonly string _path = Path.Combine(AppContext.BaseDirectory, $"cached-{Guid.NewGuid():N}");
     private readonly IDataFile _file;
     private readonly byte[] _content = new byte[Length];
-    private readonly bool _isTold;
+    private readonly bool _isReported;
 
     public CachedReadTests()
     {
@@ -23,15 +23,15 @@ public sealed class CachedReadTests : IDisposable
         _file = new PosixFileLayer().Open(_path, FileOpening.Create);
         _file.Write(0, _content);
         _file.Sync();
-        _isTold = IsToldBySystem();
+        _isReported = IsReportedBySystem();
     }
 
     [Fact]
     public void Recent_writes_are_read_from_the_page_cache_where_supported()
     {
         var bytes = new byte[5000];
-        Assert.Equal(_isTold, _file.TryReadCached(4000, bytes));
-        if (_isTold) Assert.Equal(_content[4000..9000], bytes);
+        Assert.Equal(_isReported, _file.TryReadCached(4000, bytes));
+        if (_isReported) Assert.Equal(_content[4000..9000], bytes);
     }
 
     [Fact]
@@ -42,7 +42,7 @@ public sealed class CachedReadTests : IDisposable
             Assert.Equal(0, Libc.Advise(other, 0, 0, POSIX_FADV_DONTNEED));
         Assert.False(_file.TryReadCached(4000, bytes));
         Assert.Equal(bytes.Length, _file.Read(4000, bytes));
-        Assert.Equal(_isTold, _file.TryReadCached(4000, bytes));
+        Assert.Equal(_isReported, _file.TryReadCached(4000, bytes));
         Assert.Equal(_content[4000..9000], bytes);
     }
 
@@ -50,13 +50,13 @@ public sealed class CachedReadTests : IDisposable
     public void A_cached_read_past_the_end_of_the_file_fails()
     {
         Assert.False(_file.TryReadCached(Length - 100, new byte[101]));
-        Assert.Equal(_isTold, _file.TryReadCached(Length - 100, new byte[100]));
+        Assert.Equal(_isReported, _file.TryReadCached(Length - 100, new byte[100]));
     }
 
     [Fact]
     public void A_long_range_is_not_read_through_the_cached_path() => Assert.False(_file.TryReadCached(0, new byte[Length]));
 
-    private unsafe bool IsToldBySystem()
+    private unsafe bool IsReportedBySystem()
     {
         using var file = File.OpenHandle(_path);
         byte one;

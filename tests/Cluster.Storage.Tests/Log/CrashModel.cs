@@ -16,7 +16,7 @@ internal sealed class CrashModel
     private LogBench _bench;
     private Lsn _acknowledged;
     private Lsn _commit;
-    private Lsn? _cutting;
+    private Lsn? _truncating;
 
     private readonly bool _failSyncs;
 
@@ -83,7 +83,7 @@ internal sealed class CrashModel
                 break;
             case 10:
                 if (_random.Next(4) == 0)
-                    Cut();
+                    Truncate();
                 break;
             default:
                 if (_random.Next(5) == 0)
@@ -118,13 +118,13 @@ internal sealed class CrashModel
         _bench.Log.RequestFlush();
     }
 
-    private void Cut()
+    private void Truncate()
     {
         if (_bench.Log.Failure is not null || _bench.Files.IsHalted)
             return;
         var last = _bench.Log.LastLsn;
         var keep = _commit + _random.NextInt64(last - _commit + 1);
-        _cutting = keep;
+        _truncating = keep;
         Exception? error = null;
         var called = false;
         _bench.Log.TruncateAfter(keep, result =>
@@ -146,14 +146,14 @@ internal sealed class CrashModel
         Assert.Equal(keep, _bench.Log.LastLsn);
         Truncate(keep);
         _bench.ForgetFlushed();
-        _cutting = null;
+        _truncating = null;
         _bench.Term = _bench.Term.Next;
     }
 
     /// <summary>Records what the log has reported to its listener.</summary>
     private void Note()
     {
-        if (_cutting is null)
+        if (_truncating is null)
             _acknowledged = Lsn.Max(_acknowledged, _bench.Flushed);
         if (_bench.Failure is null || _bench.Files.IsHalted)
             return;
@@ -231,7 +231,7 @@ internal sealed class CrashModel
     private void Compare()
     {
         var last = _bench.Log.LastLsn;
-        var floor = _cutting is { } keep ? Lsn.Min(_acknowledged, keep) : _acknowledged;
+        var floor = _truncating is { } keep ? Lsn.Min(_acknowledged, keep) : _acknowledged;
         Assert.True(last >= floor, $"acknowledged {floor}, found {last}");
         Assert.True(last.Value <= _records.Count, "more than was ever appended");
         Assert.Equal(last.Value, _bench.Replayed.Count);
@@ -247,7 +247,7 @@ internal sealed class CrashModel
         Assert.True(_bench.Log.Recovery.CommitLsn <= _commit);
         Truncate(last);
         _acknowledged = last;
-        _cutting = null;
+        _truncating = null;
 
         // What was committed but lost was never acknowledged; a real replica would get it again.
         _commit = Lsn.Min(_commit, last);

@@ -165,7 +165,7 @@ internal sealed class LogBench : ILogListener, IRecordReplay
         Scheduler.RunAll();
     }
 
-    public Exception? Cut(Lsn keep)
+    public Exception? Truncate(Lsn keep)
     {
         var error = Wait(done => Log.TruncateAfter(keep, done));
         ForgetFlushed();
@@ -246,12 +246,12 @@ internal sealed class LogBench : ILogListener, IRecordReplay
         public void TornTailTruncated(int shard, string path, long offset, Lsn firstLost, string reason) => TornFrom.Add(firstLost);
 
         /// <summary>Called during each truncation, after the segments have changed and before the log's end is updated.</summary>
-        public Action? OnCut { get; set; }
+        public Action? OnTruncated { get; set; }
 
         public void SuffixTruncated(int shard, Lsn keep, Lsn last, string tailPath)
         {
             Tails.Add(tailPath);
-            OnCut?.Invoke();
+            OnTruncated?.Invoke();
         }
 
         public List<OpeningProgress> Openings { get; } = [];

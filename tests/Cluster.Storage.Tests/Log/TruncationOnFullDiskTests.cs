@@ -40,7 +40,7 @@ public sealed class TruncationOnFullDiskTests
         Assert.Contains("no space", Assert.Single(bench.Events.Unsaved), StringComparison.Ordinal);
         Assert.Empty(bench.Events.Tails);
         bench.ForgetFlushed();
-        AssertCutAndAlive(bench, 25);
+        AssertTruncatedAndAlive(bench, 25);
     }
 
     [Theory]
@@ -56,7 +56,7 @@ public sealed class TruncationOnFullDiskTests
         for (var i = 0; i < 30; i++)
             bench.AppendFlushed(2, largeTail ? 4000 : 40);
         bench.Files.FreeSpace = 0;
-        Assert.Null(bench.Cut(new Lsn(25)));
+        Assert.Null(bench.Truncate(new Lsn(25)));
         Assert.Null(bench.StalledBy);
         Assert.Equal(largeTail ? 0 : 1, bench.Events.Tails.Count);
         Assert.Equal(largeTail ? 1 : 0, bench.Events.Unsaved.Count);
@@ -64,7 +64,7 @@ public sealed class TruncationOnFullDiskTests
         Assert.DoesNotContain(
             bench.Files.ListFiles(LogBench.Folder), name => largeTail && name.EndsWith(".tail", StringComparison.Ordinal));
         bench.Files.FreeSpace = long.MaxValue;
-        AssertCutAndAlive(bench, 25);
+        AssertTruncatedAndAlive(bench, 25);
     }
 
     [Fact]
@@ -81,10 +81,10 @@ public sealed class TruncationOnFullDiskTests
                 inTail = operation.Name != "delete";
             return inTail && operation.Name == "read" ? new StorageFailedException(StorageFailure.Io, "read", operation.Path, 5) : null;
         };
-        Assert.Null(bench.Cut(new Lsn(25)));
+        Assert.Null(bench.Truncate(new Lsn(25)));
         Assert.Contains("errno 5", Assert.Single(bench.Events.Unsaved), StringComparison.Ordinal);
         bench.Files.Fault = null;
-        AssertCutAndAlive(bench, 25);
+        AssertTruncatedAndAlive(bench, 25);
     }
 
     /// <summary>Fails each modifying call once with each transient error, then loses power.</summary>
@@ -110,7 +110,7 @@ public sealed class TruncationOnFullDiskTests
             Assert.Equal(1, bench.Events.Tails.Count + bench.Events.Unsaved.Count);
             bench.ForgetFlushed();
             bench.Files.Fault = null;
-            AssertCutAndAlive(bench, 25);
+            AssertTruncatedAndAlive(bench, 25);
             if (call <= refused)
                 break;
         }
@@ -263,7 +263,7 @@ public sealed class TruncationOnFullDiskTests
         return bench;
     }
 
-    private static void AssertCutAndAlive(LogBench bench, int keep)
+    private static void AssertTruncatedAndAlive(LogBench bench, int keep)
     {
         Assert.Equal(new Lsn(keep), bench.Log.LastLsn);
         bench.Term = new Term(7);

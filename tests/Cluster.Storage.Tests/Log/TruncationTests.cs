@@ -19,7 +19,7 @@ public sealed class TruncationTests
         for (var i = 0; i < keep; i++)
             twin.AppendFlushed(1);
         var bench = Filled();
-        Assert.Null(bench.Cut(new Lsn(keep)));
+        Assert.Null(bench.Truncate(new Lsn(keep)));
         Assert.Equal(new Lsn(keep), bench.Log.LastLsn);
         Assert.Equal(new Lsn(keep), bench.Log.FlushedLsn);
         Assert.Equal(twin.Log.Digest, bench.Log.Digest);
@@ -46,7 +46,7 @@ public sealed class TruncationTests
         deposed.Log.Append(RecordKind.Keys, deposed.Term, 1_000_000, 10).Clear();
         deposed.Log.Commit(out _);
         deposed.Flush();
-        Assert.Null(deposed.Cut(new Lsn(60)));
+        Assert.Null(deposed.Truncate(new Lsn(60)));
         Assert.Equal(LogReadOutcome.Records, successor.Log.TryRead(new Lsn(60), 1 << 20, out var slice));
         using (slice)
             deposed.Log.AppendEncoded(RoundTripTests.Bytes(slice!), slice!.Digest, deposed);
@@ -57,7 +57,7 @@ public sealed class TruncationTests
     public void The_truncated_tail_is_saved_as_a_readable_segment()
     {
         var bench = Filled();
-        Assert.Null(bench.Cut(new Lsn(25)));
+        Assert.Null(bench.Truncate(new Lsn(25)));
         var tail = Assert.Single(bench.Events.Tails);
         Assert.Contains("cut-000000000000001a-000000000000003c", tail, StringComparison.Ordinal);
         using var file = bench.Files.Open(tail, Files.FileOpening.Read);
@@ -80,7 +80,7 @@ public sealed class TruncationTests
         var bench = Filled();
         bench = bench.Restart(1, powerLoss: false).Open();
         var locations = bench.Replayed.Select(record => record.Location).ToList();
-        Assert.Null(bench.Cut(new Lsn(26)));
+        Assert.Null(bench.Truncate(new Lsn(26)));
         var payload = new byte[40];
         for (var i = 0; i < 26; i++)
         {
@@ -98,8 +98,8 @@ public sealed class TruncationTests
     {
         var bench = Filled();
         var first = Lsn.None;
-        bench.Events.OnCut = () => first = bench.Log.FirstLsn;
-        Assert.Null(bench.Cut(Lsn.None));
+        bench.Events.OnTruncated = () => first = bench.Log.FirstLsn;
+        Assert.Null(bench.Truncate(Lsn.None));
         Assert.Equal(Lsn.First, first);
         Assert.Equal(Lsn.First, bench.Log.FirstLsn);
     }
@@ -110,7 +110,7 @@ public sealed class TruncationTests
         var bench = Filled();
         bench.Log.SetCommitLsn(new Lsn(30));
         Assert.Throws<InvariantViolatedException>(() => bench.Log.TruncateAfter(new Lsn(29), _ => { }));
-        Assert.Null(bench.Cut(new Lsn(30)));
+        Assert.Null(bench.Truncate(new Lsn(30)));
     }
 
     [Fact]
@@ -119,7 +119,7 @@ public sealed class TruncationTests
         var bench = new LogBench().Open().AppendFlushed(3);
         bench.AppendNumbered();
         bench.AppendNumbered();
-        Assert.Null(bench.Cut(new Lsn(4)));
+        Assert.Null(bench.Truncate(new Lsn(4)));
         Assert.Equal(new Lsn(4), bench.Log.LastLsn);
         RoundTripTests.AssertNumbered(bench.Restart(1, powerLoss: true).Open(), 4);
     }
@@ -130,7 +130,7 @@ public sealed class TruncationTests
         var bench = Filled();
         Assert.Equal(LogReadOutcome.Records, bench.Log.TryRead(new Lsn(58), 1000, out var slice));
         var before = RoundTripTests.Bytes(slice!);
-        Assert.Null(bench.Cut(new Lsn(10)));
+        Assert.Null(bench.Truncate(new Lsn(10)));
         bench.AppendFlushed(40);
         Assert.Equal(before, RoundTripTests.Bytes(slice!));
         slice!.Dispose();
@@ -157,7 +157,7 @@ public sealed class TruncationTests
                         Assert.Equal(LogBench.Payload(i + 1, 1, 40), next.Replayed[i].Payload);
                     Assert.False(next.Files.FileExists(next.PathOf(TruncationIntent.FileName)));
                     next.AppendFlushed(3);
-                    Assert.Null(next.Cut(new Lsn(keep)));
+                    Assert.Null(next.Truncate(new Lsn(keep)));
                     Assert.Null(next.Close());
                 }
             }

@@ -52,7 +52,7 @@ internal sealed partial class StoreLife
                 LetTimePass(random);
                 break;
             case < 47:
-                Cut(random);
+                Truncate(random);
                 break;
             case < 49:
                 ReadStream(random);
@@ -273,13 +273,13 @@ internal sealed partial class StoreLife
         }
     }
 
-    private void Cut(Random random)
+    private void Truncate(Random random)
     {
         if (_stalled)
             return;
         var keep = _model.Commit + random.NextInt64(_model.Last - _model.Commit + 1);
         var sealedThrough = Store.Log.SealedThrough;
-        _cutting = keep;
+        _truncating = keep;
         Exception? error = null;
         var called = false;
         Store.TruncateAfter(keep, failure =>
@@ -301,7 +301,7 @@ internal sealed partial class StoreLife
         _model.TruncateAfter(keep);
         _acknowledged = Lsn.Min(_acknowledged, keep);
         _synced = Lsn.Min(_synced, keep);
-        _cutting = null;
+        _truncating = null;
         _term = _term.Next;
         Examine();
     }

@@ -36,7 +36,7 @@ internal sealed partial class StoreLife : ILogListener, IDisposable
     private int _boot = 1;
     private Lsn _acknowledged;
     private Lsn _synced;
-    private Lsn? _cutting;
+    private Lsn? _truncating;
     private Exception? _failure;
     private bool _stalled;
     private bool _mayBeDoubtful;
@@ -86,7 +86,7 @@ internal sealed partial class StoreLife : ILogListener, IDisposable
 
     void ILogListener.Flushed(Lsn through)
     {
-        if (_cutting is null)
+        if (_truncating is null)
             _acknowledged = Lsn.Max(_acknowledged, through);
     }
 
@@ -163,7 +163,7 @@ internal sealed partial class StoreLife : ILogListener, IDisposable
 
     private void NoteSynced()
     {
-        if (_cutting is null && _openStore is not null && !_files.IsHalted && _failure is null)
+        if (_truncating is null && _openStore is not null && !_files.IsHalted && _failure is null)
             _synced = Lsn.Max(_synced, Store.Log.SyncedLsn);
     }
 
@@ -308,7 +308,7 @@ internal sealed partial class StoreLife : ILogListener, IDisposable
     {
         var last = Store.LastLsn;
         var promised = powerLoss && _fsync != FsyncMode.Always ? _synced : _acknowledged;
-        if (_cutting is { } keep)
+        if (_truncating is { } keep)
             (promised, _acknowledged) = (Lsn.Min(promised, keep), Lsn.Min(_acknowledged, keep));
         Assert.True(last >= promised, $"LSN {promised} was reported flushed, the log ends with {last}");
         Assert.True(last <= _model.Last, $"the log ends with LSN {last}, nothing behind {_model.Last} was ever appended");
@@ -322,7 +322,7 @@ internal sealed partial class StoreLife : ILogListener, IDisposable
         _model.TruncateAfter(last);
         _model.Commit = Store.CommitLsn;
         _acknowledged = _synced = last;
-        _cutting = null;
+        _truncating = null;
         _term = Store.LastTerm.Next;
         _mergesSeen = 0;
         // In half of the runs nothing else retains the log.

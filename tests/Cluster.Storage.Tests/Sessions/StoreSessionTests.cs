@@ -29,7 +29,7 @@ public sealed class StoreSessionTests
             evicted += life.Store.Sessions.Committed.EvictedThrough > 0 ? 1 : 0;
             merged += life.Merged;
             hinted += life.Hinted;
-            cut += life.Cuts;
+            cut += life.Truncations;
         }
 
         Assert.True(evicted > 5 && merged > 5 && hinted > 5 && cut > 5, $"evicted {evicted}, merged {merged}, hinted {hinted}, cut {cut}");
@@ -237,7 +237,7 @@ public sealed class StoreSessionTests
 
         public int Hinted { get; private set; }
 
-        public int Cuts { get; private set; }
+        public int Truncations { get; private set; }
 
         public void Step()
         {
@@ -255,7 +255,7 @@ public sealed class StoreSessionTests
                     break;
                 case 2:
                     var keep = Store.CommitLsn + _random.NextInt64(Store.LastLsn - Store.CommitLsn + 1);
-                    Cuts += keep < Store.LastLsn ? 1 : 0;
+                    Truncations += keep < Store.LastLsn ? 1 : 0;
                     _bench.Bench.ForgetFlushed(keep);
                     Store.TruncateAfter(keep, Assert.Null);
                     _bench.Bench.Scheduler.RunAll();

@@ -22,7 +22,7 @@ internal sealed class SlotLife(Random random)
         switch (random.Next(12))
         {
             case 0:
-                _history.TruncateAfter(Cut());
+                _history.TruncateAfter(Truncate());
                 break;
             case <= 3:
                 _commit += random.NextInt64(_last - _commit + 1);
@@ -80,7 +80,7 @@ internal sealed class SlotLife(Random random)
         Assert.True(floor <= slot.Restart, "H1");
     }
 
-    private Lsn Cut()
+    private Lsn Truncate()
     {
         var keep = _commit + random.NextInt64(_last - _commit + 1);
         _log.RemoveAll(record => record.Lsn > keep);

@@ -38,7 +38,7 @@ internal sealed class StoreSlotLife : IDisposable
 
     public int Crashes { get; private set; }
 
-    public int Cuts { get; private set; }
+    public int Truncations { get; private set; }
 
     public HashSet<string> CrashedAt { get; } = [];
 
@@ -115,7 +115,7 @@ internal sealed class StoreSlotLife : IDisposable
                 Crash();
                 break;
             case 1:
-                Cut();
+                Truncate();
                 break;
             case <= 4:
                 Store.AdvanceCommit(Store.CommitLsn + _random.NextInt64(Store.LastLsn - Store.CommitLsn + 1));
@@ -154,10 +154,10 @@ internal sealed class StoreSlotLife : IDisposable
         _records.Add((lsn, Store.Log.LastTimestamp, SlotRecordCodec.Encode([operation])));
     }
 
-    private void Cut()
+    private void Truncate()
     {
         var keep = Store.CommitLsn + _random.NextInt64(Store.LastLsn - Store.CommitLsn + 1);
-        Cuts += keep < Store.LastLsn ? 1 : 0;
+        Truncations += keep < Store.LastLsn ? 1 : 0;
         _bench.Bench.ForgetFlushed(keep);
         Store.TruncateAfter(keep, Assert.Null);
         _bench.Bench.Scheduler.RunAll();

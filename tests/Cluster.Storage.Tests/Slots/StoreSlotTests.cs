@@ -22,7 +22,7 @@ public sealed class StoreSlotTests
             crashes += life.Crashes;
             released += life.Store.FirstLsn > Lsn.First ? 1 : 0;
             merged += life.Store.Manifest?.SlotTable("").Slots.Length > 0 ? 1 : 0;
-            cuts += life.Cuts;
+            cuts += life.Truncations;
             points.UnionWith(life.CrashedAt);
         }
 

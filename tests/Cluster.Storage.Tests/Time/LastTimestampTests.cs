@@ -31,7 +31,7 @@ public sealed class LastTimestampTests
         }
 
         Assert.Equal(commit.Next, harness.Store.FirstLsn);
-        harness.Cut(commit);
+        harness.Truncate(commit);
         Assert.Equal(time, harness.Store.Log.LastTimestamp);
     }
 }

@@ -29,7 +29,7 @@ internal sealed partial class NodePair
             var heartbeat = new NodeHeartbeat(process, _stamp, _returned, _own.Hash, _own.Count, whole, _wantsWhole, whole ? WholeList() : [.. _changes]);
             _changes.Clear();
             _sendWhole = false;
-            _newsTold = false;
+            _newsReported = false;
             return heartbeat;
         }
     }

@@ -29,7 +29,7 @@ internal sealed partial class NodePair(Action news)
     private int _unmatched;
 
     /// <summary>`news` was called and no heartbeat was written since.</summary>
-    private bool _newsTold;
+    private bool _newsReported;
 
     /// <summary>Null while no link watches over the parked shards.</summary>
     private Action? _news = news;
@@ -60,7 +60,7 @@ internal sealed partial class NodePair(Action news)
 
     public void Open(Action linkNews)
     {
-        lock (_lock) (_news, _newsTold) = (linkNews, false);
+        lock (_lock) (_news, _newsReported) = (linkNews, false);
     }
 
     public void Close()
@@ -81,8 +81,8 @@ internal sealed partial class NodePair(Action news)
             if (!matched) _unmatched++;
             _parked[shard] = new Parked { Term = term, UnmatchedSince = matched ? 0 : now };
             Change(shard, term);
-            if (_newsTold) return true;
-            _newsTold = true;
+            if (_newsReported) return true;
+            _newsReported = true;
         }
 
         tell();

@@ -20,7 +20,7 @@ public sealed class NodeLeaves
 }
 
 /// <summary>
-/// From the node's guardian. A leader transfers its leadership. The reply is <see cref="ShardHandedOver"/>, within two election timeouts.
+/// From the node's guardian. A leader transfers its leadership. The reply is <see cref="ReadyToLeave"/>, within two election timeouts.
 /// </summary>
 public sealed class HandOverShard
 {
@@ -28,9 +28,9 @@ public sealed class HandOverShard
 }
 
 /// <summary>This node does not lead the shard, or no other node can take over.</summary>
-public sealed class ShardHandedOver
+public sealed class ReadyToLeave
 {
-    public static readonly ShardHandedOver Instance = new();
+    public static readonly ReadyToLeave Instance = new();
 }
 
 /// <summary>From the topology actor: the shard's leader, for a node that has no replica.</summary>

@@ -13,7 +13,7 @@ public sealed partial class ReplicaCore
     private ulong _doubtful;
 
     private Configuration? _doubtfulOf;
-    private bool _doubtTold;
+    private bool _doubtReported;
 
     /// <summary>A committed configuration has given this replica a new incarnation.</summary>
     private bool TryTakeIncarnation(long issued)
@@ -51,11 +51,11 @@ public sealed partial class ReplicaCore
         int left = Configuration.Voters.Length - BitOperations.PopCount(_doubtful);
         if (left >= Configuration.Majority)
         {
-            _doubtTold = false;
+            _doubtReported = false;
         }
-        else if (!_doubtTold)
+        else if (!_doubtReported)
         {
-            _doubtTold = true;
+            _doubtReported = true;
             _effects.Add(EffectKind.MajorityDoubtful);
         }
     }

@@ -9,8 +9,8 @@ public sealed partial class ReplicaCore
     private int _partHeld;
     private Term _partTerm;
 
-    private bool _cutting;
-    private Lsn _cutTo;
+    private bool _truncating;
+    private Lsn _truncateTo;
 
     /// <summary>An AppendRecords is pending. The fields below describe it.</summary>
     private bool _appending;
@@ -75,8 +75,8 @@ public sealed partial class ReplicaCore
     {
         if (_stopped)
             return;
-        Invariant.Check(_cutting && last == _cutTo && last >= _commit, "I6: the cut that was asked for, not below the commit LSN");
-        _cutting = false;
+        Invariant.Check(_truncating && last == _truncateTo && last >= _commit, "I6: the cut that was asked for, not below the commit LSN");
+        _truncating = false;
         _last = last;
         _flushed = last;
         _terms.TruncateAfter(last);
@@ -161,8 +161,8 @@ public sealed partial class ReplicaCore
             return;
         }
 
-        _cutting = true;
-        _cutTo = keep;
+        _truncating = true;
+        _truncateTo = keep;
         _partHeld = 0;
         _flushed = Lsn.Min(_flushed, keep);
         _effects.Add(EffectKind.TruncateAfter).Lsn = keep;

@@ -49,7 +49,7 @@ public sealed partial class ReplicaCore
     private SnapshotMetadata? _installing;
 
     /// <summary>The end of the log is unknown during a truncation or an installation.</summary>
-    private bool InFlux => _cutting || _installing is not null;
+    private bool InFlux => _truncating || _installing is not null;
 
     public ResyncState Resync =>
         _installing is not null ? ResyncState.Installing : _needsResync ? ResyncState.Needed : ResyncState.None;

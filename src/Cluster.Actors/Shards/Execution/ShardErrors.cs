@@ -24,7 +24,7 @@ internal static class ShardErrors
     public static ReadOnlySpan<byte> ReadersBusy => "TRYAGAIN too many reads wait for the disk"u8;
     public static ReadOnlySpan<byte> ScansBusy => "TRYAGAIN too many SCAN commands are in progress"u8;
     public static ReadOnlySpan<byte> PatternTooCostly => "ERR the MATCH pattern takes too long on one key: use a shorter pattern"u8;
-    public static ReadOnlySpan<byte> WritersSlowed =>
+    public static ReadOnlySpan<byte> WritersThrottled =>
         "TRYAGAIN writes of the shard are throttled until a replica has finished its resync"u8;
     public static ReadOnlySpan<byte> QuorumSlow =>
         "TRYAGAIN writes of the shard are throttled until a majority of its replicas catches up"u8;

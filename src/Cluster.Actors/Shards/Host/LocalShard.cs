@@ -167,12 +167,12 @@ public sealed class LocalShard(LocalShardOptions options) : ILogListener
         });
     }
 
-    internal void Cut(Lsn keep)
+    internal void Truncate(Lsn keep)
     {
         BeginOperation();
         try
         {
-            Store.TruncateAfter(keep, error => EndOperation(new CutFinished(error)));
+            Store.TruncateAfter(keep, error => EndOperation(new TruncationFinished(error)));
         }
         catch
         {

@@ -45,7 +45,7 @@ public sealed record ShardSettings
     public TimeSpan SegmentAgeMax { get; init; }
 
     /// <summary>The minimum write rate while a resync throttles writes.</summary>
-    public long SlowedWritersBytesPerSecond { get; init; } = 2L << 20;
+    public long ThrottledWritersBytesPerSecond { get; init; } = 2L << 20;
 
     /// <summary>Writes are throttled while the oldest uncommitted record is older than this. Zero disables that.</summary>
     public TimeSpan CommitLagMax { get; init; } = TimeSpan.FromSeconds(2);

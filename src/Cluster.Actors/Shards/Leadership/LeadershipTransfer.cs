@@ -59,7 +59,7 @@ internal sealed class LeadershipTransfer(
 
         if (verdict == TransferVerdict.NobodyReachable && _core.Configuration.Voters.Length > 1)
             context.Journal.Warning("cannot transfer leadership: no other voter is reachable; `cluster placement` lists unreachable nodes");
-        replyTo.Post(ShardHandedOver.Instance);
+        replyTo.Post(ReadyToLeave.Instance);
     }
 
     /// <summary>Without a target the core chooses one.</summary>
@@ -171,7 +171,7 @@ internal sealed class LeadershipTransfer(
     private void ReplyToLeavers()
     {
         _leaversDueAt = long.MaxValue;
-        foreach (var replyTo in _leavers) replyTo.Post(ShardHandedOver.Instance);
+        foreach (var replyTo in _leavers) replyTo.Post(ReadyToLeave.Instance);
         _leavers.Clear();
     }
 }

@@ -111,10 +111,10 @@ internal sealed class EffectExecutor(
                 break;
             case EffectKind.TruncateAfter:
                 long records = _store.LastLsn - effect.Lsn;
-                context.Cell.Counters.Cut(records);
+                context.Cell.Counters.Truncate(records);
                 context.Journal.Warning($"truncating the log after LSN {effect.Lsn.Value}: {records} records were never committed");
                 parts.Receiver.DropParts();
-                local.Cut(effect.Lsn);
+                local.Truncate(effect.Lsn);
                 break;
             case EffectKind.AppendNoOp:
                 parts.Log.OpenTerm(effect.Term, parts.Clock, now);

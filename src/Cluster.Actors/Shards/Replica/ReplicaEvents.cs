@@ -57,6 +57,6 @@ internal sealed record FlushStalled(Exception? Cause) : IShardEvent;
 
 internal sealed record StateSaved(Core.ReplicaState State, Exception? Error) : IShardEvent;
 
-internal sealed record CutFinished(Exception? Error) : IShardEvent;
+internal sealed record TruncationFinished(Exception? Error) : IShardEvent;
 
 internal sealed record DivergenceMarked(Exception? Error) : IShardEvent;

@@ -278,7 +278,7 @@ internal sealed class ShardReplica
                 if (saved.Error is null) StatePersisted(saved.State, now);
                 else Fail(saved.Error, "saving term and vote has failed", now);
                 break;
-            case CutFinished cut:
+            case TruncationFinished cut:
                 if (cut.Error is null) Core.CutDone(_context.Store.LastLsn, now);
                 else Fail(cut.Error, "truncating the log has failed", now);
                 break;

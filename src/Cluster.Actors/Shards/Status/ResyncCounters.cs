@@ -12,9 +12,9 @@ public sealed class ResyncCounters
     private long _received;
     private long _sent;
     private long _served;
-    private long _slowedMicros;
-    private long _slowedBefore;
-    private long _slowedLast;
+    private long _throttledMicros;
+    private long _throttledBefore;
+    private long _throttledLast;
     private double _writersLimit = double.PositiveInfinity;
     private volatile string _lastCause = "";
 
@@ -43,7 +43,7 @@ public sealed class ResyncCounters
     public long Served => Volatile.Read(ref _served);
 
     /// <summary>How long writes were throttled, in µs.</summary>
-    public long WritersSlowedMicros => Volatile.Read(ref _slowedMicros);
+    public long WritersThrottledMicros => Volatile.Read(ref _throttledMicros);
 
     /// <summary>The allowed write rate in bytes of log per second; infinite if writes are not throttled.</summary>
     public double WritersLimit => Volatile.Read(ref _writersLimit);
@@ -67,12 +67,12 @@ public sealed class ResyncCounters
 
     internal void Received(long bytes) => Volatile.Write(ref _received, _received + bytes);
 
-    /// <param name="slowedMicros">Restarts at 0 when the replica is reopened.</param>
-    internal void Slowed(double limit, long slowedMicros)
+    /// <param name="throttledMicros">Restarts at 0 when the replica is reopened.</param>
+    internal void Throttled(double limit, long throttledMicros)
     {
         Volatile.Write(ref _writersLimit, limit);
-        if (slowedMicros < _slowedLast) _slowedBefore += _slowedLast;
-        _slowedLast = slowedMicros;
-        Volatile.Write(ref _slowedMicros, _slowedBefore + slowedMicros);
+        if (throttledMicros < _throttledLast) _throttledBefore += _throttledLast;
+        _throttledLast = throttledMicros;
+        Volatile.Write(ref _throttledMicros, _throttledBefore + throttledMicros);
     }
 }

@@ -26,6 +26,6 @@ internal sealed class ResyncMeter(ReplicaContext context, SnapshotSource source,
         long sent = source.BytesSent;
         context.Cell.Resyncs.Sent(sent - _bytesSent, source.Served - _served);
         (_bytesSent, _served) = (sent, source.Served);
-        context.Cell.Resyncs.Slowed(writes.BytesPerSecond, writes.ThrottledMicros(now));
+        context.Cell.Resyncs.Throttled(writes.BytesPerSecond, writes.ThrottledMicros(now));
     }
 }

@@ -9,7 +9,7 @@ public sealed class ShardCounters
     private long _transfersFailed;
     private long _applyErrors;
     private long _divergences;
-    private long _recordsCut;
+    private long _recordsTruncated;
     private long _parkings;
     private int _waiting;
     private int _sessions;
@@ -32,7 +32,7 @@ public sealed class ShardCounters
     public long Divergences => Volatile.Read(ref _divergences);
 
     /// <summary>Uncommitted records that were truncated.</summary>
-    public long RecordsCut => Volatile.Read(ref _recordsCut);
+    public long RecordsTruncated => Volatile.Read(ref _recordsTruncated);
 
     public long Parkings => Volatile.Read(ref _parkings);
 
@@ -54,7 +54,7 @@ public sealed class ShardCounters
 
     internal void Diverged() => Volatile.Write(ref _divergences, _divergences + 1);
 
-    internal void Cut(long records) => Volatile.Write(ref _recordsCut, _recordsCut + records);
+    internal void Truncate(long records) => Volatile.Write(ref _recordsTruncated, _recordsTruncated + records);
 
     internal void Parked() => Volatile.Write(ref _parkings, _parkings + 1);
 }

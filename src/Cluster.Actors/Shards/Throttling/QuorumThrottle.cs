@@ -46,9 +46,9 @@ internal sealed class QuorumThrottle(long targetMicros, long floorBytesPerSecond
     /// <summary>For how long the oldest uncommitted record has waited, µs, up to the interval of ticks.</summary>
     public long LagMicros { get; private set; }
 
-    public long SlowedMicros { get; private set; }
+    public long ThrottledMicros { get; private set; }
 
-    public long SlowedNow(long now) => IsOn ? now - _since : 0;
+    public long ThrottledNow(long now) => IsOn ? now - _since : 0;
 
     /// <summary>Call it with every tick of a leader. Returns true if the throttle was switched on or off.</summary>
     /// <param name="appended">Bytes appended to the log since it was opened.</param>
@@ -108,7 +108,7 @@ internal sealed class QuorumThrottle(long targetMicros, long floorBytesPerSecond
     private bool Release(long now)
     {
         if (!IsOn) return false;
-        SlowedMicros += now - _since;
+        ThrottledMicros += now - _since;
         BytesPerSecond = double.PositiveInfinity;
         _late = 0;
         return true;

@@ -56,10 +56,10 @@ internal sealed class ResyncThrottle(long floorBytesPerSecond)
     public double GrowthBytesPerSecond { get; private set; }
 
     /// <summary>The total length of all finished throttling periods.</summary>
-    public long SlowedMicros { get; private set; }
+    public long ThrottledMicros { get; private set; }
 
     /// <summary>The length of the current throttling period, in µs.</summary>
-    public long SlowedNow(long now) => IsOn ? now - _since : 0;
+    public long ThrottledNow(long now) => IsOn ? now - _since : 0;
 
     /// <summary>Call it with every tick. Returns true if the throttle was switched on or off.</summary>
     /// <param name="pace">The slowest active resync (B1), or null.</param>
@@ -120,7 +120,7 @@ internal sealed class ResyncThrottle(long floorBytesPerSecond)
         if (!IsOn) return false;
         _limit = double.PositiveInfinity;
         _slow = _modest = 0;
-        SlowedMicros += now - _since;
+        ThrottledMicros += now - _since;
         return true;
     }
 }

@@ -6,7 +6,7 @@ namespace Cluster.Actors.Shards;
 internal sealed class WriteThrottle(ReplicaContext context, long keepBytes)
 {
     private readonly ShardStore _store = context.Store;
-    private readonly ResyncThrottle _resync = new(context.Settings.SlowedWritersBytesPerSecond);
+    private readonly ResyncThrottle _resync = new(context.Settings.ThrottledWritersBytesPerSecond);
 
     private readonly QuorumThrottle _quorum =
         new((long)context.Settings.CommitLagMax.TotalMicroseconds, context.Settings.QuorumWritersBytesPerSecond);
@@ -16,13 +16,13 @@ internal sealed class WriteThrottle(ReplicaContext context, long keepBytes)
 
     /// <summary>The error for a batch that cannot be held any longer.</summary>
     public ReadOnlySpan<byte> Reason =>
-        _resync.IsOn ? ShardErrors.WritersSlowed
+        _resync.IsOn ? ShardErrors.WritersThrottled
         : _quorum.IsOn ? ShardErrors.QuorumSlow
         : !_store.IsCongested ? ShardErrors.ReadersBusy
         : _store.Log.IsNearlyFull ? ShardErrors.LogFull
         : ShardErrors.PendingFull;
 
-    public long ThrottledMicros(long now) => _resync.SlowedMicros + _resync.SlowedNow(now) + _quorum.SlowedMicros + _quorum.SlowedNow(now);
+    public long ThrottledMicros(long now) => _resync.ThrottledMicros + _resync.ThrottledNow(now) + _quorum.ThrottledMicros + _quorum.ThrottledNow(now);
 
     public bool MayWrite()
     {
@@ -41,7 +41,7 @@ internal sealed class WriteThrottle(ReplicaContext context, long keepBytes)
     {
         if (!context.Leadership.IsLeading) return false;
         if (!_quorum.Update(_store.LastLsn.Value, _store.CommitLsn.Value, _store.Log.AppendedBytes, now)) return false;
-        if (!_quorum.IsOn) return Lifted("a slow quorum", _quorum.SlowedMicros);
+        if (!_quorum.IsOn) return Lifted("a slow quorum", _quorum.ThrottledMicros);
         context.Journal.Warning($"writes are throttled to {_quorum.BytesPerSecond / 1e6:F2} MB/s of log: the oldest record has waited "
             + $"{_quorum.LagMicros / 1e6:F1} s for a majority (cluster.commit-lag-max). "
             + $"Commits wait for {ReplicaRegistry.CommitHolder(context.Core)}; check its disk and its network");
@@ -51,7 +51,7 @@ internal sealed class WriteThrottle(ReplicaContext context, long keepBytes)
     private bool UpdateResync(TransferPace? pace, long now)
     {
         if (!_resync.Update(pace, _store.Log.AppendedBytes, now)) return false;
-        if (!_resync.IsOn) return Lifted("a resync", _resync.SlowedMicros);
+        if (!_resync.IsOn) return Lifted("a resync", _resync.ThrottledMicros);
         context.Journal.Warning($"writes are throttled to {_resync.BytesPerSecond / 1e6:F1} MB/s of log: the log grows by "
             + $"{_resync.GrowthBytesPerSecond / 1e6:F1} MB/s, but a replica resyncs at {_resync.TransferBytesPerSecond / 1e6:F1} MB/s. "
             + $"The log that it needs would be released first (cluster.wal-keep-bytes {keepBytes})");

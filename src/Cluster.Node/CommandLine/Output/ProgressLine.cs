@@ -9,7 +9,7 @@ internal sealed class ProgressLine : IDisposable
 
     private readonly TextWriter? _terminal;
     private readonly TimeProvider _time;
-    private long _told;
+    private long _reportedAt;
     private int _width;
 
     public ProgressLine(TextWriter errors)
@@ -21,10 +21,10 @@ internal sealed class ProgressLine : IDisposable
     {
         _terminal = terminal;
         _time = time;
-        _told = time.GetTimestamp();
+        _reportedAt = time.GetTimestamp();
     }
 
-    private bool IsDue => _terminal is not null && _time.GetElapsedTime(_told) >= Interval;
+    private bool IsDue => _terminal is not null && _time.GetElapsedTime(_reportedAt) >= Interval;
 
     public void Show(string what, long done, long total)
     {
@@ -36,7 +36,7 @@ internal sealed class ProgressLine : IDisposable
     public void Show(string text)
     {
         if (!IsDue) return;
-        _told = _time.GetTimestamp();
+        _reportedAt = _time.GetTimestamp();
         _terminal!.Write("\r" + text.PadRight(_width));
         _width = text.Length;
     }

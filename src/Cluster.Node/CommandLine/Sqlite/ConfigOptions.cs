@@ -33,7 +33,7 @@ internal sealed class ConfigOptions
 
     /// <summary>A replica that is named on the command line. Its age keys come from the environment.</summary>
     public ReplicaOptions ReplicaAt(ParseResult parsed, string url) => parsed.GetValue(_config) is null
-        ? ReplicationEnvironment.WithKeys(ReplicaSettings.ParseUrl(url), Environment.GetEnvironmentVariable)
+        ? ReplicationEnvironment.WithKeys(ReplicaConfigReader.ParseUrl(url), Environment.GetEnvironmentVariable)
         : throw new SettingsException("cannot specify a replica URL and the -config flag");
 
     /// <summary>A URL or a folder is a replica. Anything else is a database of the configuration.</summary>

@@ -30,7 +30,7 @@ internal static class ControlVerbs
         ];
     }
 
-    private static string Absolute(string replica) => ReplicaOptions.IsUrl(replica) ? replica : ReplicaSettings.ParseUrl(replica).Path;
+    private static string Absolute(string replica) => ReplicaOptions.IsUrl(replica) ? replica : ReplicaConfigReader.ParseUrl(replica).Path;
 
     private static string ListOf(JsonObject reply) => string.Join('\n', reply["databases"]!.AsArray()
         .Select(database => $"{database!["path"]} [{database["status"]}] (last sync: {TimeOf(database["last_sync_at"])})")

@@ -12,7 +12,7 @@ internal sealed class StorageLog(ILogger log, TimeProvider time) : IStorageEvent
     /// <summary>The interval between progress lines while a shard opens.</summary>
     private static readonly TimeSpan OpeningInterval = TimeSpan.FromSeconds(3);
 
-    private readonly ConcurrentDictionary<string, (long Since, long Told)> _openings = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, (long Since, long Reported)> _openings = new(StringComparer.Ordinal);
 
     public void Opening(in OpeningProgress progress)
     {

@@ -25,8 +25,8 @@ internal sealed class NodeCertificate : IDisposable
     private readonly TimeProvider _time;
     private readonly Lock _telling = new();
     private volatile SslStreamCertificateContext _chain;
-    private (DateTime NotAfter, bool HasExpired) _told;
-    private long _toldAt;
+    private (DateTime NotAfter, bool HasExpired) _reported;
+    private long _reportedAt;
 
     /// <param name="mayHaveExpired">An expired certificate is only logged at the start.</param>
     /// <exception cref="SettingsException">It cannot be used.</exception>
@@ -82,8 +82,8 @@ internal sealed class NodeCertificate : IDisposable
         lock (_telling)
         {
             var state = (NotAfter, left <= TimeSpan.Zero);
-            if (state == _told && _time.GetElapsedTime(_toldAt) < RepeatEvery) return;
-            (_told, _toldAt) = (state, _time.GetTimestamp());
+            if (state == _reported && _time.GetElapsedTime(_reportedAt) < RepeatEvery) return;
+            (_reported, _reportedAt) = (state, _time.GetTimestamp());
         }
 
         if (left <= TimeSpan.Zero)

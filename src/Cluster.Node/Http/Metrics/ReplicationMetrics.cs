@@ -33,7 +33,7 @@ internal static class ReplicationMetrics
         PerShard(to.Counter("cluster_shard_divergences_total",
             "Times the local log was found to diverge from the leader's."), directory, cell => cell.Counters.Divergences);
         PerShard(to.Counter("cluster_shard_records_cut_total",
-            "Uncommitted records truncated from the local log."), directory, cell => cell.Counters.RecordsCut);
+            "Uncommitted records truncated from the local log."), directory, cell => cell.Counters.RecordsTruncated);
         PerShard(to.Counter("cluster_shard_parkings_total",
             "Times the idle shard was parked on this node."), directory, cell => cell.Counters.Parkings);
         PerShard(to.Gauge("cluster_shard_parked",

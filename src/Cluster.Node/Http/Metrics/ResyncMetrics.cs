@@ -35,11 +35,11 @@ internal static class ResyncMetrics
         PerShard(to.Gauge("cluster_shard_copies_sending",
             "Snapshots being sent to other replicas."), directory, static cell => cell.SnapshotsSent);
         PerShard(to.Gauge("cluster_shard_writers_slowed", "1 while writes are throttled because a majority or a resyncing replica "
-            + "cannot keep up."), directory, static cell => IsSlowed(cell) ? 1 : 0);
+            + "cannot keep up."), directory, static cell => IsThrottled(cell) ? 1 : 0);
         PerShard(to.Counter("cluster_shard_writers_slowed_seconds_total",
-            "Total time that writes were throttled."), directory, static cell => cell.Resyncs.WritersSlowedMicros / 1e6);
+            "Total time that writes were throttled."), directory, static cell => cell.Resyncs.WritersThrottledMicros / 1e6);
         PerShard(to.Gauge("cluster_shard_writers_limit_bytes_per_second",
-            "Log append rate allowed by the throttle; 0 while not throttled."), directory, static cell => IsSlowed(cell) ? cell.Resyncs.WritersLimit : 0);
+            "Log append rate allowed by the throttle; 0 while not throttled."), directory, static cell => IsThrottled(cell) ? cell.Resyncs.WritersLimit : 0);
     }
 
     public static void Write(Utf8JsonWriter json, ShardCell cell)
@@ -62,12 +62,12 @@ internal static class ResyncMetrics
             json.WriteNumber("copyTotalBytes", copy.BytesTotal);
         }
 
-        json.WriteNumber("writersSlowedSeconds", resyncs.WritersSlowedMicros / 1e6);
-        if (IsSlowed(cell)) json.WriteNumber("writersLimitBytesPerSecond", resyncs.WritersLimit);
+        json.WriteNumber("writersSlowedSeconds", resyncs.WritersThrottledMicros / 1e6);
+        if (IsThrottled(cell)) json.WriteNumber("writersLimitBytesPerSecond", resyncs.WritersLimit);
         json.WriteEndObject();
     }
 
-    public static bool IsSlowed(ShardCell cell) => !double.IsPositiveInfinity(cell.Resyncs.WritersLimit);
+    public static bool IsThrottled(ShardCell cell) => !double.IsPositiveInfinity(cell.Resyncs.WritersLimit);
 
     private static void PerShard(PrometheusWriter metric, ShardDirectory directory, Func<ShardCell, double> value) =>
         ForEach(directory, cell => metric.Sample("shard", cell.Shard, value(cell)));

@@ -65,7 +65,7 @@ internal static class ReplicationJson
         json.WriteNumber("leaderChanges", counters.LeaderChanges);
         json.WriteNumber("transfers", counters.Transfers);
         json.WriteNumber("transfersFailed", counters.TransfersFailed);
-        json.WriteNumber("recordsCut", counters.RecordsCut);
+        json.WriteNumber("recordsCut", counters.RecordsTruncated);
         if (cell.HasLocalReplica) ResyncMetrics.Write(json, cell);
         json.WriteStartArray("replicas");
         foreach (var replica in report.Replicas) Replica(json, topology, replica);

@@ -13,7 +13,7 @@ internal sealed class MarkCollector
 
     private readonly ArchiveMark[] _lowest = new ArchiveMark[Powers];
     private readonly ArchiveMark[] _highest = new ArchiveMark[Powers];
-    private readonly SortedDictionary<Lsn, ulong> _told = [];
+    private readonly SortedDictionary<Lsn, ulong> _reported = [];
     private readonly IReadOnlySet<Lsn> _also;
     private int _known;
     private ArchiveMark _last;
@@ -23,7 +23,7 @@ internal sealed class MarkCollector
     public MarkCollector(ArchiveMark before, IReadOnlySet<Lsn> also)
     {
         _also = also;
-        _told[before.Lsn] = before.Digest;
+        _reported[before.Lsn] = before.Digest;
         Note(before);
     }
 
@@ -32,20 +32,20 @@ internal sealed class MarkCollector
         var mark = new ArchiveMark(lsn, digest);
         Note(mark);
         if (_also.Count > 0 && _also.Contains(lsn))
-            _told[lsn] = digest;
+            _reported[lsn] = digest;
     }
 
     public List<ArchiveMark> Take()
     {
-        _told[_last.Lsn] = _last.Digest;
+        _reported[_last.Lsn] = _last.Digest;
         for (var power = 0; power < _known; power++)
         {
-            _told[_lowest[power].Lsn] = _lowest[power].Digest;
-            _told[_highest[power].Lsn] = _highest[power].Digest;
+            _reported[_lowest[power].Lsn] = _lowest[power].Digest;
+            _reported[_highest[power].Lsn] = _highest[power].Digest;
         }
 
-        var marks = new List<ArchiveMark>(_told.Count);
-        foreach (var (lsn, digest) in _told)
+        var marks = new List<ArchiveMark>(_reported.Count);
+        foreach (var (lsn, digest) in _reported)
             marks.Add(new ArchiveMark(lsn, digest));
         return marks;
     }

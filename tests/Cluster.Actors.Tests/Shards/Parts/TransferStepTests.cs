@@ -34,8 +34,8 @@ public sealed class TransferStepTests : PartTestKit
     public void A_leaving_node_gets_its_reply_even_if_no_voter_takes_over()
     {
         Parts.Transfer.BeforeLeaving(Node, Now);
-        Assert.DoesNotContain(ShardHandedOver.Instance, Node.Mailbox);
+        Assert.DoesNotContain(ReadyToLeave.Instance, Node.Mailbox);
         Parts.Transfer.Tick(Now + 2_000_000);
-        Assert.Contains(ShardHandedOver.Instance, Node.Mailbox);
+        Assert.Contains(ReadyToLeave.Instance, Node.Mailbox);
     }
 }

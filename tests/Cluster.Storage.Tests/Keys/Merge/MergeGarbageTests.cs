@@ -254,15 +254,15 @@ public class MergeGarbageTests
         for (var i = 0; i < 200 && !bench.Store.MergeStatus.Running; i++)
             bench.Idle();
         var told = new List<(int Asked, bool Merging)>();
-        bench.Store.Close(error => Told(1, error));
-        bench.Store.Close(error => Told(2, error));
+        bench.Store.Close(error => Reported(1, error));
+        bench.Store.Close(error => Reported(2, error));
         Assert.Empty(told);
         for (var i = 0; i < 200 && bench.Bench.Scheduler.HasWork; i++)
             bench.Bench.Scheduler.RunAll();
-        bench.Store.Close(error => Told(3, error));
+        bench.Store.Close(error => Reported(3, error));
         Assert.Equal([(1, false), (2, false), (3, false)], told);
 
-        void Told(int asked, Exception? error)
+        void Reported(int asked, Exception? error)
         {
             Assert.Null(error);
             told.Add((asked, bench.Store.MergeStatus.Running));

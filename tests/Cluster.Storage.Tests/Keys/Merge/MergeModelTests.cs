@@ -84,7 +84,7 @@ public class MergeModelTests
             try
             {
                 // The model cannot determine how far an interrupted truncation got.
-                MergeModelTests.Step(harness, _random, mayCut: !atAnyOperation);
+                MergeModelTests.Step(harness, _random, mayTruncate: !atAnyOperation);
             }
             catch (Exception) when (harness.Files.IsHalted)
             {
@@ -111,7 +111,7 @@ public class MergeModelTests
         BytesPerSecond = 1 << 20,
     });
 
-    private static void Step(StoreHarness harness, Random random, bool mayCut)
+    private static void Step(StoreHarness harness, Random random, bool mayTruncate)
     {
         var pending = harness.Model.Last - harness.Model.Commit;
         switch (random.Next(100))
@@ -124,8 +124,8 @@ public class MergeModelTests
                 harness.Flush();
                 harness.Commit(harness.Model.Last);
                 break;
-            case < 33 when mayCut:
-                harness.Cut(harness.Model.Commit + random.NextInt64(pending + 1));
+            case < 33 when mayTruncate:
+                harness.Truncate(harness.Model.Commit + random.NextInt64(pending + 1));
                 harness.Term = harness.Term.Next;
                 break;
             case < 35:

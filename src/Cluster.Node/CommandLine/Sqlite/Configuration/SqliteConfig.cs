@@ -18,7 +18,7 @@ internal sealed record SqliteConfig
     public SqliteReplicatorOptions Defaults { get; init; } = new();
 
     /// <summary>Completes the URL of such a database with the top-level credentials and keys.</summary>
-    public Func<string, ReplicaOptions> ReplicaOf { get; init; } = ReplicaSettings.ParseUrl;
+    public Func<string, ReplicaOptions> ReplicaOf { get; init; } = ReplicaConfigReader.ParseUrl;
 
     public IPEndPoint? MetricsAddress { get; init; }
 

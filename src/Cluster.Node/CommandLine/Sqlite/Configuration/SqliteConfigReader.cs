@@ -26,7 +26,7 @@ internal static partial class SqliteConfigReader
         if (environment is not null) text = ExpandVariables(file, text, environment, warnings);
         var top = new YamlSection(file, "", ParseYaml(file, text));
         var options = ReadReplicaSchedule(top, ReadDefaults(top));
-        var replica = ReplicaSettings.ReadShared(top);
+        var replica = ReplicaConfigReader.ReadShared(top);
         List<DatabaseConfig> databases = [];
         List<FolderConfig> folders = [];
         foreach (var entry in top.Sections("dbs"))
@@ -42,7 +42,7 @@ internal static partial class SqliteConfigReader
             Databases = databases,
             Folders = folders,
             Defaults = options,
-            ReplicaOf = url => ReplicaSettings.Complete(ReplicaSettings.ParseUrl(url), replica),
+            ReplicaOf = url => ReplicaConfigReader.Complete(ReplicaConfigReader.ParseUrl(url), replica),
             Warnings = [.. warnings, .. top.UnknownKeys().Select(unknown => Warning(unknown.Section, unknown.Key, unknown.Nearest))],
         };
     }
@@ -156,7 +156,7 @@ internal static partial class SqliteConfigReader
             TruncatePages = entry.Number("truncate-page-n") is { } pages and not 0 ? Math.Max(0, pages) : options.TruncatePages,
             RestoreIfMissing = entry.Flag("restore-if-db-not-exists") ?? false,
         };
-        return new(SqliteConfig.ExpandPath(entry.Text("path") ?? entry.Text("dir")!), ReplicaSettings.Read(replica, defaults), options);
+        return new(SqliteConfig.ExpandPath(entry.Text("path") ?? entry.Text("dir")!), ReplicaConfigReader.Read(replica, defaults), options);
     }
 
     private static FolderConfig? ReadFolder(YamlSection entry, DatabaseConfig root)

@@ -5,7 +5,7 @@ using Cluster.Storage.Archive.Stores;
 namespace Cluster.Node.CommandLine.Sqlite;
 
 /// <summary>Reads the keys of a replica. At the top level the same keys are defaults. A replica's key wins over its URL.</summary>
-internal static class ReplicaSettings
+internal static class ReplicaConfigReader
 {
     /// <summary>Everything except the location.</summary>
     public static ReplicaOptions ReadShared(YamlSection section)

@@ -2,11 +2,13 @@ using Cluster.Scenarios.Harness;
 
 namespace Cluster.Bench.Failover;
 
-/// <summary>A fault, and what it is measured by.</summary>
+/// <summary>A fault and how it is measured.</summary>
 /// <param name="Name">For the table and for --only.</param>
-/// <param name="IsPlanned">No client may see an error, and the longest pause of any of them is measured; clients are connected to every node. Else the time to the next
-/// acknowledged write, of clients of the other nodes.</param>
-/// <param name="Begin">At the target; the clock runs from before it.</param>
+/// <param name="IsPlanned">
+/// If true, clients connect to every node, none may see an error, and their longest pause is measured. Otherwise the time to the next
+/// acknowledged write is measured for clients of the other nodes.
+/// </param>
+/// <param name="Begin">Injects the fault at the target. Timing starts before the call.</param>
 internal sealed record FaultRow(string Name, bool IsPlanned, Func<FaultyCluster, Member, Task> Begin)
 {
     public static readonly FaultRow[] All =
@@ -27,10 +29,10 @@ internal sealed record FaultRow(string Name, bool IsPlanned, Func<FaultyCluster,
         }),
     ];
 
-    /// <summary>The one that the fault is for: the node with the small disk, else whoever leads most.</summary>
+    /// <summary>The node with the small disk for a disk fault, otherwise the one that leads the most shards.</summary>
     public Task<Member> TargetAsync(FaultyCluster cluster) => Name == "hung-disk" ? Task.FromResult(cluster.OnDisk) : cluster.LeaderOfMostAsync();
 
-    /// <summary>Every shard of the target to the other nodes, in turn.</summary>
+    /// <summary>Transfers the target's shards to the other nodes, round-robin.</summary>
     private static async Task TransferAllAsync(FaultyCluster cluster, Member target)
     {
         var others = cluster.Except(target);

@@ -6,8 +6,8 @@ using Cluster.Scenarios.Harness;
 namespace Cluster.Bench.Failover;
 
 /// <summary>
-/// As many commands as the nodes can take, for a while, and no fault: every election, every node that is taken for unreachable and every unknown outcome is one too
-/// many. Beside it, if asked for, a value of 64 MiB that is always on its way, and programs that only burn processor time.
+/// Saturates the nodes without injecting faults. Any election, unreachable node or unknown outcome is a failure. Options add continuous
+/// writes of a 64 MiB value and CPU-bound processes.
 /// </summary>
 internal sealed class FullLoad(FaultyCluster cluster, bool large, bool spin)
 {
@@ -17,7 +17,7 @@ internal sealed class FullLoad(FaultyCluster cluster, bool large, bool spin)
     private readonly CancellationTokenSource _stop = new();
     private long _answered, _unknown, _refused, _errors, _closed, _large;
 
-    /// <returns>Nothing happened that should not have.</returns>
+    /// <returns>True if no failure occurred.</returns>
     public async Task<bool> RunAsync(TimeSpan time)
     {
         await cluster.IsWholeAsync();
@@ -58,7 +58,7 @@ internal sealed class FullLoad(FaultyCluster cluster, bool large, bool spin)
             long answered = Interlocked.Read(ref _answered) - answeredBefore;
             await _stop.CancelAsync();
             await Task.WhenAll(clients);
-            // Why each leadership ended that did, and what nodes had to say of their peers.
+            // Show why leaderships ended and what the nodes logged about their peers.
             foreach (string line in cluster.All.SelectMany((node, i) => node.Log.Find(logs[i], "no longer leads", "lost ", "[WRN]", "[ERR]")).Order(StringComparer.Ordinal)) Console.WriteLine(line);
             Console.WriteLine();
             Console.WriteLine("| minutes | beside it | SET/s | cores busy | 64 MiB values | elections | handed over | lost links | seen unreachable | -UNKNOWN | refused | closed | other errors |");
@@ -77,8 +77,8 @@ internal sealed class FullLoad(FaultyCluster cluster, bool large, bool spin)
         }
     }
 
-    /// <param name="Elections">Without those that a leader has asked for.</param>
-    /// <param name="Transferred">Leaderships that went where the placement wants them, or away from a node that is not well.</param>
+    /// <param name="Elections">Excludes elections that a leader requested.</param>
+    /// <param name="Transferred">Leadership transfers that follow the placement or leave an unhealthy node.</param>
     /// <param name="LinksLost">Between any two nodes.</param>
     private readonly record struct Counts(long Elections, long Transferred, long LinksLost)
     {
@@ -87,7 +87,7 @@ internal sealed class FullLoad(FaultyCluster cluster, bool large, bool spin)
         public override string ToString() => $"{Elections} elections, {Transferred} handed over, {LinksLost} links lost";
     }
 
-    /// <summary>Sums over all nodes of what their metrics count.</summary>
+    /// <summary>Sums the metrics of all nodes.</summary>
     private async Task<Counts> CountsAsync()
     {
         using var http = new HttpClient { Timeout = TimeSpan.FromSeconds(20) };
@@ -108,7 +108,7 @@ internal sealed class FullLoad(FaultyCluster cluster, bool large, bool spin)
 
     private static long ValueOf(string line) => (long)double.Parse(line[(line.LastIndexOf(' ') + 1)..], CultureInfo.InvariantCulture);
 
-    /// <summary>None if it is too busy to answer: that is no word about the others.</summary>
+    /// <summary>Empty if the node is too busy to reply, which says nothing about the others.</summary>
     private static async Task<NodeRow[]> NodesAsync(Member node)
     {
         try
@@ -167,7 +167,7 @@ internal sealed class FullLoad(FaultyCluster cluster, bool large, bool spin)
         else if (Interlocked.Increment(ref _errors) <= 3) Console.WriteLine(reply);
     }
 
-    /// <summary>Hundredths of seconds that all cores have worked.</summary>
+    /// <summary>The busy time of all cores, in hundredths of a second.</summary>
     private static long BusyTicks()
     {
         long[] ticks = [.. File.ReadLines("/proc/stat").First().Split(' ', StringSplitOptions.RemoveEmptyEntries).Skip(1).Select(text => long.Parse(text, CultureInfo.InvariantCulture))];

@@ -3,8 +3,8 @@ using System.Text.Json;
 namespace Cluster.Bench.Failover;
 
 /// <summary>
-/// A file with one line of JSON per run, so that a report may be made of parts that ran one after the other. Without a file it lives as long as the program. A line
-/// that was cut short by a killed program is left out.
+/// Stores one JSON line per run, so that a report can combine several invocations. Without a file, runs are kept in memory. An incomplete
+/// line from a killed process is ignored.
 /// </summary>
 internal sealed class Ledger
 {

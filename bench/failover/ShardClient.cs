@@ -8,8 +8,8 @@ namespace Cluster.Bench.Failover;
 internal readonly record struct Ack(long Begin, long End);
 
 /// <summary>
-/// A client that writes to one shard, one write at a time, through the node that it is connected to, and goes to the next node when its connection
-/// breaks. It retries what was refused for certain and what was under way on a closed connection; any other error counts.
+/// Writes to one shard, one write at a time, and moves to the next node when its connection breaks. It retries definite rejections and
+/// writes in flight on a closed connection. Any other error is counted.
 /// </summary>
 internal sealed class ShardClient : IAsyncDisposable
 {
@@ -24,7 +24,7 @@ internal sealed class ShardClient : IAsyncDisposable
     private int _at;
     private int _refused, _closed;
 
-    /// <param name="nodes">The first is where it begins.</param>
+    /// <param name="nodes">The client starts at the first node.</param>
     public ShardClient(int shard, string tag, params Member[] nodes)
     {
         Shard = shard;
@@ -35,7 +35,7 @@ internal sealed class ShardClient : IAsyncDisposable
 
     public int Shard { get; }
 
-    /// <summary>Answers that neither acknowledge nor promise that nothing happened.</summary>
+    /// <summary>Replies that are neither acknowledgements nor definite rejections.</summary>
     public IReadOnlyDictionary<string, int> Errors
     {
         get
@@ -48,7 +48,9 @@ internal sealed class ShardClient : IAsyncDisposable
 
     public int Closed => Volatile.Read(ref _closed);
 
-    /// <summary>When the first write was acknowledged that was sent after this instant; null as long as none was. A write that was under way then says nothing.</summary>
+    /// <summary>
+    /// The time of the first acknowledgement of a write sent after this instant, or null. Writes already in flight do not count.
+    /// </summary>
     public long? FirstAckAfter(long instant)
     {
         lock (_acks)

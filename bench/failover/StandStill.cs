@@ -3,7 +3,8 @@ using System.Diagnostics;
 namespace Cluster.Bench.Failover;
 
 /// <summary>
-/// When this program itself stood still: the whole machine did, or its processors were taken, or its memory was being collected. A client's pause that is no longer than that says nothing of the nodes.
+/// Detects stalls of this process, caused by the machine, CPU contention or garbage collection. A client pause within such a stall says
+/// nothing about the nodes.
 /// </summary>
 internal sealed class StandStill : IDisposable
 {
@@ -19,7 +20,7 @@ internal sealed class StandStill : IDisposable
         _watch.Start();
     }
 
-    /// <summary>How much of a span this program did not run.</summary>
+    /// <summary>How long this process was stalled during the interval.</summary>
     public TimeSpan Within(long begin, TimeSpan length)
     {
         long end = begin + (long)(length.TotalSeconds * Stopwatch.Frequency);
@@ -39,7 +40,7 @@ internal sealed class StandStill : IDisposable
             long due = Stopwatch.GetTimestamp() + (long)(Interval.TotalSeconds * Stopwatch.Frequency);
             Thread.Sleep(Interval);
             long now = Stopwatch.GetTimestamp();
-            // Twice the interval: a thread that wakes a little late is no stand-still.
+            // Allow twice the interval, since a slightly late wake-up is not a stall.
             if (Stopwatch.GetElapsedTime(due, now) < 2 * Interval) continue;
             lock (_seen) _seen.Add((due, now));
         }

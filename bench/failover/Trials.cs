@@ -3,13 +3,13 @@ using Cluster.Scenarios.Harness;
 
 namespace Cluster.Bench.Failover;
 
-/// <summary>Runs of one fault on one cluster, which is made whole again after each.</summary>
+/// <summary>Repeats one fault on one cluster, which recovers between runs.</summary>
 internal sealed class Trials(FaultyCluster cluster, FaultRow row)
 {
-    /// <summary>Leaders have settled, and every client has had acknowledgements.</summary>
+    /// <summary>Time for leaders to settle and for every client to get acknowledgements.</summary>
     private static readonly TimeSpan Before = TimeSpan.FromSeconds(1.5);
 
-    /// <summary>Watched after a planned change, since its pauses may come late.</summary>
+    /// <summary>The observation time after a planned change, whose pauses may come late.</summary>
     private static readonly TimeSpan After = TimeSpan.FromSeconds(1);
 
     public async Task<Trial> RunAsync()
@@ -27,7 +27,7 @@ internal sealed class Trials(FaultyCluster cluster, FaultRow row)
             using var still = new StandStill();
             long begin = Stopwatch.GetTimestamp();
             await row.Begin(cluster, target);
-            // Of packets it takes several commands to cut them all: what was sent before the last of them may have been answered through what was still open.
+            // A partition takes several commands. Writes sent before the last one may have used a path that was still open.
             long inForce = Stopwatch.GetTimestamp();
             TimeSpan? time, after = null;
             var stood = TimeSpan.Zero;
@@ -53,7 +53,9 @@ internal sealed class Trials(FaultyCluster cluster, FaultRow row)
         }
     }
 
-    /// <summary>From the fault's begin to the last shard's first acknowledgement of a write that was sent when the fault was whole.</summary>
+    /// <summary>
+    /// The time from the start of the fault until every shard has acknowledged a write sent after the fault took full effect.
+    /// </summary>
     private static async Task<TimeSpan?> NextAcksAsync(ShardClient[] clients, long begin, long inForce)
     {
         try

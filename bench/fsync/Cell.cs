@@ -11,7 +11,7 @@ internal enum Layout
     Stepped,
 }
 
-/// <summary>One measurement: so many files of one layout, written and synced by one or two threads of this process.</summary>
+/// <summary>One measurement: files of one layout, written and synced by one or two threads.</summary>
 internal sealed class Cell(string folder, int files, Layout layout, int threads, TimeSpan duration)
 {
     private const int WriteBytes = 512;
@@ -73,8 +73,8 @@ internal sealed class Cell(string folder, int files, Layout layout, int threads,
         {
             foreach (var file in mine)
             {
-                // Allocated and zeroed files are overwritten from the start once they are full; the first pass is what differs,
-                // so an allocated file is punched back by a new allocation.
+                // Allocated and zeroed files are overwritten from the start once full. They differ only in the first pass, so an allocated
+                // file is reset by allocating it again.
                 var position = layout is Layout.Append or Layout.Stepped ? offset : offset % FileBytes;
                 if (layout == Layout.Allocated && position == 0 && offset > 0)
                 {

@@ -36,7 +36,7 @@ double Measure(int processes, int threads, int files, Layout layout)
     if (processes == 1)
         return new Cell(root, files, layout, threads, TimeSpan.FromSeconds(seconds)).Run(() => { });
 
-    // Children prepare their files, say so, and begin together when their input is closed.
+    // Child processes prepare their files, report readiness and start together when their input is closed.
     var children = new Process[processes];
     for (var i = 0; i < processes; i++)
     {

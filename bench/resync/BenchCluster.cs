@@ -2,7 +2,9 @@ using Cluster.Scenarios.Harness;
 
 namespace Cluster.Bench.Resync;
 
-/// <summary>Three nodes with one shard, each on a host of its own, on networks that can be cut; on the disk of the system's temporary folder.</summary>
+/// <summary>
+/// Three nodes with one shard, on separate hosts of a network that can be partitioned. Data is in the system's temporary folder.
+/// </summary>
 internal sealed class BenchCluster : NodeGroup
 {
     private const int RespPort = 7379, HttpPort = 8379, RemotingPort = 4053;

@@ -4,12 +4,12 @@ using Cluster.Scenarios.Harness;
 
 namespace Cluster.Bench.Resync;
 
-/// <summary>redis-benchmark in a process of its own, against one node.</summary>
+/// <summary>Runs redis-benchmark against one node.</summary>
 internal sealed class Clients : IDisposable
 {
     private readonly Process _process;
 
-    /// <summary>It names the error reply that ended it in its last line.</summary>
+    /// <summary>The last line of output contains the error reply that stopped it.</summary>
     private volatile string _said = "";
 
     private Clients(Process process) => _process = process;
@@ -25,13 +25,13 @@ internal sealed class Clients : IDisposable
     /// <summary>Sets values of 100 bytes, from 50 connections, until it is stopped.</summary>
     public static Clients Begin(Member node, int pipeline = 1) => Start(node, 2_000_000_000, 100, 100_000_000, pipeline);
 
-    /// <summary>A rate of clients that were refused and went away would be one of nothing.</summary>
+    /// <summary>The rate is meaningless if the clients have exited after an error.</summary>
     public void CheckTheyWrite()
     {
         if (_process.HasExited) throw Ended();
     }
 
-    /// <summary>No command leaves any more.</summary>
+    /// <summary>Stops sending commands.</summary>
     public void Dispose()
     {
         if (!_process.HasExited) _process.Kill();
@@ -41,7 +41,7 @@ internal sealed class Clients : IDisposable
 
     private InvalidOperationException Ended()
     {
-        _process.WaitForExit(); // also for what it said
+        _process.WaitForExit(); // also drains its output
         return new InvalidOperationException($"redis-benchmark ended with {_process.ExitCode}: {_said}");
     }
 

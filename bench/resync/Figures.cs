@@ -3,17 +3,17 @@ using Cluster.Scenarios.Harness;
 
 namespace Cluster.Bench.Resync;
 
-/// <summary>The figures of the one shard as a node itself tells them in /metrics.</summary>
+/// <summary>The shard's metrics from one node's /metrics.</summary>
 internal sealed class Figures
 {
     private static readonly HttpClient Http = new() { Timeout = TimeSpan.FromSeconds(2) };
 
     private readonly Dictionary<string, double> _values = [];
 
-    /// <summary>Newest committed record that the node shows.</summary>
+    /// <summary>The newest committed record that the node reports.</summary>
     public long Commit => (long)this["cluster_shard_commit_lsn"];
 
-    /// <summary>0 if the node does not say.</summary>
+    /// <summary>0 if the node does not report the metric.</summary>
     public double this[string name] => _values.GetValueOrDefault(name);
 
     public static async Task<Figures> OfAsync(Member node)

@@ -5,18 +5,18 @@ using Cluster.Scenarios.Harness;
 
 namespace Cluster.Bench.Resync;
 
-/// <summary>What is measured, one method per row, on one cluster that is whole before and after each. A line of the report's table comes back.</summary>
+/// <summary>Each method measures and returns one row of the report. The cluster is healthy before and after each.</summary>
 internal sealed partial class Rows(BenchCluster cluster, int megabytes)
 {
     private const int ValueBytes = 4096;
 
-    /// <summary>Over which a rate of clients is taken.</summary>
+    /// <summary>The interval over which client throughput is measured.</summary>
     private static readonly TimeSpan Window = TimeSpan.FromSeconds(5);
 
     private static readonly TimeSpan Away = TimeSpan.FromSeconds(5);
 
     /// <summary>
-    /// Every key about three times: what is old is merged away, and with it the beginning of the log, so that a replica without data cannot be served from there.
+    /// Writes every key about three times. Merging then removes the start of the log, so an empty replica needs a resync.
     /// </summary>
     public async Task FillAsync()
     {
@@ -27,7 +27,7 @@ internal sealed partial class Rows(BenchCluster cluster, int megabytes)
         Console.Error.WriteLine($"filled in {clock.Elapsed.TotalSeconds:F0} s");
         await cluster.IsWholeAsync();
         await Poll.UntilAsync("the beginning of the log is merged", () => OldestLsn(leader) > 1);
-        await Hold.ForAsync(Window); // merges end
+        await Hold.ForAsync(Window); // let merges finish
     }
 
     public async Task<string> CopyAloneAsync()
@@ -48,7 +48,7 @@ internal sealed partial class Rows(BenchCluster cluster, int megabytes)
     }
 
     /// <summary>
-    /// Over a line of 100 Mbit/s to the replica, beside clients that write several times as much: the copy cannot outrun the log unless they are slowed.
+    /// Resyncs over a 100 Mbit/s link while clients write several times faster. The replica can only catch up if they are throttled.
     /// </summary>
     public async Task<string> CopyOverSlowLineAsync()
     {
@@ -68,7 +68,7 @@ internal sealed partial class Rows(BenchCluster cluster, int megabytes)
             $"{copy.Rate:F0} SETs/s, {100 * copy.Rate / before:F0} % of the {before:F0} before; slowed for {after["cluster_shard_writers_slowed_seconds_total"]:F0} s"));
     }
 
-    /// <summary>After ten seconds of writes: from the end of the last one until each follower shows everything.</summary>
+    /// <summary>Writes for ten seconds, then measures the time until every follower has caught up.</summary>
     public async Task<string> LagAfterLoadAsync(int pipeline)
     {
         var leader = await cluster.LeaderAsync();
@@ -128,7 +128,9 @@ internal sealed partial class Rows(BenchCluster cluster, int megabytes)
         return Task.CompletedTask;
     }
 
-    /// <summary>A follower loses its data; until it has acknowledged the end of the copy to the leader: sent, written and synced, verified, swapped, opened.</summary>
+    /// <summary>
+    /// Deletes a follower's data and times the resync until its final acknowledgement: transfer, sync, verification, swap and opening.
+    /// </summary>
     private async Task<Copy> CopyAsync(bool alsoCaughtUp = true)
     {
         var leader = await cluster.LeaderAsync();
@@ -169,7 +171,7 @@ internal sealed partial class Rows(BenchCluster cluster, int megabytes)
         return lag;
     }
 
-    /// <summary>Each of them shows what the leader had committed when it was asked, a moment before.</summary>
+    /// <summary>Waits until each node has reached the commit LSN that the leader reported just before.</summary>
     private static Task CaughtUpAsync(Member leader, params Member[] others) => Poll.UntilAsync("followers have caught up", async () =>
     {
         long head = (await Figures.OfAsync(leader)).Commit;
@@ -182,14 +184,14 @@ internal sealed partial class Rows(BenchCluster cluster, int megabytes)
 
     private static IEnumerable<string> Lines(Member node) => node.Process!.Output.Concat(node.Process.Errors);
 
-    /// <summary>First record of the oldest segment; segments are named by it, in hexadecimal.</summary>
+    /// <summary>The first LSN of the oldest segment, read from its hexadecimal file name.</summary>
     private static long OldestLsn(Member node) => Directory.EnumerateFiles(BenchCluster.ShardFolderOf(node), "wal-*")
         .Min(path => long.Parse(Path.GetFileName(path).AsSpan(4, 16), NumberStyles.HexNumber, CultureInfo.InvariantCulture));
 
     [GeneratedRegex(@"installs the snapshot that ends with LSN \d+, (\d+) bytes, received in (\d+) ms, verified in (\d+) ms")]
     private static partial Regex Installs();
 
-    /// <param name="ReceivedMs">Until all of it was durable; behind that come its verification, the swap and the opening.</param>
+    /// <param name="ReceivedMs">The time until the copy was durable. Excludes verification, swap and opening.</param>
     /// <param name="Rate">SETs per second meanwhile.</param>
     private sealed record Copy(long Bytes, long ReceivedMs, long VerifiedMs, TimeSpan Took, TimeSpan CaughtUp, double Rate);
 }

@@ -4,7 +4,7 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Cluster.Bench.Storage;
 
-/// <summary>What the benchmark asks of the system beside files: which device, what is in the page cache.</summary>
+/// <summary>Identifies devices and controls the page cache.</summary>
 internal static partial class Devices
 {
     private const int AdviseDontNeed = 4;
@@ -34,7 +34,7 @@ internal static partial class Devices
         Sync();
     }
 
-    /// <summary>The files' pages leave the page cache: the next read comes from the device. Dirty pages are written first.</summary>
+    /// <summary>Flushes the files and evicts them from the page cache, so that the next read hits the device.</summary>
     public static void Evict(IEnumerable<string> files)
     {
         Sync();
@@ -47,7 +47,7 @@ internal static partial class Devices
 
     public static void AdviseSequentialReading(SafeFileHandle file) => _ = Advise(file, 0, 0, AdviseSequential);
 
-    /// <summary>Memory of this process that is resident and its own, in bytes.</summary>
+    /// <summary>The private resident memory of this process, in bytes.</summary>
     public static long PrivateBytes()
     {
         foreach (var line in File.ReadLines("/proc/self/status"))

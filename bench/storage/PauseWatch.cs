@@ -1,6 +1,6 @@
 namespace Cluster.Bench.Storage;
 
-/// <summary>The longest pause of the garbage collector, from what it says about its last collections. To be asked often.</summary>
+/// <summary>Tracks the longest GC pause. The runtime reports only the latest collections, so poll often.</summary>
 internal sealed class PauseWatch
 {
     private static readonly GCKind[] Kinds = [GCKind.Ephemeral, GCKind.FullBlocking, GCKind.Background];

@@ -3,7 +3,7 @@ using Cluster.Bench.Storage;
 using Cluster.Bench.Storage.Data;
 using Cluster.Bench.Storage.Rows;
 
-// A child of this program: opens a store in a fresh process and prints what it took.
+// Child mode: open a store in a fresh process and print the cost.
 if (args is ["child-open", var childFolder, var childHints])
     return ChildOpen.Run(childFolder, childHints == "hints");
 
@@ -62,7 +62,7 @@ void Measure(Row row)
     Exception? error = null;
     var watch = Stopwatch.StartNew();
 
-    // On a thread of its own, so that a row that hangs ends the program instead of keeping it.
+    // Use a separate thread, so that the program can exit if a row hangs.
     var worker = new Thread(() =>
     {
         try

@@ -3,15 +3,15 @@ using Cluster.Storage.Files;
 
 namespace Cluster.Bench.Storage;
 
-/// <summary>What the device gives a plain loop of system calls: the measure of every row that ends there.</summary>
+/// <summary>Measures the device with plain system calls, as the baseline for disk-bound rows.</summary>
 internal static class RawDevice
 {
-    /// <summary>The store writes zeros so far ahead of small writes (docs/decisions/0001-log-files-and-shard-count.md).</summary>
+    /// <summary>How far the store zeroes ahead of small writes (docs/decisions/0001-log-files-and-shard-count.md).</summary>
     private const int ZeroStep = 256 << 10;
 
     /// <summary>
-    /// Write and fdatasync, one after the other, per second: on a file laid out as the store lays out its own. Small writes go into
-    /// zeros that exist, and each time they are used up the next step of them is written along; large ones make the file grow.
+    /// Sequential write and fdatasync pairs per second, with the store's file layout. Small writes overwrite a zeroed region that is
+    /// extended in steps. Large writes grow the file.
     /// </summary>
     public static double WritesPerSecond(string folder, int bytes, TimeSpan time)
     {
@@ -73,7 +73,7 @@ internal static class RawDevice
         return watch.Elapsed.TotalSeconds;
     }
 
-    /// <summary>Into the page cache.</summary>
+    /// <summary>Reads the files into the page cache.</summary>
     public static void Warm(IEnumerable<string> files)
     {
         var buffer = GC.AllocateUninitializedArray<byte>(1 << 20, pinned: true);
@@ -86,7 +86,7 @@ internal static class RawDevice
         }
     }
 
-    /// <summary>Reads of so many bytes at random places per second, all in the page cache: what a get cannot be faster than.</summary>
+    /// <summary>Random reads per second from the page cache. This is the upper bound for gets.</summary>
     public static double WarmReadsPerSecond(IReadOnlyList<string> files, int bytes, TimeSpan time)
     {
         var open = files.Select(static path => new PosixFileLayer().Open(path, FileOpening.Read)).ToArray();

@@ -1,6 +1,6 @@
 namespace Cluster.Bench.Storage;
 
-/// <summary>What one run of a row has found. Figures of others are null where the row has none to compare with.</summary>
+/// <summary>The result of one run of a row. Comparison figures are null where they do not apply.</summary>
 internal sealed record Sample(double Ours)
 {
     public double? Raw { get; init; }
@@ -30,7 +30,7 @@ internal sealed record Aim(string Text, Func<Sample, double> Value, double Bound
 
     public static Aim Most(double bound, string text) => new(text, static sample => sample.Ours, bound, AtLeast: false);
 
-    /// <summary>Against the raw device, run by run. A throughput has at least that share, a time takes at most that multiple.</summary>
+    /// <summary>A bound relative to the raw device in the same run: a minimum share of throughput or a maximum multiple of time.</summary>
     public static Aim OfRaw(double bound, string text, bool atLeast = true) =>
         new(text, static sample => sample.Ours / (sample.Raw ?? double.NaN), bound, atLeast);
 
@@ -39,16 +39,16 @@ internal sealed record Aim(string Text, Func<Sample, double> Value, double Bound
     public static Aim MostOf(string figure, double bound, string text) => new(text, sample => sample[figure], bound, AtLeast: false);
 }
 
-/// <summary>One line of the table. <see cref="Measure"/> is called once per run; what all runs share is in the workplace.</summary>
+/// <summary>One row of the table. <see cref="Measure"/> is called once per run. Shared state is in <see cref="Workplace"/>.</summary>
 internal sealed record Row(string Name, string Title, string Unit, Aim[] Aims, Func<Workplace, Sample> Measure)
 {
     /// <summary>More is better. False for times and sizes: the ratio to others is then theirs over ours.</summary>
     public bool IsRate { get; init; } = true;
 
-    /// <summary>Longer than that and the whole program ends: the row hangs.</summary>
+    /// <summary>After this time the row is considered hung and the program exits.</summary>
     public TimeSpan Limit { get; init; } = TimeSpan.FromMinutes(4);
 
-    /// <summary>Not part of a run without names.</summary>
+    /// <summary>The row runs only when it is requested by name.</summary>
     public bool IsLong { get; init; }
 
     /// <summary>Why a column is empty, or what raw means here.</summary>

@@ -3,7 +3,7 @@ using System.Runtime.InteropServices;
 
 namespace Cluster.Bench.Storage;
 
-/// <summary>Prints the rows as a Markdown table while they come, and writes the same lines into a report.</summary>
+/// <summary>Prints each finished row as Markdown and also writes it to a report.</summary>
 internal sealed class Table(TextWriter output)
 {
     private readonly List<string> _lines = [];

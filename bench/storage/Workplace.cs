@@ -7,7 +7,7 @@ namespace Cluster.Bench.Storage;
 /// <summary>A row that cannot be measured here, with the reason.</summary>
 internal sealed class SkippedException(string reason) : Exception(reason);
 
-/// <summary>Where a run works: its folder on a real disk, and what several rows share. Disposing it removes everything.</summary>
+/// <summary>A run's folder on a real disk and the state that rows share. Disposal removes everything.</summary>
 internal sealed class Workplace : IDisposable
 {
     private readonly Stopwatch _watch = Stopwatch.StartNew();
@@ -47,7 +47,7 @@ internal sealed class Workplace : IDisposable
 
     public RedisRival Redis { get; }
 
-    /// <summary>The store with the many keys; filled when a row first asks.</summary>
+    /// <summary>The large store, filled on first use.</summary>
     public KeyData Keys => _keys ??= new KeyData(this);
 
     /// <summary>The same keys and values in SQLite.</summary>
@@ -61,7 +61,7 @@ internal sealed class Workplace : IDisposable
 
     public void Progress(string what) => Console.Error.WriteLine($"[{_watch.Elapsed:m\\:ss}] {what}");
 
-    /// <summary>Between measurements: garbage and dirty pages of one must not be paid for by the next.</summary>
+    /// <summary>Clears garbage and dirty pages, so that one measurement does not affect the next.</summary>
     public void Settle()
     {
         GC.Collect();

@@ -1,6 +1,6 @@
 namespace DebianPackages;
 
-/// <summary>Every acknowledged key, a line each, in a file: what a check has to find again, whatever happened to the loader.</summary>
+/// <summary>A file with one acknowledged key per line, so that the keys can be verified even if the loader dies.</summary>
 public sealed class AckLog : IDisposable
 {
     private readonly FileStream _file;

@@ -5,7 +5,7 @@ using System.Text.Json;
 
 namespace DebianPackages;
 
-/// <summary>One node of a local three-node cluster, run as its users run it: ./cluster node with the shipped configuration.</summary>
+/// <summary>One node of a local three-node cluster, started with ./cluster node and the shipped configuration.</summary>
 public sealed partial class ClusterNode(string repository, string folder, int number) : IDisposable
 {
     private static readonly HttpClient Http = new() { Timeout = TimeSpan.FromSeconds(2) };
@@ -18,7 +18,7 @@ public sealed partial class ClusterNode(string repository, string folder, int nu
 
     public bool Runs => _process is { HasExited: false };
 
-    /// <summary>Publishes the program if sources are newer, however long that takes: a node's time to start is not to include it.</summary>
+    /// <summary>Publishes the program if the sources are newer, so that the build does not count as startup time.</summary>
     public static async Task Publish(string repository)
     {
         var start = new ProcessStartInfo(Path.Combine(repository, "cluster"), ["version"]) { WorkingDirectory = repository };
@@ -55,7 +55,7 @@ public sealed partial class ClusterNode(string repository, string folder, int nu
         await ready.Task.WaitAsync(TimeSpan.FromSeconds(60));
     }
 
-    /// <summary>kill -9, at once.</summary>
+    /// <summary>Sends SIGKILL.</summary>
     public void Kill()
     {
         SendSignal(_process!.Id, 9);

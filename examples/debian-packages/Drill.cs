@@ -4,9 +4,9 @@ using System.Text.Json;
 namespace DebianPackages;
 
 /// <summary>
-/// The load under faults: three nodes; while the packages are loaded the node that leads the fewest shards is killed, restarted
-/// and waited for; then the one that leads the most is killed and stays dead. Afterwards every acknowledged record must be read back byte-identical
-/// from a survivor, and with READONLY from the restarted node.
+/// Loads the packages into three nodes under faults. First the node that leads the fewest shards is killed, restarts and catches up. Then
+/// the node that leads the most is killed permanently. Every acknowledged record must read back unchanged from a survivor, and with
+/// READONLY from the restarted node.
 /// </summary>
 public sealed class Drill(string repository, string folder, IReadOnlyList<Package> packages, LoadSettings settings)
 {
@@ -72,7 +72,7 @@ public sealed class Drill(string repository, string folder, IReadOnlyList<Packag
         return (most, clock.Elapsed);
     }
 
-    /// <summary>Of the candidates the one that leads the fewest shards and the one that leads the most.</summary>
+    /// <summary>The candidates that lead the fewest and the most shards.</summary>
     private static async Task<(ClusterNode Fewest, ClusterNode Most)> ByLeaders(ClusterNode[] candidates, ClusterNode witness)
     {
         using var topology = await witness.Topology();
@@ -83,7 +83,7 @@ public sealed class Drill(string repository, string folder, IReadOnlyList<Packag
     private static IEnumerable<string?> Leaders(JsonElement topology) =>
         topology.GetProperty("shards").EnumerateArray().Select(s => s.GetProperty("leader").GetString());
 
-    /// <summary>On each shard the replica has applied the commit LSN that the leader shows, less the permitted lag (records still in flight under load).</summary>
+    /// <summary>True if the replica has applied each leader's commit LSN, minus the lag allowed for records in flight.</summary>
     private static bool IsCaughtUp(JsonElement topology, string node, long lagMax = 0)
     {
         foreach (var shard in topology.GetProperty("shards").EnumerateArray())

@@ -6,15 +6,14 @@ using System.Net.Sockets;
 namespace DebianPackages;
 
 /// <summary>
-/// Loads all packages over a few connections, each with a window of commands under way. A definite refusal and an unknown outcome are both sent again
-/// (a SET of the same value may be repeated); a broken or silent connection moves on to the next node. Every
-/// acknowledged key is recorded before anything else happens to it.
+/// Loads all packages over a few pipelined connections. SET is idempotent, so both rejections and unknown outcomes are retried. A broken or
+/// unresponsive connection moves to the next node. Every acknowledged key is recorded immediately.
 /// </summary>
 public sealed class Loader(IReadOnlyList<IPEndPoint> nodes, AckLog acks, LoadSettings settings)
 {
     private readonly ConcurrentQueue<(Package Package, long FirstSent)> _work = new();
 
-    // What was refused or lost goes before what was never sent.
+    // Retries take priority over new records.
     private readonly ConcurrentQueue<(Package Package, long FirstSent)> _again = new();
     private readonly Stopwatch _clock = Stopwatch.StartNew();
     private long _lastAck;
@@ -59,7 +58,7 @@ public sealed class Loader(IReadOnlyList<IPEndPoint> nodes, AckLog acks, LoadSet
             }
             catch (Exception failure) when (failure is IOException or SocketException or OperationCanceledException && !cancel.IsCancellationRequested)
             {
-                // What was under way is in the window still: unknown, so it goes again.
+                // Commands still in the window have an unknown outcome, so resend them.
                 foreach (var item in window) _again.Enqueue(item);
                 window.Clear();
                 node++;
@@ -73,7 +72,9 @@ public sealed class Loader(IReadOnlyList<IPEndPoint> nodes, AckLog acks, LoadSet
         }
     }
 
-    /// <summary>False when everything is acknowledged. Waits while the rest is under way on other connections, and for the rate.</summary>
+    /// <summary>
+    /// Returns false once everything is acknowledged. Waits for the rate limit, and while the rest is in flight on other connections.
+    /// </summary>
     private async Task<bool> Fill(List<(Package Package, long FirstSent)> window, CancellationToken cancel)
     {
         while (Volatile.Read(ref _left) > 0)

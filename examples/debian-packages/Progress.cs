@@ -2,7 +2,7 @@ using Spectre.Console;
 
 namespace DebianPackages;
 
-/// <summary>One progress bar around a piece of work; a line instead where the output is no terminal.</summary>
+/// <summary>Shows a progress bar, or a plain line if the output is not a terminal.</summary>
 public static class Bar
 {
     public static async Task<T> Show<T>(string what, int total, Func<Action<int>, Task<T>> work)

@@ -5,7 +5,7 @@ using System.Text;
 
 namespace DebianPackages;
 
-/// <summary>One connection that speaks enough RESP2 for a loader: commands out, replies in, in order. Not thread-safe.</summary>
+/// <summary>A minimal RESP2 connection for the loader. Not thread-safe.</summary>
 public sealed class RespClient : IDisposable
 {
     private readonly Socket _socket;
@@ -48,7 +48,9 @@ public sealed class RespClient : IDisposable
         _outLength = 0;
     }
 
-    /// <summary>The next reply. Throws <see cref="IOException"/> when the connection ends, <see cref="OperationCanceledException"/> on time-out.</summary>
+    /// <summary>
+    /// The next reply. Throws <see cref="IOException"/> when the connection ends, <see cref="OperationCanceledException"/> on time-out.
+    /// </summary>
     public async Task<Reply> Receive(CancellationToken cancel = default)
     {
         while (true)

@@ -34,7 +34,9 @@ public class ClusterNodeTests(ITestOutputHelper output)
         await Task.WhenAll(first.DisposeAsync().AsTask(), second.DisposeAsync().AsTask());
     }
 
-    /// <summary>Turkish has other cases of i and a decimal comma, Swedish another minus sign, Saudi Arabic another calendar.</summary>
+    /// <summary>
+    /// Turkish has different casing for i and a decimal comma. Swedish has a different minus sign, Saudi Arabic a different calendar.
+    /// </summary>
     [Fact]
     public async Task A_named_folder_keeps_its_data_under_any_culture_of_the_application()
     {
@@ -156,7 +158,7 @@ public class ClusterNodeTests(ITestOutputHelper output)
         }
         catch (IOException)
         {
-            return Threads(); // One has just ended.
+            return Threads(); // A thread has just exited.
         }
     }
 }

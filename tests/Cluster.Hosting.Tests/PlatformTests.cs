@@ -22,7 +22,7 @@ public class PlatformTests
     private static readonly Type[] Types =
         [.. new[] { "Storage", "Persistence", "Actors", "Node" }.SelectMany(name => Assembly.Load($"Cluster.{name}").GetTypes())];
 
-    /// <summary>Constants that do not bear their C name.</summary>
+    /// <summary>Constants whose names differ from those in C.</summary>
     private static readonly Dictionary<string, string> Renamed = new()
     {
         ["CurrentFolder"] = "AT_FDCWD",

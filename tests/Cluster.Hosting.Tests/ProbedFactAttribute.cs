@@ -3,7 +3,7 @@ using Xunit;
 
 namespace Cluster.Hosting.Tests;
 
-/// <summary>Skipped where a shell command fails; CLUSTER_TESTS_MUST_NOT_SKIP=1 runs it there as well, so that it fails.</summary>
+/// <summary>Skipped where a shell command fails. CLUSTER_TESTS_MUST_NOT_SKIP=1 makes it fail instead.</summary>
 internal sealed class ProbedFactAttribute : FactAttribute
 {
     public ProbedFactAttribute(string probe, string needs)

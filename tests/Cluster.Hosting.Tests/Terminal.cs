@@ -4,12 +4,12 @@ using System.Text;
 
 namespace Cluster.Hosting.Tests;
 
-/// <summary>A shell that is given one command after the other, as a reader of the README types them.</summary>
+/// <summary>A shell that runs commands one at a time, as a reader of the README would type them.</summary>
 internal sealed class Terminal : IDisposable
 {
     private const string Prompt = "@exit ";
 
-    /// <summary>redis-cli prints as it does to a terminal. A reader sees a killed process end before typing on.</summary>
+    /// <summary>Makes redis-cli format its output for a terminal, and waits for a killed process to exit.</summary>
     private const string Preamble = """
         redis-cli() { command redis-cli --no-raw "$@"; }
         kill() { builtin kill "$@" && for pid; do [[ $pid = -* ]] || tail -f -s 0.1 --pid "$pid" /dev/null; done; }

@@ -5,7 +5,9 @@ using Xunit.Abstractions;
 
 namespace Cluster.Scenarios;
 
-/// <summary>Archives that refuse, are full or away while a node writes, and nodes that are cut off while they archive.</summary>
+/// <summary>
+/// Archives that reject uploads, fill up or become unreachable under writes, and nodes that are partitioned while archiving.
+/// </summary>
 public sealed class ArchiveOutageScenarios(ITestOutputHelper output) : IDisposable
 {
     private readonly Folder _folder = new();
@@ -45,7 +47,7 @@ public sealed class ArchiveOutageScenarios(ITestOutputHelper output) : IDisposab
             server.Return();
             await CatchesUpAsync(node, "a server that was away");
 
-            // The command line finds them as Amazon's tools do.
+            // The command line looks for credentials where the AWS tools do.
             Environment.SetEnvironmentVariable("AWS_ACCESS_KEY_ID", S3Server.Key);
             Environment.SetEnvironmentVariable("AWS_SECRET_ACCESS_KEY", S3Server.Key);
             await ArchiveCommand.SucceedsAsync("the archive is whole", node.Log, "verify", "--from", url, "--http", $"127.0.0.1:{node.HttpPort}");
@@ -107,7 +109,7 @@ public sealed class ArchiveOutageScenarios(ITestOutputHelper output) : IDisposab
             await node.StartAsync();
             using var client = node.Connect();
 
-            // The same keys again and again: the log is what fills it, and nothing of that may go before it is archived.
+            // Overwrite the same keys, so that only the log grows. The log cannot be deleted before it is archived.
             int writes = 0;
             await Poll.UntilAsync("the disk is full", async () =>
             {
@@ -119,7 +121,7 @@ public sealed class ArchiveOutageScenarios(ITestOutputHelper output) : IDisposab
             await ArchiveCommand.StatusTellsAsync(node, "is it mounted?");
             Directory.CreateDirectory(mount);
 
-            // Otherwise the next attempt may be as far away as the first.
+            // Otherwise the back-off could delay the next attempt for too long.
             Assert.Equal(0, (await ArchiveCommand.RunAsync(node.Log, "snapshot", "--http", $"127.0.0.1:{node.HttpPort}")).Code);
             var back = await Poll.UntilAsync("writes go on by themselves", async () => (await client.CallAsync("SET", "key:0", "after")).IsOk ? null : "refused");
             written["key:0"] = "after";
@@ -158,7 +160,7 @@ public sealed class ArchiveOutageScenarios(ITestOutputHelper output) : IDisposab
             Directory.Move(mount + "-gone", mount);
             await ArchiveCommand.HasCaughtUpAsync(node);
 
-            // Said on purpose, so no damage; but nobody restores into it unawares.
+            // A declared gap is not damage, but a restore must not cross it unnoticed.
             var (code, text) = await ArchiveCommand.RunAsync(node.Log, "verify", "--from", url);
             Assert.True(code == 0 && text.Contains("were never archived", StringComparison.Ordinal), text);
             string refused = Path.Combine(_folder.Path, "refused");
@@ -187,7 +189,7 @@ public sealed class ArchiveOutageScenarios(ITestOutputHelper output) : IDisposab
             using var client = leader.Connect();
             cluster.Network.Cut(CutKind.Silent, [place], cluster.PlacesExcept(place));
 
-            // It still leads, as far as it knows, and has them in its log.
+            // The node still believes that it leads, and has these writes in its log.
             await client.SendAsync(Enumerable.Range(0, 20).Select(static i => (string[])["SET", $"lost:{i}", lost]));
             await Poll.UntilAsync("somebody else leads", async () => (await others[0].TopologyAsync()).NotLedBy([.. others.Select(static node => node.Name)]));
             foreach (var reply in await client.ReceiveAsync(20)) Assert.False(reply.IsOk);
@@ -238,7 +240,7 @@ public sealed class ArchiveOutageScenarios(ITestOutputHelper output) : IDisposab
         }
     }
 
-    /// <summary>Always on the same folder: a life after another.</summary>
+    /// <summary>Every start uses the same data folder.</summary>
     private Member Node(string url, params string[] definitions) =>
         new("archiving", Path.Combine(_folder.Path, "node"), 0, [$"cluster.archive.url={url}", "cluster.archive.rpo-target=200ms", "cluster.segment-bytes=64KiB", "cluster.shards=1", .. definitions]);
 

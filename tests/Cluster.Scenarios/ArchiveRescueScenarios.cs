@@ -6,9 +6,7 @@ using Xunit.Abstractions;
 
 namespace Cluster.Scenarios;
 
-/// <summary>
-/// Why people have archives: something was deleted, or the cluster is gone. By the command line alone, as in docs/operations/restore.md.
-/// </summary>
+/// <summary>Recovers deleted data and a lost cluster with the command line alone, following docs/operations/restore.md.</summary>
 public sealed class ArchiveRescueScenarios(ITestOutputHelper output) : IDisposable
 {
     private const string Password = "open-sesame";
@@ -50,7 +48,7 @@ public sealed class ArchiveRescueScenarios(ITestOutputHelper output) : IDisposab
             Assert.Equal("name 2", (await client.AnswerAsync("GET", "user:2")).Text);
             Assert.InRange(int.Parse((await client.AnswerAsync("TTL", "user:guest")).Text, CultureInfo.InvariantCulture), 3000, 3600);
 
-            // One was gone before the others.
+            // One node is lost before the others.
             using var changes = JsonDocument.Parse(await SaysAsync("find", "--from", Url, "--key", "user:7", "--json"));
             var deletion = changes.RootElement.GetProperty("changes").EnumerateArray().First(static change => change.GetProperty("change").GetString() == "delete");
             string record = $"{deletion.GetProperty("shard").GetInt32()}:{deletion.GetProperty("lsn").GetInt64() - 1}";
@@ -90,7 +88,7 @@ public sealed class ArchiveRescueScenarios(ITestOutputHelper output) : IDisposab
             Assert.Equal(0, await standby.ExitCodeAsync());
         });
 
-        // It goes on where it was, with what arrived before the end.
+        // It resumes at its previous position and picks up what was archived since.
         await SaysAsync("follow", "--from", Url, "--to", folder, "--once");
         await SaysAsync("open", "--data", folder);
         using var successor = new Member("successor", folder, 0);

@@ -9,7 +9,7 @@ public sealed class ArchiveScenarios(ITestOutputHelper output) : IDisposable
 {
     private readonly Folder _store = new();
 
-    /// <summary>CLUSTER_ARCHIVE_FAILOVERS=50: so many leaders.</summary>
+    /// <summary>CLUSTER_ARCHIVE_FAILOVERS sets the number of failovers.</summary>
     private static int Failovers { get; } = int.TryParse(Environment.GetEnvironmentVariable("CLUSTER_ARCHIVE_FAILOVERS"), out int count) ? count : 5;
 
     private string Url => Path.Combine(_store.Path, "archive");
@@ -18,7 +18,7 @@ public sealed class ArchiveScenarios(ITestOutputHelper output) : IDisposable
     public async Task The_archive_has_every_acknowledged_write_after_leaders_were_killed()
     {
         var writes = new List<Write>();
-        // Small files: a leader dies between a segment and its side object, and between a tail and its successor.
+        // With small files, leaders die between a segment and its side object, and between a tail and its successor.
         using var cluster = new ThreeNodes($"cluster.archive.url={Url}", "cluster.archive.rpo-target=200ms", "cluster.segment-bytes=64KiB", "cluster.shards=4");
         try
         {
@@ -93,7 +93,7 @@ public sealed class ArchiveScenarios(ITestOutputHelper output) : IDisposable
 
     public void Dispose() => _store.Dispose();
 
-    /// <summary>Every shard is archived by its leader, to its last record.</summary>
+    /// <summary>Waits until every leader has archived its shard through the last record.</summary>
     private static async Task<TimeSpan> IsArchivedAsync(ThreeNodes cluster)
     {
         using var client = new HttpClient();
@@ -107,7 +107,7 @@ public sealed class ArchiveScenarios(ITestOutputHelper output) : IDisposable
         });
     }
 
-    /// <summary>How old the oldest record of each upload was when it was archived; bench/archive measures that on a machine of its own.</summary>
+    /// <summary>Prints the age of each upload's oldest record. bench/archive measures this on a dedicated machine.</summary>
     private async Task WriteLagsAsync(ThreeNodes cluster)
     {
         using var client = new HttpClient();
@@ -119,7 +119,7 @@ public sealed class ArchiveScenarios(ITestOutputHelper output) : IDisposable
         }
     }
 
-    /// <summary>A node that starts on what the archive has serves every acknowledged write and no refused one.</summary>
+    /// <summary>Checks that a restored node has every acknowledged write and no rejected one.</summary>
     private async Task RestoredHasAsync(IReadOnlyList<Write> writes)
     {
         string folder = Path.Combine(_store.Path, "restored");

@@ -1,4 +1,4 @@
 using Xunit;
 
-// Each scenario has several processes of its own: two at once would starve each other.
+// Each scenario runs several processes, so parallel scenarios would starve each other.
 [assembly: CollectionBehavior(DisableTestParallelization = true)]

@@ -149,7 +149,7 @@ public class CertificateScenarios(ITestOutputHelper output)
         {
             int[] ports = [.. Enumerable.Range(0, count).Select(_ => Ports.Take())];
 
-            // A busy machine must cause neither an election nor a time-out: any error is the renewal's.
+            // A busy machine must not cause an election or a timeout, so that any error is due to the renewal.
             string[] common =
             [
                 Certificates.SeedNodes(ports), $"cluster.bootstrap-expect={count}", $"cluster.secret-file={folder}/secret",
@@ -161,7 +161,7 @@ public class CertificateScenarios(ITestOutputHelper output)
         }
     }
 
-    /// <summary>Each connection increments a counter of its own and reads it, at the leader and at its node. It repeats nothing.</summary>
+    /// <summary>Each connection increments its own counter and reads it from the leader and from its node. It never retries.</summary>
     private sealed class CountingLoad : ClientLoad
     {
         private const int Connections = 9;

@@ -92,7 +92,7 @@ public sealed class ClientLibraryScenarios(ITestOutputHelper output) : IDisposab
         {
             var (size, keys) = await session.Library.ListAsync();
 
-            // While a shard elects, no node counts its keys.
+            // No node counts a shard's keys during an election.
             if (size != written.Length && await TermsAsync(node) != termsWhenEmpty)
             {
                 await Poll.UntilAsync("DBSIZE is right after an election", async () =>

@@ -6,7 +6,7 @@ using Xunit.Abstractions;
 
 namespace Cluster.Scenarios;
 
-/// <summary>Clients that mean ill or know no better: the node lives, and all others are served meanwhile.</summary>
+/// <summary>Malicious and faulty clients must neither stop the node nor disturb other clients.</summary>
 [Collection(SharedClusterUsers.Name)]
 public class ClientScenarios(SharedCluster shared, ITestOutputHelper output)
 {
@@ -29,7 +29,7 @@ public class ClientScenarios(SharedCluster shared, ITestOutputHelper output)
             }
             catch (SocketException)
             {
-                // Refused before it was through.
+                // The node rejected the request before it was fully sent.
             }
         }
 

@@ -6,8 +6,8 @@ using Xunit.Abstractions;
 namespace Cluster.Scenarios;
 
 /// <summary>
-/// A wall clock is wrong for a while and is set right; <see cref="ClockPromises"/> must hold. Each story runs with one offset, in seconds.
-/// CLUSTER_CLOCK_OFFSETS=all, or CLUSTER_SCENARIOS=long, runs each with all six; a list like 60,-3600 with those.
+/// A wall clock is wrong for a while and is then corrected. <see cref="ClockPromises"/> must hold. Each scenario runs with one offset, in
+/// seconds. CLUSTER_CLOCK_OFFSETS=all or CLUSTER_SCENARIOS=long selects all six offsets. A list such as 60,-3600 selects those.
 /// </summary>
 public sealed class ClockScenarios(ITestOutputHelper output) : IDisposable
 {
@@ -44,7 +44,7 @@ public sealed class ClockScenarios(ITestOutputHelper output) : IDisposable
         {
             await Task.WhenAll(cluster.All.Select(node => node.KillAsync()));
 
-            // The machine has not rebooted, so these files would tell the time without any wall clock.
+            // Without a reboot, the node could derive the time from these files and ignore the wall clock.
             foreach (var node in cluster.All) File.Delete(Path.Combine(node.Folder, "clock.state"));
             clocks[0].Set(offset);
             await cluster.StartAsync();

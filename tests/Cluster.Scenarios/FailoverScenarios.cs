@@ -72,7 +72,7 @@ public class FailoverScenarios(SharedCluster shared, ITestOutputHelper output)
         foreach (var node in dead) node.Process!.Send(Signal.Kill);
         foreach (var node in dead) await node.Process!.ExitCodeAsync();
 
-        // One connection per command: each must be answered in time, not after another one's time-out.
+        // One connection per command, so that no reply waits for another command's timeout.
         var clock = Stopwatch.StartNew();
         var clients = tags.Concat(tags).Select(_ => survivor.Connect()).ToArray();
         for (int i = 0; i < shards; i++)
@@ -109,8 +109,8 @@ public class FailoverScenarios(SharedCluster shared, ITestOutputHelper output)
     });
 
     /// <summary>
-    /// Commands wait in the stopped leader's sockets; when it goes on it reads them before it hears that others lead, and must
-    /// not answer from what it knew.
+    /// Commands queue up in the paused leader's sockets. On resuming, it reads them before it learns of the new leaders. It must not reply
+    /// from stale state.
     /// </summary>
     [Fact]
     public Task A_leader_that_slept_answers_nothing_stale_loses_nothing_and_rejoins() => shared.RunAsync(output, async cluster =>

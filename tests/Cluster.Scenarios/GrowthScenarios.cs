@@ -5,7 +5,9 @@ using Xunit.Abstractions;
 
 namespace Cluster.Scenarios;
 
-/// <summary>Nodes come and go for good while clients write: nothing acknowledged is lost, and whoever repeats what was refused for certain sees no error.</summary>
+/// <summary>
+/// Nodes join and leave permanently under writes. No acknowledged write is lost. Clients that retry definite rejections see no error.
+/// </summary>
 public class GrowthScenarios(ITestOutputHelper output)
 {
     [Fact]

@@ -5,7 +5,7 @@ using Xunit.Abstractions;
 
 namespace Cluster.Scenarios;
 
-/// <summary>A node that is not what it is taken for refuses to start: one line on stderr that says why, exit code 2.</summary>
+/// <summary>A node with the wrong identity refuses to start. It prints the reason in one line on stderr and exits with 2.</summary>
 [Collection(SharedClusterUsers.Name)]
 public class IdentityScenarios(SharedCluster shared, ITestOutputHelper output)
 {
@@ -92,7 +92,7 @@ public class IdentityScenarios(SharedCluster shared, ITestOutputHelper output)
         for (int i = 0; i < 8; i++) Assert.Equal("OK", (await client.AnswerAsync("SET", $"unharmed{i}", "1")).Text);
     }
 
-    /// <summary>As an operator would; a running node's lock does not hinder it.</summary>
+    /// <summary>Copies as an operator would, ignoring a running node's lock.</summary>
     private static async Task CopyAsync(string from, string to)
     {
         using var copy = Process.Start("cp", ["-r", from + "/.", to]);

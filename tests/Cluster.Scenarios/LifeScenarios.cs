@@ -5,13 +5,13 @@ using Xunit.Abstractions;
 
 namespace Cluster.Scenarios;
 
-/// <summary>What an operator does with nodes that serve, on one cluster of four; each scenario begins with every node having its share.</summary>
+/// <summary>Operator tasks on a serving cluster of four nodes. Each scenario starts with a balanced placement.</summary>
 public class LifeScenarios(LifeScenarios.Nodes nodes, ITestOutputHelper output) : IClassFixture<LifeScenarios.Nodes>
 {
     private const int Shards = 2;
     private const int CopyBytesPerSecond = 2 << 20;
 
-    /// <summary>What may leave at once, on top of the limit.</summary>
+    /// <summary>The burst allowed on top of the rate limit.</summary>
     private const int BurstBytes = 2 << 20;
     private const int ValueBytes = 64 << 10;
     private const int ValuesPerShard = 128;
@@ -111,7 +111,7 @@ public class LifeScenarios(LifeScenarios.Nodes nodes, ITestOutputHelper output) 
             string bookmark = (await writer.AnswerAsync("CLUSTER", "BOOKMARK")).Text;
             Assert.True((await reader.AnswerAsync("CLUSTER", "WAITBOOKMARK", bookmark)).IsOk);
             Assert.Equal($"{rounds}", (await reader.AnswerAsync("GET", key)).Text);
-            // Once more behind the moment at which it is ready.
+            // Repeat once after the node has become ready.
             if (isWhole) break;
             isWhole = (await reader.AnswerAsync("CLUSTER", "STALENESS", key)).Text.Contains("copy-needed=0", StringComparison.Ordinal);
             if (!isWhole) elsewhere++;

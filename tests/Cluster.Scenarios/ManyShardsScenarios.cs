@@ -7,8 +7,8 @@ using Xunit.Abstractions;
 namespace Cluster.Scenarios;
 
 /// <summary>
-/// What a cluster with as many shards as there may be costs, and how fast it acts: the long form measures it, the short one shows with fewer that it acts at all.
-/// docs/testing.md lists the limits.
+/// The long form measures the cost and reaction times of a cluster with the maximum shard count. The short form checks the behaviour with
+/// fewer shards. docs/testing.md lists the limits.
 /// </summary>
 public class ManyShardsScenarios(ITestOutputHelper output)
 {
@@ -40,7 +40,7 @@ public class ManyShardsScenarios(ITestOutputHelper output)
             using (var client = cluster.All[0].Connect())
             {
                 clock.Restart();
-                // Three nodes have no place for a fourth copy: only the wish changes.
+                // Three nodes cannot hold a fourth replica, so only the desired count changes.
                 Assert.Equal("OK", (await client.AnswerAsync("CLUSTER", "REPLICAS", "4")).Text);
                 await Task.WhenAll(others);
             }

@@ -9,9 +9,9 @@ using Xunit.Abstractions;
 namespace Cluster.Scenarios;
 
 /// <summary>
-/// All workloads under faults that a seed picks. CLUSTER_NEMESIS_SEED and CLUSTER_NEMESIS_FAULTS (how many) repeat one, CLUSTER_NEMESIS_NODES and CLUSTER_NEMESIS_KINDS (names of
-/// <see cref="FaultKind"/>, one after the other) take the place of its choices; CLUSTER_NEMESIS_MINUTES goes on with further seeds for that long.
-/// CLUSTER_NEMESIS_PACE is the time between two commands of a client, in milliseconds.
+/// Runs all workloads under seeded faults. CLUSTER_NEMESIS_SEED and CLUSTER_NEMESIS_FAULTS (a count) repeat a run. CLUSTER_NEMESIS_NODES
+/// and CLUSTER_NEMESIS_KINDS (a sequence of <see cref="FaultKind"/> names) override the seed's choices. CLUSTER_NEMESIS_MINUTES runs
+/// further seeds for that long. CLUSTER_NEMESIS_PACE is the delay between a client's commands, in milliseconds.
 /// </summary>
 public class NemesisScenarios(ITestOutputHelper output)
 {
@@ -61,7 +61,7 @@ public class NemesisScenarios(ITestOutputHelper output)
         Assert.Empty(failed);
     }
 
-    /// <summary>What no seed is sure to pick, before the seeds of a long run that names no first seed.</summary>
+    /// <summary>Cases that seeds may miss. A long run without an explicit seed starts with them.</summary>
     private IEnumerable<Nemesis> Directed() =>
     [
         new(5, Say) { Nodes = 5, Count = 3, Faults = [FaultKind.ShardMajorityInMinority] },
@@ -69,7 +69,7 @@ public class NemesisScenarios(ITestOutputHelper output)
         new(7, Say) { Nodes = 3, Count = 4, Faults = [FaultKind.RestartWithWrongClock, FaultKind.TransferWithoutOne] },
     ];
 
-    /// <summary>At once as well, where somebody watches a run of hours.</summary>
+    /// <summary>Also prints immediately, so that a long run can be watched.</summary>
     private void Say(string line)
     {
         output.WriteLine(line);

@@ -4,7 +4,7 @@ using Xunit.Abstractions;
 
 namespace Cluster.Scenarios;
 
-/// <summary>A majority of the nodes is gone for good, and an operator goes on with what is left.</summary>
+/// <summary>A majority of the nodes is lost permanently, and an operator recovers from the rest.</summary>
 public class RecoveryScenarios(ITestOutputHelper output)
 {
     private const int Keys = 300;
@@ -41,7 +41,7 @@ public class RecoveryScenarios(ITestOutputHelper output)
                 }
             }
 
-            // Both at once: they would be a majority of the old cluster.
+            // Start both together, since they would form a majority of the old cluster.
             second.Start();
             third.Start();
             foreach (var node in (Member[])[second, third])
@@ -51,7 +51,7 @@ public class RecoveryScenarios(ITestOutputHelper output)
                 Assert.Empty(node.Process.Output);
             }
 
-            // And still when nobody is there to tell them.
+            // This also holds when no node is running to notify them.
             await last.KillAsync();
             Assert.Equal(2, await second.Start().ExitCodeAsync());
             await last.StartAsync();
@@ -130,7 +130,7 @@ public class RecoveryScenarios(ITestOutputHelper output)
             Assert.Equal(2, await late.Start().ExitCodeAsync());
             Assert.Contains(late.Process!.Errors, line => line.Contains("If this node is a survivor, first run", StringComparison.Ordinal));
 
-            // Another recovery than the one that has begun is none that it is part of.
+            // The node takes no part in a recovery other than the one in progress.
             Assert.Contains("given up by an unsafe recovery", await CommandAsync(2, late, "--give-up", $"{first.Name},{gone.Name}", "--accept-loss"), StringComparison.Ordinal);
             await CommandAsync(0, late, order);
             await Task.WhenAll(running.ReadyAsync(), late.StartAsync());

@@ -55,7 +55,7 @@ public class ReplacementScenarios(ITestOutputHelper output)
                 Directory.Delete(Path.Combine(node.Folder, "shard-meta"), recursive: true);
             }
 
-            // Two of three have lost what they promised there: nobody can be elected.
+            // Two of three replicas have lost their durable state, so no leader can be elected.
             await Task.WhenAll(cluster.All[1..].Select(node => node.StartAsync()));
             await cluster.IsWholeAsync();
             await using var load = new RetryingLoad(cluster.All.Select(node => node.RespPort), "alone");

@@ -7,7 +7,7 @@ using Xunit.Abstractions;
 
 namespace Cluster.Scenarios;
 
-/// <summary>From running nodes into an archive, and back into running nodes.</summary>
+/// <summary>Archives a running cluster and restores it into new nodes.</summary>
 public sealed class RestoreScenarios(ITestOutputHelper output) : IDisposable
 {
     private const string Identity = "AGE-SECRET-KEY-1GFPYYSJZGFPYYSJZGFPYYSJZGFPYYSJZGFPYYSJZGFPYYSJZGFPQ4EGAEX";
@@ -15,7 +15,7 @@ public sealed class RestoreScenarios(ITestOutputHelper output) : IDisposable
     private readonly Folder _folder = new();
     private readonly NodeLog _log = new("restore");
 
-    /// <summary>CLUSTER_PACKAGES=70000: the whole index.</summary>
+    /// <summary>CLUSTER_PACKAGES=70000 loads the whole index.</summary>
     private static int Packages { get; } = int.TryParse(Environment.GetEnvironmentVariable("CLUSTER_PACKAGES"), out int count) ? count : 900;
 
     private string Url => Path.Combine(_folder.Path, "archive");
@@ -42,14 +42,14 @@ public sealed class RestoreScenarios(ITestOutputHelper output) : IDisposable
                 {
                     foreach (var (name, text) in packages.Skip(step * packages.Count / 3).Take(packages.Count / 3)) await WriteAsync(client, model, name, text);
 
-                    // What earlier steps wrote changes too: some go, some are written anew.
+                    // Also delete or overwrite some keys of earlier steps.
                     foreach (string name in model.Keys.Where((_, i) => i % 7 == step).ToList()) await WriteAsync(client, model, name, i: step);
                 }
 
                 moments.Add((Now(), new SortedDictionary<string, string>(model, StringComparer.Ordinal)));
                 if (step != 1) continue;
 
-                // In the middle of it, the one that archives most is gone.
+                // Midway, the node that archives the most shards is lost.
                 var leader = await cluster.LeaderOfMostAsync();
                 await leader.KillAsync();
                 await cluster.IsLedByTheLivingAsync();
@@ -90,7 +90,7 @@ public sealed class RestoreScenarios(ITestOutputHelper output) : IDisposable
             await KilledRestoresAsync(all[0].Folder, "restore.state.durable", "restore.snapshot-in-place", "restore.shard-settled", "restore.founded");
             await ArchiveAsync("restore", "--to", all[0].Folder);
 
-            // The old cluster runs on beside the new one.
+            // The old cluster keeps running next to the new one.
             await all[0].StartAsync();
             await Task.WhenAll(all[1].StartAsync(), all[2].StartAsync());
             await cluster.IsSettledOnAsync(all);
@@ -122,7 +122,7 @@ public sealed class RestoreScenarios(ITestOutputHelper output) : IDisposable
         {
             await node.StartAsync();
 
-            // Once it is well, not an interval later.
+            // As soon as it is healthy, not an interval later.
             var beat = await service.GetContextAsync().WaitAsync(Poll.Patience);
             Assert.Equal("/well", beat.Request.RawUrl);
             beat.Response.Close();
@@ -196,7 +196,7 @@ public sealed class RestoreScenarios(ITestOutputHelper output) : IDisposable
         output.WriteLine($"{name}: {expected.Count} packages as they were");
     }
 
-    /// <summary>One after the other in the same folder; no node starts on what each leaves.</summary>
+    /// <summary>Kills successive restores into one folder. No node may start on the partial results.</summary>
     private async Task KilledRestoresAsync(string folder, params string[] points)
     {
         foreach (string point in points)
@@ -228,7 +228,7 @@ public sealed class RestoreScenarios(ITestOutputHelper output) : IDisposable
     }
 }
 
-/// <summary>Skipped, with the reason, where Debian's tools are not there.</summary>
+/// <summary>Skipped where Debian's tools are missing.</summary>
 internal sealed class DebianFactAttribute : FactAttribute
 {
     public DebianFactAttribute()
@@ -250,7 +250,7 @@ internal static class DebianTool
         return text;
     }
 
-    /// <summary>The first packages of Debian's index: name and paragraph, every byte one character.</summary>
+    /// <summary>The name and paragraph of the first packages in Debian's index, with one character per byte.</summary>
     public static async Task<List<(string Name, string Text)>> PackagesAsync(int count)
     {
         const string begin = "Package: ";

@@ -6,7 +6,7 @@ using Xunit.Abstractions;
 
 namespace Cluster.Scenarios;
 
-/// <summary>Replicas that were away for longer than the log is kept for them.</summary>
+/// <summary>Replicas that were offline for longer than the log is retained.</summary>
 public class ResyncScenarios(ITestOutputHelper output)
 {
     private const int KeysOfShard = 64;
@@ -29,7 +29,7 @@ public class ResyncScenarios(ITestOutputHelper output)
             long end = (await stays[0].TopologyAsync()).Shards[0].CommitLsn;
             await away.KillAsync();
 
-            // All keys again and again: the old versions are merged away, and with them the log that the third would need.
+            // Overwrite all keys repeatedly. Merging then removes the log that the third node would need.
             var clock = Stopwatch.StartNew();
             int rounds = 0;
             do await FillAsync(writer, $"round{++rounds}");
@@ -65,7 +65,7 @@ public class ResyncScenarios(ITestOutputHelper output)
         }
     }
 
-    /// <summary>First record of the oldest segment; segments are named by it, in hexadecimal.</summary>
+    /// <summary>The first LSN of the oldest segment, read from its hexadecimal file name.</summary>
     private static long OldestLsn(Member node) => Directory.EnumerateFiles(Path.Combine(node.Folder, "shard-0000"), "wal-*")
         .Min(path => long.Parse(Path.GetFileName(path).AsSpan(4, 16), NumberStyles.HexNumber, CultureInfo.InvariantCulture));
 }

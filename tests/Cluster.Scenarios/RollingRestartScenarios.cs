@@ -5,21 +5,18 @@ using Xunit.Abstractions;
 
 namespace Cluster.Scenarios;
 
-/// <summary>Planned stops: clients see closed connections and definite refusals at most.</summary>
+/// <summary>During planned stops, clients see nothing worse than closed connections and definite rejections.</summary>
 [Collection(SharedClusterUsers.Name)]
 public class RollingRestartScenarios(SharedCluster shared, ITestOutputHelper output)
 {
-    /// <summary>
-    /// An unknown outcome is an error, unless some shard has held an election that nobody had planned: on a machine without air a leader is missed though it
-    /// lives, and that is another matter.
-    /// </summary>
+    /// <summary>An unknown outcome is an error unless a shard held an unplanned election, which an overloaded machine can cause.</summary>
     [Fact]
     public Task Nodes_are_restarted_in_turn_and_no_client_sees_an_error() => shared.RunAsync(output, async cluster =>
     {
         long termsBefore = (await cluster.All[0].TopologyAsync()).Shards.Sum(shard => shard.Term);
         int planned = 0;
         await using var load = new RetryingLoad(cluster.All.Select(node => node.RespPort), $"rolling{Stopwatch.GetTimestamp()}");
-        // The short form is one node that leaves and comes back.
+        // The short form restarts only one node.
         foreach (var node in Scale.Long ? cluster.All : [await cluster.LeaderOfMostAsync()])
         {
             await load.MoreAsync(100);

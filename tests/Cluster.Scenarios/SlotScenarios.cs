@@ -6,7 +6,7 @@ using Xunit.Abstractions;
 
 namespace Cluster.Scenarios;
 
-/// <summary>What a shard keeps its log for, while leaders come and go.</summary>
+/// <summary>Log retention by replication slots across leader changes.</summary>
 public class SlotScenarios(ITestOutputHelper output)
 {
     private const int KeysOfShard = 64;
@@ -46,7 +46,7 @@ public class SlotScenarios(ITestOutputHelper output)
                 Assert.All(cluster.All, node => Assert.True(OldestLsn(node) <= restart, $"after failover {failover} the log of {node.Name} begins with LSN {OldestLsn(node)}, the slot holds {restart}"));
             }
 
-            // Whoever read on through all of it, reconnecting to any node, has the last value of every key, and each of them in LSN order.
+            // A consumer that kept reconnecting has the last value of every key, and received each key's changes in LSN order.
             await Poll.UntilAsync("the reader has all changes", () => Enumerable.Range(0, KeysOfShard).All(i => reader.LastOf($"k{i}") == ValueOf(i, "round5+")));
             output.WriteLine($"{reader.Changes} changes were read in {reader.Connections} connections, {reader.Repeated} of them again");
 
@@ -101,7 +101,7 @@ public class SlotScenarios(ITestOutputHelper output)
         }
     }
 
-    /// <summary>Of the replica's slot, as the shard's leader knows it; empty if there is none.</summary>
+    /// <summary>The state of the replica's slot according to the leader; empty if there is no slot.</summary>
     private static async Task<string> StateOfAsync(Member asked, Member replica)
     {
         using var http = new HttpClient();
@@ -122,7 +122,7 @@ public class SlotScenarios(ITestOutputHelper output)
         }
     }
 
-    /// <summary>First record of the oldest segment; segments are named by it, in hexadecimal.</summary>
+    /// <summary>The first LSN of the oldest segment, read from its hexadecimal file name.</summary>
     private static long OldestLsn(Member node) => Directory.EnumerateFiles(Path.Combine(node.Folder, "shard-0000"), "wal-*")
         .Min(path => long.Parse(Path.GetFileName(path).AsSpan(4, 16), NumberStyles.HexNumber, CultureInfo.InvariantCulture));
 }

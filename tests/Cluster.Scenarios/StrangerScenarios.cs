@@ -5,7 +5,7 @@ using static Cluster.Scenarios.Harness.Certificates;
 
 namespace Cluster.Scenarios;
 
-/// <summary>Who does not prove that he belongs to the cluster is told so in one line, and nobody else notices.</summary>
+/// <summary>A node that fails authentication logs one line about it and does not disturb the cluster.</summary>
 public class StrangerScenarios(ITestOutputHelper output)
 {
     private const string Refusal = "set the same cluster.secret on both";
@@ -41,7 +41,7 @@ public class StrangerScenarios(ITestOutputHelper output)
             {
                 await Poll.UntilAsync("it has logged every rejection", () => LinesOf(stranger, stranger).Length >= 3);
                 Assert.Empty(stranger.Process!.Output);
-                Assert.Equal(3, LinesOf(stranger, stranger).Length); // one for each node that it has asked
+                Assert.Equal(3, LinesOf(stranger, stranger).Length); // one per node that it contacted
                 foreach (var node in cluster.All) output.WriteLine(Assert.Single(LinesOf(node, stranger)));
             }
 
@@ -77,7 +77,7 @@ public class StrangerScenarios(ITestOutputHelper output)
             Assert.Equal(process, nodes[0].Process!.Id);
             Assert.True(nodes[0].Runs);
 
-            // Who shows an expired one: by Akka's own settings, since a node refuses to start with one by ours.
+            // An expired certificate needs Akka's own settings, since a node refuses to start with one in cluster.tls.
             Issue(folder.Path, days: 0);
             using var refused = new Member("node-4", Path.Combine(folder.Path, "4"), 0, common);
             Assert.Equal(2, await refused.Start().ExitCodeAsync());
@@ -107,7 +107,7 @@ public class StrangerScenarios(ITestOutputHelper output)
         static bool IsRefusal(string line) => line.Contains("its certificate is refused", StringComparison.Ordinal);
     }
 
-    /// <summary>What the node has said about that stranger; the stranger itself about everybody.</summary>
+    /// <summary>The node's log lines about the rejected peer. For that peer itself, its lines about all nodes.</summary>
     private static string[] LinesOf(Member node, Member stranger) =>
         [.. node.Process!.Errors.Where(line => line.Contains(Refusal, StringComparison.Ordinal) && (node == stranger || line.Contains($":{stranger.RemotingPort}", StringComparison.Ordinal)))];
 }

@@ -6,13 +6,12 @@ using Xunit.Abstractions;
 namespace Cluster.Scenarios;
 
 /// <summary>
-/// From one build to another and back, node by node, under load. CLUSTER_OTHER_PROGRAM names the other build; without it both are this one, and the test is
-/// that of a rolling restart.
+/// A rolling upgrade and downgrade under load. CLUSTER_OTHER_PROGRAM names the other build. Without it, this is a rolling restart.
 /// </summary>
 [Collection(SharedClusterUsers.Name)]
 public class UpgradeScenarios(SharedCluster shared, ITestOutputHelper output)
 {
-    /// <summary>What a node says to, and of, one whose messages it could misread.</summary>
+    /// <summary>The message about a peer with an incompatible protocol.</summary>
     private const string Refusal = "run the same version on both";
 
     private const string OlderLevels = "1-1";
@@ -43,7 +42,10 @@ public class UpgradeScenarios(SharedCluster shared, ITestOutputHelper output)
         }
     }
 
-    /// <summary>Three nodes that take themselves for the build before, each restarted as what it is; then the raise, and one of the build before again.</summary>
+    /// <summary>
+    /// Three nodes pose as the previous build and are restarted as the current one. The feature level is then raised, and a previous build
+    /// tries to return.
+    /// </summary>
     [Fact]
     public async Task An_older_build_is_admitted_until_the_feature_level_is_raised()
     {
@@ -116,7 +118,7 @@ public class UpgradeScenarios(SharedCluster shared, ITestOutputHelper output)
         await WriteLoad.VerifyAsync(client, writes);
     }
 
-    /// <summary>After the raise there is no way back for the other build.</summary>
+    /// <summary>The other build cannot return once the feature level is raised.</summary>
     private async Task ShutOutAsync(ThreeNodes cluster, string program)
     {
         await RaiseAsync(cluster);
@@ -136,7 +138,7 @@ public class UpgradeScenarios(SharedCluster shared, ITestOutputHelper output)
         var clock = Stopwatch.StartNew();
         using (var client = cluster.All[0].Connect())
         {
-            // Of a node that has just come back it may not be known yet what it can.
+            // The feature levels of a node that has just restarted may not be known yet.
             await Poll.UntilAsync("the level is raised", async () => await client.CallAsync("CLUSTER", "LEVEL", "RAISE") is { IsOk: false } refusal ? refusal.ToString() : null);
         }
 
@@ -146,14 +148,13 @@ public class UpgradeScenarios(SharedCluster shared, ITestOutputHelper output)
     }
 
     /// <summary>
-    /// Builds that understand each other serve all the time. Where they do not, they say so and nothing is mixed: the shards wait until a majority runs the
-    /// same build.
+    /// Compatible builds serve throughout. Incompatible builds report the mismatch, and shards wait until a majority runs the same build.
     /// </summary>
-    /// <returns>False: they did not.</returns>
+    /// <returns>False if the builds are incompatible.</returns>
     private async Task<bool> RollAsync(ThreeNodes cluster, WriteLoad load, string? program, string where)
     {
         bool refused = false;
-        // The short form is one node that leaves and comes back.
+        // The short form restarts only one node.
         foreach (var node in Scale.Long || Other is not null ? cluster.All : [await cluster.LeaderOfMostAsync()])
         {
             node.Process!.Send(Signal.Terminate);
@@ -164,7 +165,7 @@ public class UpgradeScenarios(SharedCluster shared, ITestOutputHelper output)
             await Poll.UntilAsync($"{node.Name} is ready or refused", () => refused || node.Process!.Output.Any(IsReady) || !node.Process.Runs || (refused = cluster.All.Any(Refuses)));
             if (!node.Process!.Runs)
             {
-                // The build does not read what the other has written: it says so, and the node goes on with the other.
+                // This build reports that it cannot read the other's data. The node continues with the other build.
                 Assert.NotEqual(0, await node.Process.ExitCodeAsync());
                 output.WriteLine($"{where}: {node.Name} did not start: {CannotRun(node) ?? throw new InvalidOperationException($"{node.Name} does not say why it ended")}");
                 node.Program = before;
@@ -198,7 +199,7 @@ public class UpgradeScenarios(SharedCluster shared, ITestOutputHelper output)
         return !refused;
     }
 
-    /// <summary>False: some build does not read what the other has written, and says so; older ones without ending.</summary>
+    /// <summary>False if a build reports that it cannot read the other's data. Older builds report this without exiting.</summary>
     private static async Task<bool> IsLedAsync(ThreeNodes cluster)
     {
         string[] names = [.. cluster.All.Select(node => node.Name)];
@@ -208,7 +209,7 @@ public class UpgradeScenarios(SharedCluster shared, ITestOutputHelper output)
         return !cannot;
     }
 
-    /// <summary>A build that knows levels names them, one from before a format that it does not know.</summary>
+    /// <summary>A build with feature levels reports the levels. An older build reports an unknown format.</summary>
     private static string? CannotRun(Member node) => node.Process!.Output.Concat(node.Process.Errors).FirstOrDefault(line =>
         line.Contains("feature level", StringComparison.Ordinal) && line.StartsWith("cluster: ", StringComparison.Ordinal) || line.Contains("is unreadable: expected ", StringComparison.Ordinal));
 

@@ -4,9 +4,7 @@ using Cluster.Storage.Keys;
 
 namespace Cluster.TestSupport.Writer;
 
-/// <summary>
-/// What the record at an LSN of a term says: it follows from the two alone, so that who finds the log knows what must be in it.
-/// </summary>
+/// <summary>Derives each record from its LSN and term, so that a test can verify any log that it finds.</summary>
 public static class KillLoad
 {
     public const int Keys = 300;
@@ -15,7 +13,7 @@ public static class KillLoad
 
     public static bool IsFlush(Lsn lsn, Term term) => Seed(lsn, term) % 701 == 0;
 
-    /// <summary>The operations of that record, one to four of different keys.</summary>
+    /// <summary>The record's one to four operations, on distinct keys.</summary>
     public static Change[] ChangesAt(Lsn lsn, Term term)
     {
         var random = new Random(Seed(lsn, term));
@@ -33,7 +31,7 @@ public static class KillLoad
 
     public static byte[] NameOf(int key) => BitConverter.GetBytes(key);
 
-    /// <summary>Tells the record and the operation that wrote it.</summary>
+    /// <summary>The value identifies the record and the operation that wrote it.</summary>
     public static void Fill(Span<byte> value, Lsn lsn, Term term, int index)
     {
         for (var i = 0; i < value.Length; i++)

@@ -3,7 +3,7 @@ using Cluster.Storage.Log;
 
 namespace Cluster.TestSupport.Writer;
 
-/// <summary>How the store is opened by the one that is killed and by the one that looks.</summary>
+/// <summary>Opens the store in the same way for the killed writer and for the test.</summary>
 public static class KillStore
 {
     public static ShardStoreOptions Options(string folder, IStorageScheduler scheduler, ILogListener listener) => new()
@@ -22,7 +22,7 @@ public static class KillStore
         },
     };
 
-    /// <summary>What an owner does now and then: the log may go as soon as it is merged.</summary>
+    /// <summary>The owner's periodic maintenance. It lets the log be deleted once it is merged.</summary>
     public static void Tend(ShardStore store)
     {
         store.ReleaseBelow(store.CommitLsn.Next);
@@ -30,7 +30,7 @@ public static class KillStore
     }
 }
 
-/// <summary>Tells what may be acknowledged, a line each time.</summary>
+/// <summary>Prints a line for each LSN that may be acknowledged.</summary>
 public sealed class PrintingListener : ILogListener
 {
     private readonly StreamWriter _output = new(Console.OpenStandardOutput()) { AutoFlush = true };

@@ -1,7 +1,7 @@
 using Cluster.Storage;
 using Cluster.TestSupport.Writer;
 
-// Writes into the store in the folder given, as fast as it goes, and prints every LSN that is reported flushed. Tests kill it.
+// Writes to the store in the given folder at full speed and prints every flushed LSN. Tests kill this process.
 using var pool = new Cluster.Storage.Log.WriterPool(1);
 var listener = new PrintingListener();
 Console.WriteLine("opening");

@@ -3,7 +3,7 @@ using System.Globalization;
 
 namespace Cluster.Bench.Storage.Data;
 
-/// <summary>Opens a store in a fresh process of this program: its time and memory are those of a node's start.</summary>
+/// <summary>Opens a store in a fresh process, to measure time and memory as at node startup.</summary>
 internal sealed record ChildOpen(double Seconds, double CpuSeconds, long Keys, long PrivateBytes, long DirectoryBytes)
 {
     public static ChildOpen Start(string folder, bool hints)
@@ -29,7 +29,7 @@ internal sealed record ChildOpen(double Seconds, double CpuSeconds, long Keys, l
         }
     }
 
-    /// <summary>The child's side.</summary>
+    /// <summary>Runs in the child process.</summary>
     public static int Run(string folder, bool hints)
     {
         var before = Devices.PrivateBytes();
@@ -40,7 +40,7 @@ internal sealed record ChildOpen(double Seconds, double CpuSeconds, long Keys, l
         var seconds = watch.Elapsed.TotalSeconds;
         process.Refresh();
         var used = (process.TotalProcessorTime - cpu).TotalSeconds;
-        // What the opening itself used and gave up does not count: the heap would give it back to the system little by little.
+        // Exclude temporary memory, which the heap would gradually return to the system.
         GC.Collect();
         GC.WaitForPendingFinalizers();
         GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);

@@ -2,7 +2,7 @@ using Cluster.Storage.Files;
 
 namespace Cluster.Bench.Storage.Data;
 
-/// <summary>The real files, with counts of what was asked of segment files.</summary>
+/// <summary>Wraps the real file layer and counts operations on segment files.</summary>
 internal sealed class CountingFiles : IFileLayer
 {
     private readonly PosixFileLayer _files = new();

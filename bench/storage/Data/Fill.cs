@@ -46,7 +46,7 @@ internal static class Fill
         return new Filling(seconds, store.DirectoryBytes, Devices.PrivateBytes() - memory, pauses.LongestMs, pauses.Collections, cpuPerKey, allocatedPerKey);
     }
 
-    /// <summary>Waits for room when there is none.</summary>
+    /// <summary>Blocks while the store has no room.</summary>
     public static void Put(OpenStore open, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long expiresAt)
     {
         var store = open.Store;

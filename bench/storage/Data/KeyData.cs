@@ -6,8 +6,8 @@ using Cluster.Storage.Log;
 namespace Cluster.Bench.Storage.Data;
 
 /// <summary>
-/// A store with many keys on disk, made once per run: keys of 16 bytes, values of 100 bytes, each written once, everything committed,
-/// closed with hints for all sealed segments. Rows open it for themselves.
+/// A large store, created once per run, with 16-byte keys and 100-byte values. Each key is written once and committed. All sealed segments
+/// have hints. Rows open the store themselves.
 /// </summary>
 internal sealed class KeyData : IDisposable
 {
@@ -38,7 +38,7 @@ internal sealed class KeyData : IDisposable
 
     public IReadOnlyList<string> Hints => [.. Directory.GetFiles(Folder, "*.hint").Order()];
 
-    /// <summary>The store in this process, opened when first asked for; not together with a child that opens it.</summary>
+    /// <summary>Opens the store in this process on first use. A child process must not have it open.</summary>
     public OpenStore Open() => _open ??= new OpenStore(Folder);
 
     public void Close()
@@ -70,5 +70,5 @@ internal sealed class KeyData : IDisposable
     }
 }
 
-/// <summary>What was seen while keys were written.</summary>
+/// <summary>Measurements taken while the keys were written.</summary>
 internal sealed record Filling(double Seconds, long DirectoryBytes, long PrivateBytes, double LongestPauseMs, int Collections, double CpuNanosecondsPerKey, double AllocatedPerKey);

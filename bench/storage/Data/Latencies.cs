@@ -4,8 +4,8 @@ using System.Numerics;
 namespace Cluster.Bench.Storage.Data;
 
 /// <summary>
-/// Times from append to durable, record by record. The owner notes the append, the writer's thread the flush. Sixteen steps per power of two: within
-/// 6 %. One writer on each side.
+/// A histogram of the time from append to durability. The owner records appends and the writer thread records flushes, one thread each.
+/// Sixteen buckets per power of two give a precision of 6 %.
 /// </summary>
 internal sealed class Latencies
 {
@@ -37,7 +37,7 @@ internal sealed class Latencies
         var now = Stopwatch.GetTimestamp();
         if (through > last)
         {
-            // The first of a round waited longest.
+            // The first record of a round waited longest.
             var longest = Stopwatch.GetElapsedTime(_appended[(last + 1) & (RingSize - 1)], now);
             Longest = longest > Longest ? longest : Longest;
             _worst.Add(Stopwatch.GetElapsedTime(_begun, now), longest);

@@ -5,8 +5,8 @@ using Cluster.Storage.Log;
 namespace Cluster.Bench.Storage.Data;
 
 /// <summary>
-/// The owner of one shard's log with a number of records in flight: appends as many as were reported flushed. It looks for the report
-/// for 100 µs before it sleeps, as a busy owner would find the message without a sleep; that costs its core, not the writer's.
+/// Keeps a fixed number of records in flight in one shard's log. It spins for 100 µs before sleeping, since a busy owner would see the
+/// flush notification without sleeping. This uses its own core, not the writer's.
 /// </summary>
 internal sealed class LogPump : ILogListener, IRecordReplay
 {
@@ -22,10 +22,10 @@ internal sealed class LogPump : ILogListener, IRecordReplay
 
     public long Through => Volatile.Read(ref _through);
 
-    /// <summary>Calls of Flushed: rounds of the writer that ended in a sync.</summary>
+    /// <summary>The number of writer rounds that ended in a sync.</summary>
     public long Rounds { get; private set; }
 
-    /// <summary>Told of each flush before the owner is. Set while nothing is in flight.</summary>
+    /// <summary>Notified of each flush before the owner. Set it while nothing is in flight.</summary>
     public Latencies? Latencies { get; set; }
 
     public void Flushed(Lsn through)
@@ -48,8 +48,8 @@ internal sealed class LogPump : ILogListener, IRecordReplay
     {
     }
 
-    /// <summary>Appends for that time and waits for the last flush. Returns the records.</summary>
-    /// <param name="burst">The owner asks for a flush after so many records.</param>
+    /// <summary>Appends for the given time and waits for the last flush. Returns the record count.</summary>
+    /// <param name="burst">The number of records between flush requests.</param>
     public long Run(ShardLog log, int payload, int inFlight, int burst, TimeSpan time, long recordsMax = long.MaxValue)
     {
         Volatile.Write(ref _through, log.FlushedLsn.Value);
@@ -89,7 +89,7 @@ internal sealed class LogPump : ILogListener, IRecordReplay
                 throw new InvalidOperationException("the log failed", failure);
             if (Stopwatch.GetTimestamp() - begun < SpinTicks)
             {
-                Thread.Yield(); // gives the core to whoever wants it
+                Thread.Yield(); // let other threads run
                 continue;
             }
 

@@ -4,8 +4,8 @@ using Cluster.Storage.Files;
 namespace Cluster.Bench.Storage.Data;
 
 /// <summary>
-/// What the machine does to a thread that does nothing, and to a sync of a file of its own: a stall of the store that stands beside one of these
-/// is not the store's. Two threads; the clock starts with the watch.
+/// Two threads that measure stalls of an idle timer and of syncs to a separate file. A store stall that coincides with one is caused by the
+/// machine. Times are relative to construction.
 /// </summary>
 internal sealed class MachineWatch : IDisposable
 {

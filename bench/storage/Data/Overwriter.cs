@@ -3,7 +3,7 @@ using Cluster.Storage;
 
 namespace Cluster.Bench.Storage.Data;
 
-/// <summary>A shard's owner that overwrites keys chosen at random, as fast as the log takes them with 256 in flight, or at a rate.</summary>
+/// <summary>Overwrites random keys, either at full speed with 256 in flight or at a fixed rate.</summary>
 internal sealed class Overwriter(OpenStore open, int keys)
 {
     private const int InFlight = 256;
@@ -11,10 +11,10 @@ internal sealed class Overwriter(OpenStore open, int keys)
     private readonly Random _random = new(11);
     private readonly byte[] _value = new byte[KeyData.ValueBytes];
 
-    /// <summary>Told of each append and, by the pump, of each flush.</summary>
+    /// <summary>Notified of each append and, through the pump, of each flush.</summary>
     public Latencies? Latencies { get; init; }
 
-    /// <summary>As fast as it goes; the number written.</summary>
+    /// <summary>Writes at full speed and returns the count.</summary>
     public long Run(TimeSpan time)
     {
         var watch = Stopwatch.StartNew();
@@ -38,7 +38,7 @@ internal sealed class Overwriter(OpenStore open, int keys)
         return written;
     }
 
-    /// <summary>At that rate, whatever the log does meanwhile: a stall shows in the latency of what came during it.</summary>
+    /// <summary>Writes at a fixed rate regardless of the log's progress, so that stalls show up as latency.</summary>
     public long RunAt(double perSecond, TimeSpan time, Action<TimeSpan> everySecond)
     {
         var watch = Stopwatch.StartNew();

@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace Cluster.Bench.Storage.Data;
 
-/// <summary>The longest of many waits, each with the time at which it ended; waits that end within a moment of each other are one. One writer.</summary>
+/// <summary>Keeps the longest waits with their end times. Waits that end almost together count as one. Single writer.</summary>
 internal sealed class TopGaps(int count, TimeSpan moment)
 {
     private readonly Lock _gate = new();

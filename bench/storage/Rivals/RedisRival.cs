@@ -6,7 +6,7 @@ using System.Text;
 
 namespace Cluster.Bench.Storage.Rivals;
 
-/// <summary>A redis-server that syncs its AOF before it answers, and one connection with a pipeline. Started for each measurement.</summary>
+/// <summary>A redis-server that syncs its AOF before replying, with one pipelined connection. It is started for each measurement.</summary>
 internal sealed class RedisRival : IDisposable
 {
     private readonly string _folder;
@@ -32,7 +32,7 @@ internal sealed class RedisRival : IDisposable
 
     public string Description { get; }
 
-    /// <summary>SETs per second with so many in one pipeline; null without Redis.</summary>
+    /// <summary>SETs per second at the given pipeline depth; null without Redis.</summary>
     public double? SetsPerSecond(int bytes, int pipeline, TimeSpan time)
     {
         if (!IsThere)
@@ -49,7 +49,7 @@ internal sealed class RedisRival : IDisposable
         return Repeat(connection, request.GetBuffer().AsMemory(0, (int)request.Length), pipeline, pipeline * 5L, time); // "+OK\r\n"
     }
 
-    /// <summary>GETs per second of values of so many bytes among so many keys, 256 in a pipeline. The server stays for the next run.</summary>
+    /// <summary>GETs per second at a pipeline depth of 256. The server is reused for the next run.</summary>
     public double? GetsPerSecond(int keys, int bytes, TimeSpan time)
     {
         if (!IsThere)
@@ -124,7 +124,7 @@ internal sealed class RedisRival : IDisposable
         }
     }
 
-    /// <summary>A fresh server with an empty folder, and a connection to it. The connection's end is the server's.</summary>
+    /// <summary>Starts a server on an empty folder and connects to it. The server lives as long as the connection.</summary>
     private Socket Start()
     {
         Stop();

@@ -97,7 +97,7 @@ internal static class AppendRows
         try
         {
             var payload = record - RecordFormat.HeaderBytes;
-            pump.Run(log, payload, inFlight, burst, place.Time / 5); // warm
+            pump.Run(log, payload, inFlight, burst, place.Time / 5); // warm-up
             var syncs = files.Syncs;
             using var process = Process.GetCurrentProcess();
             var cpu = process.TotalProcessorTime;

@@ -6,7 +6,7 @@ using Cluster.Storage.Log;
 
 namespace Cluster.Bench.Storage.Rows;
 
-/// <summary>Gets by one thread: the directory's look-up and the copy of the value into the caller's memory.</summary>
+/// <summary>Single-threaded gets, including the directory lookup and the copy into the caller's buffer.</summary>
 internal static class GetRows
 {
     private const int BufferKeys = 400_000;
@@ -30,7 +30,7 @@ internal static class GetRows
             };
         })
     {
-        Limit = TimeSpan.FromMinutes(8), // makes the large store for all rows to come, and SQLite's and Redis's
+        Limit = TimeSpan.FromMinutes(8), // includes filling the shared store, SQLite and Redis
         Note = "raw: preads of the same size at random places of the same files; SQLite: one read transaction, 256 MiB of cache and mmap; Redis: a pipeline of 256 GETs",
     };
 

@@ -2,7 +2,7 @@ using Cluster.Bench.Storage.Data;
 
 namespace Cluster.Bench.Storage.Rows;
 
-/// <summary>What a key costs in memory, and what the garbage collector does to a writer.</summary>
+/// <summary>Memory per key, and the effect of garbage collection on a writer.</summary>
 internal static class MemoryRows
 {
     private const int TtlKeys = 1_000_000;
@@ -44,7 +44,7 @@ internal static class MemoryRows
         Note = "resident memory of a fresh process that opened the store, less what it had before (the log's buffers and the allocator's share are in it); TTL: the difference of two stores of a million keys",
     };
 
-    /// <summary>Resident memory of a store of so many keys once it is open in a fresh process.</summary>
+    /// <summary>The resident memory of a fresh process that has opened a store with this many keys.</summary>
     private static long Directory(Workplace place, int keys, long expiresAt, out double pause)
     {
         var folder = place.NewFolder("ttl");

@@ -4,7 +4,7 @@ using Cluster.Storage;
 
 namespace Cluster.Bench.Storage.Rows;
 
-/// <summary>What merging takes from the foreground, and whether it keeps up.</summary>
+/// <summary>The cost of merging to foreground writes, and whether merging keeps up.</summary>
 internal static class MergeRows
 {
     private const int Keys = 500_000;
@@ -61,7 +61,7 @@ internal static class MergeRows
             var overwriter = new Overwriter(open, keys);
             overwriter.Run(time / 4);
 
-            // Until there is garbage enough for a merge.
+            // Write until there is enough garbage for a merge.
             var watch = Stopwatch.StartNew();
             while (merge && open.Store.MergeStatus is { Running: false, Merges: 0 })
             {
@@ -152,7 +152,7 @@ internal static class MergeRows
         }
     }
 
-    /// <summary>A sample of the keys: each has a value of its own key.</summary>
+    /// <summary>Checks that a sample of keys have their own values.</summary>
     private static void Check(OpenStore open, int keys)
     {
         var random = new Random(1);

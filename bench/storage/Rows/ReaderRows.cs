@@ -6,7 +6,7 @@ using Cluster.Storage.Log;
 
 namespace Cluster.Bench.Storage.Rows;
 
-/// <summary>Followers' reading: in order, every record's digest carried on by the reader and compared with the log's at the end.</summary>
+/// <summary>Sequential reads as a follower does them. The reader's running digest is compared with the log's at the end.</summary>
 internal static class ReaderRows
 {
     private const int Record = 512;
@@ -113,7 +113,7 @@ internal static class ReaderRows
         }
     }
 
-    /// <summary>From the first record to the last; the digest that the reader arrives at must be the log's.</summary>
+    /// <summary>Reads all records and checks that the final digest matches the log's.</summary>
     private static void Follow(ShardLog log, bool fromDisk)
     {
         var after = log.FirstLsn - 1;
@@ -127,7 +127,7 @@ internal static class ReaderRows
                 throw new InvalidOperationException($"reading after {after}: {outcome}");
             using (slice)
             {
-                // What comes from disk was verified by the log: the batches' checksums. In memory the reader is the one who verifies.
+                // The log verifies the checksums of batches from disk. The reader verifies records from memory.
                 for (var i = 0; i < slice!.RangeCount && !fromDisk; i++)
                 {
                     for (var records = slice.Range(i); records.Length > 0;)

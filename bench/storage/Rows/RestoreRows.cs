@@ -10,7 +10,7 @@ using Cluster.Storage.Log;
 
 namespace Cluster.Bench.Storage.Rows;
 
-/// <summary>From an archive in a folder to a data folder on which a node starts.</summary>
+/// <summary>Restores a data folder from a local archive.</summary>
 internal static class RestoreRows
 {
     private const int Shards = 2;
@@ -60,7 +60,7 @@ internal static class RestoreRows
         return new Sample(bytes / 1e6 / seconds) { Raw = raw, Figures = [new Figure("processor", processor.TotalSeconds / (bytes / 1e9), "s/GB")] };
     }
 
-    /// <summary>Returns the bytes of the log.</summary>
+    /// <summary>Returns the size of the log in bytes.</summary>
     private static long Fill(FolderObjectStore store, int shard, int segments, int segmentBytes)
     {
         var random = new Random(shard);

@@ -30,7 +30,7 @@ internal sealed class ChildProcess : IDisposable
         await _process.StandardOutput.ReadLineAsync().WaitAsync(Poll.Patience)
         ?? throw new InvalidOperationException($"{_process.StartInfo.FileName} ended: {await _errors}");
 
-    /// <summary>Gives it all its input. Returns its output, followed by its errors.</summary>
+    /// <summary>Writes all input. Returns stdout followed by stderr.</summary>
     public async Task<string> FinishAsync(string input = "")
     {
         var output = _process.StandardOutput.ReadToEndAsync();

@@ -18,7 +18,7 @@ internal sealed class CommandGenerator(Random random)
     private bool _oneShard;
     private int _times;
 
-    /// <summary>With <paramref name="oneShard"/> it fits into a transaction.</summary>
+    /// <summary>With <paramref name="oneShard"/>, the command can be used in a transaction.</summary>
     public string[] OnKeys(bool oneShard)
     {
         _oneShard = oneShard;

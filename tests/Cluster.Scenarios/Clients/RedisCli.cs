@@ -1,6 +1,6 @@
 namespace Cluster.Scenarios.Clients;
 
-/// <summary>redis-cli as a shell script calls it: one process for each command.</summary>
+/// <summary>Runs redis-cli as a shell script would, with one process per command.</summary>
 internal sealed class RedisCli(int port) : IClientLibrary
 {
     public async Task<string[]> SetAsync(string[] keys)

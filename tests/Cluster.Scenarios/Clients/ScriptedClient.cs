@@ -2,7 +2,10 @@ using System.Text.Json;
 
 namespace Cluster.Scenarios.Clients;
 
-/// <summary>A client of another language. Its script answers each line of JSON with one: keys to set, or null to list all.</summary>
+/// <summary>
+/// A client in another language. Its script replies to each JSON line with one line. A request has the keys to set, or null to list all
+/// keys.
+/// </summary>
 internal sealed class ScriptedClient(string interpreter, string script, string library, int[] ports) : IClientLibrary
 {
     private readonly ChildProcess _process =

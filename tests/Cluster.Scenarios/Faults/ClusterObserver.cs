@@ -4,14 +4,14 @@ using Cluster.Scenarios.Workloads;
 
 namespace Cluster.Scenarios.Faults;
 
-/// <summary>Writes the <see cref="ClusterHistory"/> of a run. It notes only what is certain, however slow the machine is.</summary>
+/// <summary>Records the <see cref="ClusterHistory"/> of a run. It records only facts that hold however slow the machine is.</summary>
 internal sealed class ClusterObserver(FaultyCluster cluster)
 {
     private readonly List<(Member Node, NodeProcess Process, long Since)> _out = [];
 
     public ClusterHistory History { get; } = new();
 
-    /// <summary>Between faults: notes terms and voters, once no replica moves.</summary>
+    /// <summary>Records terms and voters once no replica is moving. Call it between faults.</summary>
     public Task SampleAsync() => Poll.UntilAsync("every node knows the shards, and no replica moves", async () =>
     {
         long begin = Stopwatch.GetTimestamp();
@@ -26,7 +26,7 @@ internal sealed class ClusterObserver(FaultyCluster cluster)
         return null;
     }, Poll.Seldom);
 
-    /// <summary>After a fault has begun.</summary>
+    /// <summary>Call after a fault has begun.</summary>
     public void BeginOutages()
     {
         foreach (var node in cluster.All)
@@ -38,7 +38,7 @@ internal sealed class ClusterObserver(FaultyCluster cluster)
         }
     }
 
-    /// <summary>Before the faults are ended.</summary>
+    /// <summary>Call before ending the faults.</summary>
     public void EndOutages()
     {
         foreach (var (node, process, since) in _out)

@@ -19,30 +19,33 @@ internal enum FaultKind
     DumbLeader,
     Ring,
 
-    /// <summary>Two of five are cut off that hold two of three replicas of some shard: that shard must go on, although the Akka cluster takes them for lost.</summary>
+    /// <summary>
+    /// Isolates two of five nodes that hold a majority of some shard. That shard must keep serving, although the Akka cluster considers
+    /// them lost.
+    /// </summary>
     ShardMajorityInMinority,
     HungDisk,
     FullDisk,
     RollingRestart,
 
-    /// <summary>Leaders change while a node is dead: writes that wait for its copy are repeated to the next leader.</summary>
+    /// <summary>Transfers leadership while a node is dead. Writes that wait for that node are retried at the next leader.</summary>
     TransferWithoutOne,
     ClockLeap,
     RestartWithWrongClock,
 
-    /// <summary>Comes alone: a leap of all clocks while all nodes are down would be the same as a long power cut.</summary>
+    /// <summary>Never combined with other faults: if all nodes are down, a jump of all clocks looks like a long power failure.</summary>
     AllClocksLeap,
 }
 
-/// <summary>One fault of a kind, at nodes that the seed picks, begun at once; <see cref="FaultyCluster.EndFaultsAsync"/> ends all faults.</summary>
+/// <summary>Injects one fault at nodes chosen by the seed. <see cref="FaultyCluster.EndFaultsAsync"/> ends all faults.</summary>
 internal sealed class Fault(FaultyCluster cluster, WallClock[] clocks, Random random, FaultKind kind)
 {
     private const int StormRestarts = 4;
 
-    /// <summary>Less than a record of the workload, more than nothing: the disk is full in the middle of one.</summary>
+    /// <summary>Smaller than a record of the workload, so that the disk fills up in the middle of one.</summary>
     private const long BytesLeft = 8 << 10;
 
-    /// <returns>What was done, and to whom.</returns>
+    /// <returns>A description of the fault and its targets.</returns>
     public async Task<string> BeginAsync(ClusterObserver observer)
     {
         var running = cluster.All.Where(node => node is { Runs: true, Process: { IsStopped: false, WasEnded: false } }).ToArray();
@@ -70,7 +73,7 @@ internal sealed class Fault(FaultyCluster cluster, WallClock[] clocks, Random ra
                     if (one == cluster.OnDisk && cluster.Disk.IsFrozen) return Said(one);
                     await one.Process.ExitCodeAsync();
                     one.Start();
-                    await Hold.ForAsync(TimeSpan.FromMilliseconds(random.Next(50, 1_500))); // somewhere in the middle of its start
+                    await Hold.ForAsync(TimeSpan.FromMilliseconds(random.Next(50, 1_500))); // during startup
                 }
 
                 one.Process!.Send(Signal.Kill);
@@ -161,7 +164,7 @@ internal sealed class Fault(FaultyCluster cluster, WallClock[] clocks, Random ra
         return $"{Said(node)} by {offset} s";
     }
 
-    /// <summary>Asks for every shard to go to each of these nodes in turn. Under faults any answer is in order.</summary>
+    /// <summary>Requests a transfer of every shard to each of these nodes in turn. Any reply is acceptable under faults.</summary>
     public static async Task<string> TransferAsync(IEnumerable<Member> targets)
     {
         int done = 0;
@@ -223,7 +226,7 @@ internal sealed class Fault(FaultyCluster cluster, WallClock[] clocks, Random ra
         return victims;
     }
 
-    /// <summary>Who leads most, as the first that answers knows.</summary>
+    /// <summary>The node that leads the most shards, according to the first node that replies.</summary>
     private static async Task<Member?> LeaderAsync(Member[] running)
     {
         foreach (var witness in running)
@@ -235,7 +238,7 @@ internal sealed class Fault(FaultyCluster cluster, WallClock[] clocks, Random ra
             }
             catch (Exception failure) when (failure is HttpRequestException or IOException or TaskCanceledException)
             {
-                // It is cut off, stopped or has just started.
+                // The node is partitioned, paused or still starting.
             }
         }
 

@@ -5,24 +5,24 @@ using Cluster.Scenarios.Workloads;
 namespace Cluster.Scenarios.Faults;
 
 /// <summary>
-/// One life of a cluster under faults, all of which follow from a seed: how many nodes, which faults, one or two at a time, for how long. After each the
-/// cluster must be whole again within the harness's patience and go on serving; at the end all nodes must be members again, and every history is judged.
+/// Runs a cluster under faults. The seed determines the node count, the faults, their overlap and their duration. After each fault, the
+/// cluster must recover and serve within the harness's timeout. At the end, all nodes must be members and every history is checked.
 /// </summary>
 internal sealed class Nemesis(int seed, Action<string> say)
 {
     private static readonly FaultKind[] All = Enum.GetValues<FaultKind>();
 
-    /// <summary>After this a signal has usually taken effect.</summary>
+    /// <summary>The time within which a signal usually takes effect.</summary>
     private static readonly TimeSpan SignalDelay = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>Overwritten for a directed run; null = the seed picks.</summary>
+    /// <summary>The faults of a directed run; null lets the seed choose.</summary>
     public FaultKind[]? Faults { get; init; }
 
     public int? Nodes { get; init; }
 
     public int Count { get; init; } = 8;
 
-    /// <summary>Of one fault, at most.</summary>
+    /// <summary>The maximum duration of one fault.</summary>
     public TimeSpan LongestHold { get; init; } = TimeSpan.FromSeconds(10);
 
     public TimeSpan ShortestHold { get; init; } = TimeSpan.FromSeconds(0.2);
@@ -32,13 +32,13 @@ internal sealed class Nemesis(int seed, Action<string> say)
     /// <summary>What was done and checked.</summary>
     public Tally Tally { get; } = new();
 
-    /// <param name="pace">Between two commands of a client.</param>
+    /// <param name="pace">The delay between a client's commands.</param>
     public async Task RunAsync(TimeSpan pace)
     {
         using var folder = new Folder();
         var random = new Random(seed);
         int nodes = Nodes ?? (random.Next(3) == 0 ? 5 : 3);
-        // Small limits, so that a disk becomes full before anything else, and files are closed and merged within a run.
+        // With small limits, the disk fills up first, and files are sealed and merged during a run.
         using var cluster = new FaultyCluster(nodes, "cluster.free-bytes-low=0", "cluster.free-bytes-high=0", "cluster.segment-bytes=1MiB", "cluster.merge.min-bytes=1MiB");
         WallClock[] clocks = [.. cluster.All.Select(node => new WallClock(node, folder.Path))];
         var observer = new ClusterObserver(cluster);
@@ -99,7 +99,7 @@ internal sealed class Nemesis(int seed, Action<string> say)
         var whole = await cluster.IsWholeUnderLoadAsync();
         say($"seed {seed}: {clock.Elapsed.TotalSeconds,6:F1} s: whole {whole.TotalSeconds:F1} s after the last process was ready");
 
-        // What a wrong clock has left in a node shows once that node leads.
+        // The effects of a wrong clock only show once that node leads.
         if (wrong is [{ Node: var corrected }]) say($"seed {seed}: to {corrected.Name}: {await Fault.TransferAsync([corrected])}");
     }
 }

@@ -1,9 +1,9 @@
 namespace Cluster.Scenarios.Harness;
 
-/// <summary>`cluster archive …` as a process of its own.</summary>
+/// <summary>Runs <c>cluster archive …</c> in a separate process.</summary>
 internal static class ArchiveCommand
 {
-    /// <summary>The exit code and all that it has said.</summary>
+    /// <summary>Returns the exit code and all output.</summary>
     public static async Task<(int Code, string Text)> RunAsync(NodeLog log, params string[] arguments)
     {
         using var process = NodeProcess.Start(log, ["archive", .. arguments]);
@@ -11,21 +11,21 @@ internal static class ArchiveCommand
         return (code, string.Join('\n', process.Output.Concat(process.Errors)));
     }
 
-    /// <summary>Until it ends with 0; what it said last is in the message if it does not.</summary>
+    /// <summary>Retries until the exit code is 0. A failure includes the last output.</summary>
     public static Task<TimeSpan> SucceedsAsync(string what, NodeLog log, params string[] arguments) => Poll.UntilAsync(what, async () =>
     {
         var (code, text) = await RunAsync(log, arguments);
         return code == 0 ? null : text;
     });
 
-    /// <summary>`archive status` says that all is well: everything that was committed is archived.</summary>
+    /// <summary>Waits until <c>archive status</c> reports that all committed records are archived.</summary>
     public static Task<TimeSpan> HasCaughtUpAsync(Member node) => Poll.UntilAsync($"everything of {node.Name} is archived", async () =>
     {
         var (code, text) = await RunAsync(node.Log, "status", "--http", $"{node.Host.Address}:{node.HttpPort}", "--json");
         return code == 0 && !text.Replace("\"gapRecords\": 0,", "", StringComparison.Ordinal).Contains("gapRecords", StringComparison.Ordinal) ? null : text;
     });
 
-    /// <summary>`archive status` ends with 1 and names that problem.</summary>
+    /// <summary>Waits until <c>archive status</c> exits with 1 and reports the problem.</summary>
     public static Task<TimeSpan> StatusTellsAsync(Member node, string problem) => Poll.UntilAsync($"`archive status` tells '{problem}'", async () =>
     {
         var (code, text) = await RunAsync(node.Log, "status", "--http", $"{node.Host.Address}:{node.HttpPort}");

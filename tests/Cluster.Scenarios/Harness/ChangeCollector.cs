@@ -2,7 +2,7 @@ using System.Text.Json;
 
 namespace Cluster.Scenarios.Harness;
 
-/// <summary>Reads the changes of shard 0 from a slot, at any node that answers, and goes on at the next one when that ends.</summary>
+/// <summary>Reads the changes of shard 0 from a slot. It moves to the next node when a connection ends.</summary>
 internal sealed class ChangeCollector : IDisposable
 {
     private readonly CancellationTokenSource _stop = new();
@@ -20,7 +20,7 @@ internal sealed class ChangeCollector : IDisposable
         _running = Task.Run(() => RunAsync(Array.FindIndex(cluster.All, node => node.Name == first)));
     }
 
-    /// <summary>Everything up to this LSN has been told.</summary>
+    /// <summary>All changes through this LSN have been received.</summary>
     public long UpTo { get; private set; }
 
     public int Changes { get; private set; }
@@ -58,7 +58,7 @@ internal sealed class ChangeCollector : IDisposable
             }
             catch (Exception e) when (e is HttpRequestException or IOException)
             {
-                // Away, or about to be: the next node.
+                // The node is down or stopping. Try the next one.
                 await pause.WaitForNextTickAsync(CancellationToken.None);
             }
             catch (OperationCanceledException)
@@ -85,7 +85,7 @@ internal sealed class ChangeCollector : IDisposable
             long lsn = root.GetProperty("lsn").GetInt64();
             if (lsn <= _newest)
             {
-                // At least once: a new connection begins where the slot is.
+                // Delivery is at least once: a new connection starts at the slot's position.
                 Repeated++;
                 return;
             }

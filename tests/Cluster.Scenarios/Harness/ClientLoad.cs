@@ -4,10 +4,10 @@ using System.Net.Sockets;
 namespace Cluster.Scenarios.Harness;
 
 /// <summary>
-/// Clients that write all the time, each on a connection of its own, and go on at the next node when that breaks. What they write, and what becomes of what was under way then, is
-/// the deriving class's matter.
+/// Clients that write continuously, each on its own connection. A client moves to the next node when its connection breaks. The derived
+/// class decides what to write and how to treat writes in flight.
 /// </summary>
-/// <param name="pace">Between two rounds of a connection, so that the machine has air for elections.</param>
+/// <param name="pace">The delay between a connection's rounds, which leaves CPU time for elections.</param>
 internal abstract class ClientLoad(IEnumerable<int> ports, TimeSpan pace) : IAsyncDisposable
 {
     private readonly int[] _ports = [.. ports];
@@ -26,7 +26,7 @@ internal abstract class ClientLoad(IEnumerable<int> ports, TimeSpan pace) : IAsy
     /// <summary>The longest time in which no client got any acknowledgement.</summary>
     public TimeSpan LongestPause { get; private set; }
 
-    /// <summary>Until this many more writes than now were acknowledged.</summary>
+    /// <summary>Waits for this many further acknowledgements.</summary>
     public Task MoreAsync(int count)
     {
         int wanted = Acknowledged + count;
@@ -44,10 +44,10 @@ internal abstract class ClientLoad(IEnumerable<int> ports, TimeSpan pace) : IAsy
         _stop.Dispose();
     }
 
-    /// <summary>Once the deriving class is made.</summary>
+    /// <summary>Call once the derived class is constructed.</summary>
     protected void Begin(int connections) => _workers = [.. Enumerable.Range(0, connections).Select(connection => Task.Run(() => WorkAsync(connection)))];
 
-    /// <summary>The rounds under way are done; what failed in one is thrown.</summary>
+    /// <summary>Waits for the running rounds and rethrows their failures.</summary>
     protected async Task EndAsync()
     {
         await _stop.CancelAsync();

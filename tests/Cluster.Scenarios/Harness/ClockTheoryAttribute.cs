@@ -2,7 +2,7 @@ using Xunit;
 
 namespace Cluster.Scenarios.Harness;
 
-/// <summary>Skipped without libfaketime; CLUSTER_TESTS_MUST_NOT_SKIP=1 runs it there as well, so that it fails.</summary>
+/// <summary>Skipped without libfaketime. CLUSTER_TESTS_MUST_NOT_SKIP=1 makes it fail instead.</summary>
 internal sealed class ClockTheoryAttribute : TheoryAttribute
 {
     public ClockTheoryAttribute()

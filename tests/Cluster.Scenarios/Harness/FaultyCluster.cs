@@ -1,14 +1,14 @@
 namespace Cluster.Scenarios.Harness;
 
 /// <summary>
-/// Nodes each on a host of its own, on networks that can be cut, one of them (the last) on a disk that can hang or be full. Configured as shipped, but for what is
-/// given. The nodes alternate between two regions.
+/// Nodes on separate hosts of a network that can be partitioned. The last node's disk can hang or fill up. Settings are the defaults unless
+/// overridden. The nodes alternate between two regions.
 /// </summary>
 internal sealed class FaultyCluster : NodeGroup
 {
     private const int RespPort = 7379, HttpPort = 8379, RemotingPort = 4053;
 
-    /// <summary>Several times what the log's files and the reserve take.</summary>
+    /// <summary>Several times the size of the log files and the reserve.</summary>
     private const long DiskBytes = 3L << 30;
 
     private readonly Folder _folder = new();
@@ -34,8 +34,8 @@ internal sealed class FaultyCluster : NodeGroup
 
     public int[] PlacesExcept(params int[] places) => [.. Enumerable.Range(0, All.Length).Except(places)];
 
-    /// <summary>Leaves the data folders and complete logs behind.</summary>
-    /// <returns>Where.</returns>
+    /// <summary>Keeps the data folders and complete logs after the run.</summary>
+    /// <returns>The folder that contains them.</returns>
     public string Keep()
     {
         _folder.Keep = true;
@@ -43,7 +43,7 @@ internal sealed class FaultyCluster : NodeGroup
         return _folder.Path;
     }
 
-    /// <summary>Ends every fault and brings back whoever is missing; the cluster need not be whole yet.</summary>
+    /// <summary>Ends all faults and restarts missing nodes. It does not wait for recovery.</summary>
     public async Task EndFaultsAsync()
     {
         Disk.Thaw();
@@ -62,7 +62,7 @@ internal sealed class FaultyCluster : NodeGroup
 
     public override void Dispose()
     {
-        Disk.Thaw(); // or the process on it could not end
+        Disk.Thaw(); // a process cannot exit while its disk is frozen
         base.Dispose();
         if (_folder.Keep) Shell.Try("cp", "-r", Path.Combine(Disk.Folder, "data"), Path.Combine(_folder.Path, "data-of-" + OnDisk.Name));
         Disk.Dispose();

@@ -1,11 +1,11 @@
 namespace Cluster.Scenarios.Harness;
 
-/// <summary>A folder of this test run's own, gone afterwards.</summary>
+/// <summary>A temporary folder that is deleted on disposal.</summary>
 internal sealed class Folder : IDisposable
 {
     public string Path { get; } = Directory.CreateTempSubdirectory($"cluster-scenarios-{Environment.ProcessId}-").FullName;
 
-    /// <summary>It stays, for whoever looks for a cause.</summary>
+    /// <summary>Keeps the folder for debugging.</summary>
     public bool Keep { get; set; }
 
     public void Dispose()

@@ -1,13 +1,13 @@
 namespace Cluster.Scenarios.Harness;
 
-/// <summary>A cluster that begins with one node; the others join it, when they are started.</summary>
+/// <summary>A cluster that starts with one node. The others join when they are started.</summary>
 internal sealed class GrowingCluster : NodeGroup
 {
     private readonly Folder _folder = new();
     private readonly string[] _common;
 
-    /// <param name="nodes">That there may be.</param>
-    /// <param name="definitions">Settings of all beside those that every scenario has.</param>
+    /// <param name="nodes">The maximum number of nodes.</param>
+    /// <param name="definitions">Additional settings for all nodes.</param>
     public GrowingCluster(int nodes, params string[] definitions)
     {
         int first = Ports.Take();
@@ -23,10 +23,10 @@ internal sealed class GrowingCluster : NodeGroup
     /// <summary>As a -D definition.</summary>
     public string SeedNodes { get; }
 
-    /// <summary>A node that joins, on ports and in a folder of its own.</summary>
+    /// <summary>Creates a joining node with its own ports and folder.</summary>
     public Member Joining(string name, string? folder = null) => new(name, FolderOf(folder ?? name), 0, [SeedNodes, "cluster.bootstrap-expect=0", .. _common]);
 
-    /// <summary>Every shard has its replicas where the topology wants them, spread over these nodes and no other.</summary>
+    /// <summary>Waits until all replicas match the placement and are spread over exactly these nodes.</summary>
     public async Task<TimeSpan> IsSettledOnAsync(params Member[] nodes)
     {
         string[] names = [.. nodes.Select(node => node.Name).Order(StringComparer.Ordinal)];

@@ -1,6 +1,6 @@
 namespace Cluster.Scenarios.Harness;
 
-/// <summary>How long a fault lasts, where lasting is the point.</summary>
+/// <summary>Waits out a fault whose duration is part of the scenario.</summary>
 internal static class Hold
 {
     public static async Task ForAsync(TimeSpan time)

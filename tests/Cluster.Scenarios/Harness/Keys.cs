@@ -2,13 +2,13 @@ using System.Text;
 
 namespace Cluster.Scenarios.Harness;
 
-/// <summary>Which shard a key belongs to: Redis's hash slots, in equal ranges. Values follow from keys, so that nobody has to remember them.</summary>
+/// <summary>Maps keys to shards by equal ranges of Redis hash slots. Values are derived from keys, so tests need not store them.</summary>
 internal static class Keys
 {
     private const int HashSlots = 16_384;
     private const int ValueLengthMax = 600;
 
-    /// <summary>A hash tag that puts every key that has it into this shard.</summary>
+    /// <summary>A hash tag that maps keys to this shard.</summary>
     public static string TagOf(int shard, int shards)
     {
         for (int i = 0; ; i++)
@@ -20,7 +20,7 @@ internal static class Keys
 
     public static int ShardOf(string key, int shards) => HashSlotOf(key) * shards / HashSlots;
 
-    /// <summary>Any bytes, as long as a few records of a segment page or as short as nothing.</summary>
+    /// <summary>Arbitrary bytes of varying length, possibly empty.</summary>
     public static string ValueOf(string key)
     {
         var random = new Random(HashSlotOf(key) + key.Length);

@@ -1,17 +1,17 @@
 namespace Cluster.Scenarios.Harness;
 
-/// <summary>One member of a cluster over its lives: fixed name, ports and folder, and the process of the moment.</summary>
+/// <summary>A cluster member across restarts: its fixed name, ports and folder, and its current process.</summary>
 internal sealed class Member : IDisposable
 {
     private readonly string[] _arguments;
 
-    /// <param name="remotingPort">0 = a free one. Members of one cluster know each other's beforehand.</param>
+    /// <param name="remotingPort">0 picks a free port. Members of a cluster know each other's ports in advance.</param>
     public Member(string name, string folder, int remotingPort, params string[] definitions)
         : this(Host.Loopback, name, folder, remotingPort, definitions)
     {
     }
 
-    /// <param name="respPort">0 = a free one, as with the other two.</param>
+    /// <param name="respPort">0 picks a free port, as for the other two.</param>
     public Member(Host host, string name, string folder, int remotingPort, string[] definitions, int respPort = 0, int httpPort = 0)
     {
         RespPort = respPort == 0 ? Ports.Take() : respPort;
@@ -47,10 +47,10 @@ internal sealed class Member : IDisposable
 
     public NodeProcess? Process { get; private set; }
 
-    /// <summary>Another build of the program to start next time; null = the one beside the tests.</summary>
+    /// <summary>The build to use for the next start; null selects the one next to the tests.</summary>
     public string? Program { get; set; }
 
-    /// <summary>Feature levels that it takes for those of its build next time, like 1-1; null = what the build says.</summary>
+    /// <summary>Overrides the build's feature levels at the next start, for example 1-1; null keeps them.</summary>
     public string? Levels { get; set; }
 
     /// <summary>Added to the environment of its next process.</summary>
@@ -67,7 +67,7 @@ internal sealed class Member : IDisposable
         return Process;
     }
 
-    /// <summary>It was told to end and has not been started again.</summary>
+    /// <summary>True if it was terminated and has not been restarted.</summary>
     public bool IsMissing => Process is { WasEnded: true };
 
     public Task StartAsync() => Start().ReadyAsync();

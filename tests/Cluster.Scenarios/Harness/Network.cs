@@ -1,9 +1,9 @@
 namespace Cluster.Scenarios.Harness;
 
-/// <summary>How packets between two hosts end.</summary>
+/// <summary>What a partition does to packets.</summary>
 internal enum CutKind
 {
-    /// <summary>They vanish: nobody is told.</summary>
+    /// <summary>Packets are dropped without notice.</summary>
     Silent,
 
     /// <summary>Connections are reset and refused at once.</summary>
@@ -11,9 +11,9 @@ internal enum CutKind
 }
 
 /// <summary>
-/// Hosts on one switch, each a network namespace; the tests reach all of them, at any time, through a cable of their own. Hosts can be cut off
-/// from each other, also in one direction. Only that cable shows outside of the namespaces, and all of it goes with the process that made it or,
-/// if that was killed, with the next run.
+/// Hosts on one switch, each in its own network namespace. Hosts can be partitioned in one or both directions. The tests always reach every
+/// host through a separate link, which is the only part visible outside the namespaces. The creating process removes everything. If it is
+/// killed, the next run does.
 /// </summary>
 internal sealed class Network : IDisposable
 {
@@ -45,10 +45,10 @@ internal sealed class Network : IDisposable
 
     public Host this[int place] => new(AddressOf(place), NamespaceOf(place));
 
-    /// <summary>Something was cut since the last <see cref="Heal"/>.</summary>
+    /// <summary>True if a partition was created since the last <see cref="Heal"/>.</summary>
     public bool IsCut { get; private set; }
 
-    /// <summary>Null: networks can be made here.</summary>
+    /// <summary>The reason why networks cannot be created here, or null.</summary>
     public static string? WhyNot()
     {
         string probe = $"{Prefix}{Environment.ProcessId}-0-probe";
@@ -58,7 +58,7 @@ internal sealed class Network : IDisposable
         return why;
     }
 
-    /// <summary>Nothing from those hosts to these, and nothing back.</summary>
+    /// <summary>Blocks traffic between the two groups in both directions.</summary>
     public void Cut(CutKind kind, int[] these, int[] those)
     {
         if (kind == CutKind.Silent)
@@ -73,14 +73,14 @@ internal sealed class Network : IDisposable
         foreach (int place in those) Filter(place, these.Select(other => $"-A OUTPUT -p tcp -d {AddressOf(other)} -j REJECT --reject-with tcp-reset"));
     }
 
-    /// <summary>What the senders send is lost at the receivers.</summary>
+    /// <summary>Drops the senders' packets at the receivers.</summary>
     public void CutOneWay(int[] senders, int[] receivers)
     {
         IsCut = true;
         foreach (int receiver in receivers) Filter(receiver, senders.Select(sender => $"-A INPUT -s {AddressOf(sender)} -j DROP"));
     }
 
-    /// <summary>What the host is sent passes at that speed, megabits per second, until <see cref="SpeedUp"/>; needs `tc`.</summary>
+    /// <summary>Limits the host's incoming traffic, in Mbit/s, until <see cref="SpeedUp"/>. Requires <c>tc</c>.</summary>
     public void SlowDown(int place, int megabits) => Tc($"replace dev plug{place} root tbf rate {megabits}mbit burst 256kb latency 100ms");
 
     public void SpeedUp(int place) => Tc($"del dev plug{place} root");
@@ -93,7 +93,7 @@ internal sealed class Network : IDisposable
 
     public void Dispose()
     {
-        // First, while the name is certainly ours: the cable would go with the hub too.
+        // Delete the link first, while its name is still ours. Deleting the hub would also remove it.
         if (_cable is not null) Shell.Try("ip", "link", "del", _cable);
         for (int place = 0; place < _hosts; place++) Shell.Try("ip", "netns", "del", NamespaceOf(place));
         Shell.Try("ip", "netns", "del", Hub);
@@ -127,7 +127,7 @@ internal sealed class Network : IDisposable
         Ip($"link set {_cable} up");
     }
 
-    /// <summary>Takes a network below 10.64.0.0/10. The cable is named after it, so no two runs can have the same.</summary>
+    /// <summary>Claims a subnet of 10.64.0.0/10. The link is named after it, so two runs cannot claim the same one.</summary>
     private void ClaimSubnet()
     {
         string? failure = null;
@@ -146,7 +146,7 @@ internal sealed class Network : IDisposable
     private void Filter(int place, IEnumerable<string> rules) =>
         Shell.Run("ip", "netns", "exec", NamespaceOf(place), "sh", "-c", string.Join(" && ", rules.Select(rule => $"iptables -w {rule}")));
 
-    /// <summary>Of test runs that were killed. Their cables go with their hubs.</summary>
+    /// <summary>Removes the namespaces of killed test runs. Their links disappear with their hubs.</summary>
     private static void RemoveLeftovers()
     {
         if (!Directory.Exists("/run/netns")) return;

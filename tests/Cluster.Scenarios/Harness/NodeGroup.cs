@@ -11,7 +11,7 @@ internal abstract class NodeGroup : IDisposable
 
     public Task StartAsync() => Task.WhenAll(All.Select(node => node.StartAsync()));
 
-    /// <summary>Brings back whoever is missing or stopped and waits until the cluster is whole.</summary>
+    /// <summary>Restarts missing nodes, resumes paused ones and waits until the cluster has recovered.</summary>
     public async Task MakeWholeAsync()
     {
         foreach (var node in All)
@@ -25,12 +25,14 @@ internal abstract class NodeGroup : IDisposable
         string[] names = [.. All.Select(node => node.Name)];
         return Poll.UntilAsync("every shard is led and every replica is up to date", async () =>
         {
-            var topology = await All[0].TopologyAsync(); // each replica speaks for itself in it
+            var topology = await All[0].TopologyAsync(); // each replica reports its own state
             return topology.NotLedBy(names) ?? topology.NotCaughtUp();
         });
     }
 
-    /// <summary>As <see cref="IsWholeAsync"/> while clients write: up to date is who has all that was committed when the wait began.</summary>
+    /// <summary>
+    /// Like <see cref="IsWholeAsync"/>, but under writes. A replica is up to date once it has everything committed before the wait.
+    /// </summary>
     public async Task<TimeSpan> IsWholeUnderLoadAsync()
     {
         string[] names = [.. All.Select(node => node.Name)];
@@ -43,7 +45,7 @@ internal abstract class NodeGroup : IDisposable
         }, Poll.Seldom);
     }
 
-    /// <summary>Each node is up in the eyes of each: they have found into one Akka cluster again.</summary>
+    /// <summary>Waits until all nodes see each other as up in one Akka cluster.</summary>
     public Task<TimeSpan> AreMembersAsync() => Poll.UntilAsync("all nodes are up in the eyes of each", async () =>
     {
         foreach (var witness in All)
@@ -52,7 +54,7 @@ internal abstract class NodeGroup : IDisposable
         return null;
     }, Poll.Seldom);
 
-    /// <summary>Every shard has a leader among the living.</summary>
+    /// <summary>Waits until every shard is led by a running node.</summary>
     public Task<TimeSpan> IsLedByTheLivingAsync()
     {
         string[] names = [.. Living.Select(node => node.Name)];

@@ -2,7 +2,7 @@ using System.Diagnostics;
 
 namespace Cluster.Scenarios.Harness;
 
-/// <summary>What one node has printed, over all its starts.</summary>
+/// <summary>A node's output across all its starts.</summary>
 internal sealed class NodeLog(string name)
 {
     private const int TailLines = 40;
@@ -16,7 +16,7 @@ internal sealed class NodeLog(string name)
         lock (_lines) _lines.Add($"{Stopwatch.GetElapsedTime(Begin).TotalSeconds,8:F3} {name} | {line}");
     }
 
-    /// <summary>A word about what the harness did, among the node's own lines.</summary>
+    /// <summary>Adds a note from the harness to the node's output.</summary>
     public void Note(string text) => Add($"--- {text}");
 
     public void WriteTo(string file)
@@ -24,7 +24,7 @@ internal sealed class NodeLog(string name)
         lock (_lines) File.WriteAllLines(file, _lines);
     }
 
-    /// <summary>Lines behind the first <paramref name="from"/> that contain one of the texts.</summary>
+    /// <summary>The lines after the first <paramref name="from"/> that contain one of the texts.</summary>
     public string[] Find(int from, params string[] texts)
     {
         lock (_lines) return [.. _lines.Skip(from).Where(line => texts.Any(text => line.Contains(text, StringComparison.Ordinal)))];

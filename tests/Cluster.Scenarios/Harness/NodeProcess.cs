@@ -5,8 +5,8 @@ using System.Text.RegularExpressions;
 namespace Cluster.Scenarios.Harness;
 
 /// <summary>
-/// The program as a process of its own, known by what it prints. However the tests end, it ends: `node` is started as a
-/// child that watches its stdin, and every process is killed on dispose.
+/// Runs the program in a separate process and observes its output. It never outlives the tests: <c>node</c> watches its stdin, and disposal
+/// kills the process.
 /// </summary>
 internal sealed partial class NodeProcess : IDisposable
 {
@@ -44,7 +44,7 @@ internal sealed partial class NodeProcess : IDisposable
 
     public bool IsStopped { get; private set; }
 
-    /// <summary>It was sent a signal that ends it.</summary>
+    /// <summary>True if it was sent a terminating signal.</summary>
     public bool WasEnded { get; private set; }
 
     /// <summary>Lines on stdout so far.</summary>
@@ -65,14 +65,14 @@ internal sealed partial class NodeProcess : IDisposable
         }
     }
 
-    /// <param name="variables">Added to its environment, but for those without a value.</param>
+    /// <param name="variables">Added to the environment, except those without a value.</param>
     public static NodeProcess StartNode(
         NodeLog log, string? networkNamespace, string? program, (string, string?)[] variables, params IEnumerable<string> arguments) =>
         Start(log, networkNamespace, program, ["node", .. arguments, "--with-parent"], variables);
 
     public static NodeProcess Start(NodeLog log, params IEnumerable<string> arguments) => Start(log, null, null, arguments);
 
-    /// <summary>The process kills itself when it comes to that point (CLUSTER_CRASH_POINT).</summary>
+    /// <summary>The process kills itself at the given point (CLUSTER_CRASH_POINT).</summary>
     public static NodeProcess StartUntil(string crashPoint, NodeLog log, params IEnumerable<string> arguments) => Start(log, null, null, arguments, ("CLUSTER_CRASH_POINT", crashPoint));
 
     private static NodeProcess Start(
@@ -81,7 +81,7 @@ internal sealed partial class NodeProcess : IDisposable
         program ??= DefaultProgram;
         if (networkNamespace is not null)
         {
-            arguments = ["netns", "exec", networkNamespace, program, .. arguments]; // which becomes the program: the process id stays
+            arguments = ["netns", "exec", networkNamespace, program, .. arguments]; // exec keeps the process id
             program = "ip";
         }
 
@@ -92,7 +92,7 @@ internal sealed partial class NodeProcess : IDisposable
             RedirectStandardError = true,
             UseShellExecute = false,
         };
-        start.Environment.TryAdd("DOTNET_TieredPGO", "0"); // these nodes live too briefly to gain what profiling costs
+        start.Environment.TryAdd("DOTNET_TieredPGO", "0"); // profiling does not pay off in short-lived nodes
         foreach (var (name, value) in variables)
             if (value is not null) start.Environment[name] = value;
         foreach (string argument in arguments) start.ArgumentList.Add(argument);
@@ -105,11 +105,11 @@ internal sealed partial class NodeProcess : IDisposable
         return ReadyLine.Parse(Output.First(line => line.StartsWith("ready ", StringComparison.Ordinal)));
     }
 
-    /// <summary>Until stdout says what is waited for; fails at once if the process ends before.</summary>
+    /// <summary>Waits for the expected output. Fails immediately if the process exits first.</summary>
     public Task LinesAsync(string what, Func<string[], bool> condition) =>
         Poll.UntilAsync(what, () =>
         {
-            bool ended = _outputEnded.Task.IsCompleted; // before the lines are looked at: nothing comes after it
+            bool ended = _outputEnded.Task.IsCompleted; // read first, so that no final line is missed
             if (condition(Output)) return Task.FromResult<string?>(null);
             if (ended) throw new InvalidOperationException($"the process ended before {what}: {string.Join('\n', Errors.TakeLast(3))}");
             return Task.FromResult<string?>("still waiting");
@@ -124,7 +124,7 @@ internal sealed partial class NodeProcess : IDisposable
         if (signal == Signal.Continue) IsStopped = false;
     }
 
-    /// <summary>kill -9, and waits until the system has taken the process away.</summary>
+    /// <summary>Sends SIGKILL and waits for the process to exit.</summary>
     public async Task KillAsync()
     {
         if (Runs) Send(Signal.Kill);

@@ -3,14 +3,14 @@ using System.Net.Sockets;
 
 namespace Cluster.Scenarios.Harness;
 
-/// <summary>Waits for a condition of processes that tell nobody when it comes true; what was missing is in the message if it does not.</summary>
+/// <summary>Polls for a condition that no event announces. A failure reports what was still missing.</summary>
 internal static class Poll
 {
-    /// <summary>CLUSTER_SCENARIOS_PATIENCE, in seconds, is for machines that are busy with much other work.</summary>
+    /// <summary>CLUSTER_SCENARIOS_PATIENCE sets this timeout, in seconds, for busy machines.</summary>
     public static readonly TimeSpan Patience = TimeSpan.FromSeconds(
         int.TryParse(Environment.GetEnvironmentVariable("CLUSTER_SCENARIOS_PATIENCE"), out int seconds) ? seconds : 90);
 
-    /// <summary>The interval for questions that cost the nodes much.</summary>
+    /// <summary>The polling interval for expensive queries.</summary>
     public static readonly TimeSpan Seldom = TimeSpan.FromMilliseconds(200);
 
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(20);
@@ -19,7 +19,7 @@ internal static class Poll
         UntilAsync(what, () => Task.FromResult<string?>(condition() ? null : "not so"));
 
     /// <param name="what">The condition, for the message.</param>
-    /// <param name="missing">Null once the condition holds, else what is missing. A node that does not answer is one more thing missing.</param>
+    /// <param name="missing">Returns what is missing, or null once the condition holds. An unreachable node counts as missing.</param>
     /// <returns>How long it took.</returns>
     public static async Task<TimeSpan> UntilAsync(string what, Func<Task<string?>> missing, TimeSpan? interval = null)
     {

@@ -5,8 +5,8 @@ using System.Net.Sockets;
 namespace Cluster.Scenarios.Harness;
 
 /// <summary>
-/// Free ports below the range that the system hands out by itself: a node that is restarted finds its port free again. Each is
-/// given out once per run. CLUSTER_SCENARIOS_PORTS=FIRST-LAST keeps runs on one machine apart.
+/// Allocates ports below the ephemeral range, so that a restarted node finds its port free. Each port is allocated once per run.
+/// CLUSTER_SCENARIOS_PORTS=FIRST-LAST separates concurrent runs.
 /// </summary>
 internal static class Ports
 {
@@ -19,7 +19,7 @@ internal static class Ports
 
     public static int Take() => TakeRange(1);
 
-    /// <summary>The first of several neighbouring ports.</summary>
+    /// <summary>Returns the first of several consecutive ports.</summary>
     public static int TakeRange(int count)
     {
         lock (Guard)

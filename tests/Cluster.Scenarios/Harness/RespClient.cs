@@ -19,7 +19,7 @@ internal readonly record struct Reply(ReplyKind Kind, string Text, Reply[]? Item
 {
     public bool IsOk => Kind == ReplyKind.Simple && Text == "OK";
 
-    /// <summary>An error that promises that the command was not appended (it has not happened and never will).</summary>
+    /// <summary>True for an error that guarantees that the command was not and never will be appended.</summary>
     public bool IsDefiniteRefusal =>
         Kind == ReplyKind.Error && Text.Split(' ')[0] is "MOVED" or "CLUSTERDOWN" or "TRYAGAIN" or "READONLY" or "LOADING" or "NOREPLICAS" or "MISCONF" or "EXECABORT";
 
@@ -34,10 +34,10 @@ internal readonly record struct Reply(ReplyKind Kind, string Text, Reply[]? Item
     };
 }
 
-/// <summary>One connection; commands out, replies in, in order. Text is Latin-1, so that any byte survives. Not thread-safe.</summary>
+/// <summary>A single RESP connection. Text is Latin-1, which preserves every byte. Not thread-safe.</summary>
 internal sealed class RespClient : IDisposable
 {
-    /// <summary>Longer than any time-out of a node: a reply that takes longer is a fault of the node.</summary>
+    /// <summary>Exceeds all node timeouts, so a later reply is a fault of the node.</summary>
     public static readonly TimeSpan ReplyTimeout = TimeSpan.FromSeconds(20);
 
     private readonly Socket _socket = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
@@ -65,8 +65,7 @@ internal sealed class RespClient : IDisposable
     }
 
     /// <summary>
-    /// As a client does it that has patience: asks again while the node refuses for certain (somebody is being elected) or does not know the outcome. For commands that
-    /// may be repeated only.
+    /// Retries after definite rejections, such as during an election, and after unknown outcomes. Only for idempotent commands.
     /// </summary>
     public async Task<Reply> AnswerAsync(params string[] command)
     {
@@ -74,7 +73,7 @@ internal sealed class RespClient : IDisposable
         bool isSent = false;
         await Poll.UntilAsync($"an answer to {string.Join(' ', command)}", async () =>
         {
-            // After a time-out the reply is still to come. Another command would take it for its own.
+            // After a timeout the reply may still arrive, and would be mistaken for that of the next command.
             if (!isSent) await SendAsync(command);
             isSent = true;
             reply = await ReceiveAsync();

@@ -3,8 +3,8 @@ using Xunit;
 namespace Cluster.Scenarios.Harness;
 
 /// <summary>
-/// Clients as they should be: each writes one register after the other of its own keys, and repeats a write on a definite refusal and, at the next
-/// node, on a closed connection. Unknown outcomes are counted and repeated as well, since nobody else writes the key. Anything else that is not OK fails the load.
+/// Well-behaved clients that each write their own registers in turn. They retry after a definite rejection, and at the next node after a
+/// closed connection. Unknown outcomes are counted and also retried, since each key has one writer. Any other error fails the load.
 /// </summary>
 internal sealed class RetryingLoad : ClientLoad
 {
@@ -30,7 +30,7 @@ internal sealed class RetryingLoad : ClientLoad
 
     public Task StopAsync() => EndAsync();
 
-    /// <summary>Each register has the value that was acknowledged last.</summary>
+    /// <summary>Checks that each register has its last acknowledged value.</summary>
     public async Task VerifyAsync(RespClient client)
     {
         for (int connection = 0; connection < Connections; connection++)
@@ -44,7 +44,7 @@ internal sealed class RetryingLoad : ClientLoad
         }
     }
 
-    /// <summary>The number moves on with an acknowledgement only: what was under way on a broken connection is sent again as it was.</summary>
+    /// <summary>Only an acknowledgement advances the number, so a write in flight on a broken connection is resent unchanged.</summary>
     protected override async Task RoundAsync(int connection, RespClient client)
     {
         int key = _numbers[connection] % KeysEach;

@@ -1,17 +1,17 @@
 namespace Cluster.Scenarios.Harness;
 
 /// <summary>
-/// How hard the scenarios are. The short form belongs to every test run; the long one (CLUSTER_SCENARIOS=long) holds faults as long
-/// and repeats them as often as the guarantees are stated for.
+/// The size of the scenarios. Every test run includes the short form. The long form (CLUSTER_SCENARIOS=long) uses the durations and
+/// repetitions for which the guarantees are stated.
 /// </summary>
 internal static class Scale
 {
     public static bool Long { get; } = Environment.GetEnvironmentVariable("CLUSTER_SCENARIOS") == "long";
 
-    /// <summary>How long a stopped leader sleeps at least; it always sleeps until the others have taken it out of the Akka cluster.</summary>
+    /// <summary>The minimum pause of a leader. The pause always lasts until the others have removed it from the Akka cluster.</summary>
     public static TimeSpan Pause { get; } = TimeSpan.FromSeconds(Long ? 20 : 0);
 
-    /// <summary>The default is 5 s, on top of the 4 to 5 s until a silent member counts as unreachable.</summary>
+    /// <summary>The default is 5 s, in addition to the 4 to 5 s needed to detect an unreachable member.</summary>
     public static TimeSpan DownAfter { get; } = TimeSpan.FromSeconds(Long ? 5 : 1);
 
     /// <summary>Rounds of each kill scenario.</summary>

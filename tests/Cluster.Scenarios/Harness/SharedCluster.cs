@@ -4,8 +4,8 @@ using Xunit.Abstractions;
 namespace Cluster.Scenarios.Harness;
 
 /// <summary>
-/// The three nodes that most scenarios use one after the other. Each begins with the whole cluster again; after a failure the logs are printed and the
-/// next scenario gets a new cluster.
+/// Three nodes that most scenarios share in turn. Each scenario starts with a recovered cluster. After a failure, the logs are printed and
+/// the next scenario gets a new cluster.
 /// </summary>
 public sealed class SharedCluster : IDisposable
 {
@@ -35,7 +35,7 @@ public sealed class SharedCluster : IDisposable
         catch (Exception failure)
         {
             output.WriteLine(_nodes!.Logs());
-            // Again behind the logs: whoever keeps only the end of a long output keeps the cause.
+            // Repeat the cause after the logs, in case only the end of the output is kept.
             output.WriteLine(failure.ToString());
             _nodes.Dispose();
             _nodes = null;

@@ -3,7 +3,7 @@ using System.Diagnostics;
 
 namespace Cluster.Scenarios.Harness;
 
-/// <summary>Programs of the system, run to their end.</summary>
+/// <summary>Runs system programs to completion.</summary>
 internal static class Shell
 {
     public static void Run(string program, params string[] arguments)
@@ -11,7 +11,7 @@ internal static class Shell
         if (Try(program, arguments) is { } failure) throw new InvalidOperationException(failure);
     }
 
-    /// <summary>Null: it went well.</summary>
+    /// <summary>Returns null on success.</summary>
     public static string? Try(string program, params string[] arguments)
     {
         try

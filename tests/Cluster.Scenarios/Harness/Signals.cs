@@ -18,7 +18,7 @@ internal static partial class Signals
         if (Kill(process, (int)signal) != 0) throw new InvalidOperationException($"{signal} to process {process}: errno {Marshal.GetLastPInvokeError()}");
     }
 
-    /// <summary>False as well for one that has ended and that nobody has waited for.</summary>
+    /// <summary>Also false for a zombie process.</summary>
     public static bool Lives(int process)
     {
         try

@@ -1,8 +1,8 @@
 namespace Cluster.Scenarios.Harness;
 
 /// <summary>
-/// A disk of its own: an ext4 file system in a file, mounted through a loop device. It can hang (every write and sync waits until it thaws, even in
-/// a process that is killed meanwhile) and it can be full.
+/// An ext4 file system on a loop device, which can be frozen or filled. While it is frozen, every write and sync blocks, even in a killed
+/// process.
 /// </summary>
 internal sealed class SmallDisk : IDisposable
 {
@@ -26,7 +26,7 @@ internal sealed class SmallDisk : IDisposable
 
     private string Filler => Path.Combine(Folder, "filler");
 
-    /// <summary>Null: such disks can be made here.</summary>
+    /// <summary>The reason why such disks cannot be created here, or null.</summary>
     public static string? WhyNot()
     {
         using var folder = new Folder();
@@ -56,7 +56,9 @@ internal sealed class SmallDisk : IDisposable
         IsFrozen = false;
     }
 
-    /// <summary>Takes all the space that is left, down to these bytes; nothing if less is left already. A node that writes meanwhile may take some of it first: then what is left is measured anew.</summary>
+    /// <summary>
+    /// Fills the disk until at most this many bytes are free. If a node takes space concurrently, the free space is measured again.
+    /// </summary>
     public void Fill(long leave)
     {
         const int Attempts = 10;
@@ -75,7 +77,7 @@ internal sealed class SmallDisk : IDisposable
 
     public void Empty() => File.Delete(Filler);
 
-    /// <summary>Nobody uses it any more.</summary>
+    /// <summary>The disk must no longer be in use.</summary>
     public void Dispose()
     {
         Thaw();

@@ -3,18 +3,18 @@ namespace Cluster.Scenarios.Harness;
 /// <summary>Three nodes that form one cluster, configured as hocon/three-nodes is, on free ports.</summary>
 internal sealed class ThreeNodes : NodeGroup
 {
-    /// <summary>Shorter than the default, so that a lost majority shows itself sooner; still longer than an election.</summary>
+    /// <summary>Shorter than the default, to reveal a lost majority sooner, but longer than an election.</summary>
     public static readonly TimeSpan WriteTimeout = TimeSpan.FromSeconds(4);
 
     /// <summary>
-    /// Longer than the default, in the short form: several nodes, their clients and whatever else a machine of two cores does must not be taken for a dead leader. How fast
-    /// the shipped configuration fails over is bench/failover's matter.
+    /// The short form exceeds the default, so that an overloaded machine is not mistaken for a dead leader. bench/failover measures
+    /// failover with the default settings.
     /// </summary>
     private static readonly string ElectionTimeout = $"cluster.election-timeout={(Scale.Long ? 750 : 1000)}ms";
 
     private readonly Folder _folder = new();
 
-    /// <param name="definitions">Settings of all three beside those that every scenario has.</param>
+    /// <param name="definitions">Additional settings for all three nodes.</param>
     public ThreeNodes(params string[] definitions)
     {
         int[] remoting = [Ports.Take(), Ports.Take(), Ports.Take()];

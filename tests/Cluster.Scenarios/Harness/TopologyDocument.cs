@@ -2,7 +2,7 @@ using System.Net.Http.Json;
 
 namespace Cluster.Scenarios.Harness;
 
-/// <summary>GET /api/topology, as far as it is promised.</summary>
+/// <summary>The documented fields of GET /api/topology.</summary>
 internal sealed record TopologyDocument(long Epoch, NodeRow[] Nodes, ShardRow[] Shards, PlacementPart? Placement = null, int Level = 1, int RequiredLevel = 1)
 {
     private static readonly HttpClient Http = new() { Timeout = TimeSpan.FromSeconds(3) };

@@ -2,13 +2,13 @@ using System.Globalization;
 
 namespace Cluster.Scenarios.Harness;
 
-/// <summary>The wall clock of one member, from its next start on, set through libfaketime. Its steady clocks stay true.</summary>
+/// <summary>Controls a member's wall clock through libfaketime, from its next start. Monotonic clocks are unaffected.</summary>
 internal sealed class WallClock
 {
     /// <summary>A minute, an hour and a year, ahead and behind.</summary>
     public static readonly int[] OffsetsInSeconds = [60, -60, 3_600, -3_600, 31_536_000, -31_536_000];
 
-    /// <summary>For a process to see a leap, which takes a second, and for the nodes to follow it.</summary>
+    /// <summary>Time for a process to see a clock jump, which takes a second, and for the nodes to follow it.</summary>
     public static readonly TimeSpan Settling = TimeSpan.FromSeconds(6);
 
     private static readonly string? Library = ((string[])["/usr/lib64", "/usr/local/lib", "/usr/lib"])
@@ -27,7 +27,7 @@ internal sealed class WallClock
         node.Variables["FAKETIME_TIMESTAMP_FILE"] = _file;
         node.Variables["FAKETIME_CACHE_DURATION"] = "1";
         node.Variables["FAKETIME_DONT_FAKE_MONOTONIC"] = "1";
-        node.Variables["FAKETIME_FORCE_MONOTONIC_FIX"] = "0"; // timed waits stay as the runtime asks for them
+        node.Variables["FAKETIME_FORCE_MONOTONIC_FIX"] = "0"; // leaves timed waits unchanged
         node.Variables["NO_FAKE_STAT"] = "1";
         Set(0);
     }
@@ -36,10 +36,10 @@ internal sealed class WallClock
 
     public bool IsWrong { get; private set; }
 
-    /// <summary>Null: clocks can be set here.</summary>
+    /// <summary>The reason why clocks cannot be set here, or null.</summary>
     public static string? WhyNot() => Library is null ? "libfaketime is not installed (package faketime)" : null;
 
-    /// <param name="seconds">Ahead of the true time; 0 sets it right.</param>
+    /// <param name="seconds">The offset from the true time; 0 corrects the clock.</param>
     public void Set(int seconds)
     {
         string offset = seconds.ToString("+0;-0", CultureInfo.InvariantCulture);

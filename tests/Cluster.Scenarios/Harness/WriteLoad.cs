@@ -4,21 +4,21 @@ namespace Cluster.Scenarios.Harness;
 
 internal enum WriteOutcome
 {
-    /// <summary>Promised: it must be there whatever happens.</summary>
+    /// <summary>The write must survive every fault.</summary>
     Acknowledged,
 
-    /// <summary>Promised as well: it must never be there.</summary>
+    /// <summary>The write must never appear.</summary>
     Refused,
 
-    /// <summary>May be there or not.</summary>
+    /// <summary>The write may or may not appear.</summary>
     Unknown,
 }
 
 internal readonly record struct Write(string Key, WriteOutcome Outcome);
 
 /// <summary>
-/// Clients that write, each key once, and note what became of each write. One whose connection breaks goes on at the next node; what
-/// was under way is unknown then. A write is never sent twice, so that each outcome is a fact about one append.
+/// Clients that write each key once and record the outcome. When a connection breaks, its writes in flight are unknown and the client moves
+/// to the next node. Writes are never resent, so each outcome describes one append.
 /// </summary>
 internal sealed class WriteLoad : ClientLoad
 {
@@ -44,7 +44,7 @@ internal sealed class WriteLoad : ClientLoad
         return _writes;
     }
 
-    /// <summary>Every acknowledged write is there byte for byte, no refused one is.</summary>
+    /// <summary>Checks that every acknowledged write is present byte for byte, and that no rejected one is.</summary>
     public static async Task VerifyAsync(RespClient client, IReadOnlyList<Write> writes)
     {
         foreach (var part in writes.Chunk(200))
@@ -64,7 +64,7 @@ internal sealed class WriteLoad : ClientLoad
         }
     }
 
-    /// <summary>A window of new keys, whatever becomes of it.</summary>
+    /// <summary>Writes a window of new keys, without retries.</summary>
     protected override async Task RoundAsync(int connection, RespClient client)
     {
         int first = _numbers[connection];

@@ -3,25 +3,25 @@ using Cluster.Scenarios.Harness;
 
 namespace Cluster.Scenarios.Workloads;
 
-/// <summary>Accounts of one shard: transfers and reads are transactions, and whoever reads sees the same total.</summary>
+/// <summary>Accounts in one shard. Transfers and reads are transactions, so every read sees the same total.</summary>
 internal sealed class Bank(string tag)
 {
     private const int Accounts = 5, Start = 100;
 
     private readonly string[] _accounts = [.. Enumerable.Range(0, Accounts).Select(number => $"{tag}:account{number}")];
 
-    /// <summary>One record opens all accounts; it may be done again as long as nobody has transferred.</summary>
+    /// <summary>Opens all accounts in one record. It can be retried until the first transfer.</summary>
     public Task<Reply> OpenAsync(RespClient client) =>
         client.CallAsync(["MSET", .. _accounts.SelectMany(account => (string[])[account, Start.ToString(CultureInfo.InvariantCulture)])]);
 
-    /// <returns>The answer to EXEC.</returns>
+    /// <returns>The reply to EXEC.</returns>
     public Task<Reply> TransferAsync(RespClient client, Random random)
     {
         int from = random.Next(Accounts), to = (from + 1 + random.Next(Accounts - 1)) % Accounts, amount = random.Next(1, 20);
         return TransactAsync(client, ["INCRBY", _accounts[from], $"-{amount}"], ["INCRBY", _accounts[to], $"{amount}"]);
     }
 
-    /// <summary>Null: the total is right, or the read was refused (`reply` says).</summary>
+    /// <summary>The violation is null if the total is correct or if the reply is a rejection.</summary>
     public async Task<(Reply Reply, string? Violation)> ReadAsync(RespClient client)
     {
         var reply = await TransactAsync(client, [.. _accounts.Select(account => (string[])["GET", account])]);

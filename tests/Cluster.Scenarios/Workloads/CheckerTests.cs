@@ -3,7 +3,7 @@ using static Cluster.Scenarios.Workloads.OperationKind;
 
 namespace Cluster.Scenarios.Workloads;
 
-/// <summary>The judges are judged: what must not happen is refused, what may happen is not.</summary>
+/// <summary>The checkers must reject invalid histories and accept valid ones.</summary>
 public class CheckerTests
 {
     [Theory]
@@ -67,7 +67,7 @@ public class CheckerTests
         else Assert.Contains(expected, verdict, StringComparison.Ordinal);
     }
 
-    /// <summary>Its connection is gone, and somebody else has written meanwhile.</summary>
+    /// <summary>The append's connection has closed, and another client has written since.</summary>
     [Fact]
     public void A_late_append_of_unknown_outcome_is_accepted() =>
         Assert.Null(ListChecker.Check("list", Parse("1 Append 1.0; ? 1 -|2 Append 2.1; 4 2 3|3 Append 3.2; 12 4 5"), [], "2.1;1.0;3.2;"));
@@ -92,7 +92,7 @@ public class CheckerTests
     [InlineData(false, "1 Increment - ? 1 -|3 Get - 2 5 6")]
     public void A_counter_outside_of_its_bounds_is_refused(bool good, string history) => Assert.Equal(good, CounterChecker.Check([.. Parse(history)]) is null);
 
-    /// <summary>`client kind argument result begin end`, between bars.</summary>
+    /// <summary>Parses <c>client kind argument result begin end</c> entries, separated by '|'.</summary>
     private static List<Operation> Parse(string history) =>
     [
         .. history.Split('|').Select(line =>
@@ -104,7 +104,7 @@ public class CheckerTests
         }),
     ];
 
-    /// <summary>Commands that overlap, applied each at a time between its begin and its end; some without an answer.</summary>
+    /// <summary>Overlapping commands, each applied between its start and its end. Some get no reply.</summary>
     private static List<Operation> RandomHistory(Random random, int count)
     {
         var history = new List<Operation>();

@@ -5,8 +5,8 @@ using Cluster.Scenarios.Harness;
 namespace Cluster.Scenarios.Workloads;
 
 /// <summary>
-/// What no wall clock may break: keys keep their time to live, a short lock ends, new named sessions work, and a restore to the present
-/// has every acknowledged write. All broken promises are collected, since one often hides another.
+/// Guarantees that hold under any wall clock: keys keep their time to live, a short lock expires, new named sessions work, and a restore to
+/// the present has every acknowledged write. All violations are collected, since one often hides another.
 /// </summary>
 internal sealed class ClockPromises(Member[] nodes)
 {
@@ -100,7 +100,7 @@ internal sealed class ClockPromises(Member[] nodes)
         if (wrong.Count > 0) Broken.Add($"{wrong.Count} of {KeyCount} keys are gone or have another time to live {when}: {wrong[0]}");
     }
 
-    /// <summary>The first write of a new session is answered, and answered the same when it comes again.</summary>
+    /// <summary>Checks that a new session's first write succeeds and that a retry gets the same reply.</summary>
     private async Task CheckSessionAsync(Member node, string key)
     {
         using var client = node.Connect();

@@ -2,7 +2,7 @@ namespace Cluster.Scenarios.Workloads;
 
 internal readonly record struct Voter(string Node, string Region);
 
-/// <summary>A shard of a whole cluster, with the lowest and the highest term that any node named.</summary>
+/// <summary>A shard of a healthy cluster, with the lowest and highest term that any node reported.</summary>
 internal sealed record ShardSample(long LowestTerm, long HighestTerm, Voter[] Voters);
 
 /// <summary>All shards, as the nodes described them between two timestamps.</summary>
@@ -11,7 +11,7 @@ internal sealed record ClusterSample(long Begin, long End, ShardSample[] Shards)
 /// <summary>A time in which a node certainly made nothing durable: it was dead or stopped, or its disk hung.</summary>
 internal sealed record Outage(string Node, long Begin, long End);
 
-/// <summary>What happened to the cluster, as far as the promises of commit policies depend on it.</summary>
+/// <summary>The cluster events on which the guarantees of commit policies depend.</summary>
 internal sealed class ClusterHistory
 {
     /// <summary>In order. The first precedes every write, the last follows every write.</summary>

@@ -3,12 +3,13 @@ using System.Globalization;
 namespace Cluster.Scenarios.Workloads;
 
 /// <summary>
-/// A number that many raise by one. Each answer and each read is at least the count of what had been answered before it began and at most the count
-/// of what had begun before it ended, and no two increments were answered the same. Linear in the number of commands where the search for an order is not.
+/// Checks a counter that many clients increment. Each result is at least the number of increments acknowledged before it began, and at most
+/// the number begun before it ended. No two increments return the same value. Unlike the linearizability search, this is linear in the
+/// number of commands.
 /// </summary>
 internal static class CounterChecker
 {
-    /// <summary>Null: all is well.</summary>
+    /// <summary>Returns the violation, or null.</summary>
     public static string? Check(IReadOnlyList<Operation> history)
     {
         var increments = history.Where(operation => operation.Kind == OperationKind.Increment).ToArray();

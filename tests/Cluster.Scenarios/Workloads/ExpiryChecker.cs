@@ -3,15 +3,15 @@ using System.Diagnostics;
 namespace Cluster.Scenarios.Workloads;
 
 /// <summary>
-/// No key goes before its time or stays long after it. Its time to live begins somewhere between the sending of the write and the first
-/// proof of it, and a read happens somewhere between question and answer. A slow machine therefore only makes the judgement milder.
+/// Checks that no key expires early or long after its deadline. The time to live starts between sending the write and the first evidence of
+/// it. A read happens between request and reply. A slow machine therefore only makes the check more lenient.
 /// </summary>
 internal static class ExpiryChecker
 {
     /// <summary>Two leaders may each be off by cluster.max-clock-skew.</summary>
     public static readonly TimeSpan Tolerance = TimeSpan.FromSeconds(1);
 
-    /// <summary>Null: all is well.</summary>
+    /// <summary>Returns the violation, or null.</summary>
     public static string? Check(WrittenKey key, TimeSpan timeToLive)
     {
         string what = $"{key.Name} had {timeToLive.TotalSeconds} s to live";

@@ -2,7 +2,7 @@ using Cluster.Scenarios.Harness;
 
 namespace Cluster.Scenarios.Workloads;
 
-/// <summary>Keys with a time to live, from shorter than a failover to longer than the run, read before and after their time.</summary>
+/// <summary>Reads keys before and after they expire. Their lifetimes range from shorter than a failover to longer than the run.</summary>
 internal sealed class ExpiryWorkload(string prefix, int seed) : Workload(seed)
 {
     private const int Recent = 30;

@@ -1,6 +1,6 @@
 namespace Cluster.Scenarios.Workloads;
 
-/// <summary>All that clients did with one key.</summary>
+/// <summary>All client operations on one key.</summary>
 internal sealed class KeyHistory(string key)
 {
     private readonly List<Operation> _operations = [];
@@ -25,8 +25,7 @@ internal sealed class KeyHistory(string key)
 }
 
 /// <summary>
-/// The keys of one kind that are in use: many clients on few keys, each given up for a new one after a while, since the search for an order grows with the
-/// length of a history.
+/// The active keys of one kind, shared by many clients. Keys are replaced regularly, since long histories are expensive to check.
 /// </summary>
 internal sealed class KeyPool(string prefix, int inUse, int commandsPerKey)
 {

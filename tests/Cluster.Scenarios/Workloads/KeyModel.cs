@@ -2,10 +2,10 @@ using System.Globalization;
 
 namespace Cluster.Scenarios.Workloads;
 
-/// <summary>What one key does, one command after the other. Its state is its value, null = there is none.</summary>
+/// <summary>The sequential model of one key. The state is its value, or null if it is absent.</summary>
 internal static class KeyModel
 {
-    /// <summary>False: in this state the command cannot have been answered so.</summary>
+    /// <summary>False if the command's reply is impossible in this state.</summary>
     public static bool TryStep(string? state, Operation operation, out string? next)
     {
         next = state;

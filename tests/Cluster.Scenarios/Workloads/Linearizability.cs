@@ -7,23 +7,23 @@ internal enum Verdict
     Linearizable,
     Violated,
 
-    /// <summary>Too many commands of unknown outcome at once: given up.</summary>
+    /// <summary>The search gave up because too many commands of unknown outcome overlap.</summary>
     Undecided,
 }
 
 /// <summary>
-/// Is there one order of a key's commands that each client could have seen: every command at one instant between its begin and its end? The search
-/// of Wing and Gong, with Lowe's memory of the (set of done commands, state) that led nowhere. Keys are judged one by one, since linearizability
-/// is a property of each object alone.
+/// Searches for an order of a key's commands in which each takes effect between its start and its end. It uses the algorithm of Wing and
+/// Gong with Lowe's cache of failed (completed commands, state) pairs. Keys are checked separately, since linearizability is a local
+/// property.
 /// </summary>
 internal sealed class Linearizability
 {
-    /// <summary>Steps after which a key is given up. A history without unknown outcomes takes about as many as it has commands.</summary>
+    /// <summary>The search limit per key. A history without unknown outcomes takes about one step per command.</summary>
     private const int StepLimit = 2_000_000;
 
     private readonly Operation[] _operations;
 
-    /// <summary>When each had happened at the latest; <see cref="Operation.Never"/> = it need not happen.</summary>
+    /// <summary>The latest time at which each command took effect; <see cref="Operation.Never"/> if it need not take effect.</summary>
     private readonly long[] _ends;
 
     // Calls and returns in the order of time, as a doubly linked list: entry 2i = call of i, 2i + 1 = its return.
@@ -57,11 +57,11 @@ internal sealed class Linearizability
         _next[last] = -1;
     }
 
-    /// <param name="history">Of one key that began without a value.</param>
+    /// <param name="history">The operations on one key, which is initially absent.</param>
     public static Verdict Check(IEnumerable<Operation> history) =>
         new Linearizability(WithoutUnseen([.. history.Where(operation => operation.IsKnown || operation.Kind != OperationKind.Get)])).Search();
 
-    /// <summary>Null: no violation. Else the shortest part of the history, by time of answer, that is one, as text.</summary>
+    /// <summary>Describes the shortest prefix, by reply time, that is not linearizable. Returns null if there is none.</summary>
     public static string? Explain(IReadOnlyList<Operation> history)
     {
         if (Check(history) != Verdict.Violated) return null;
@@ -79,13 +79,13 @@ internal sealed class Linearizability
         return text.ToString();
     }
 
-    /// <summary>What had begun by then; whatever had not ended is of unknown outcome.</summary>
+    /// <summary>The operations begun by that time. Unfinished ones get an unknown outcome.</summary>
     private static IEnumerable<Operation> Prefix(IEnumerable<Operation> history, long end) =>
         history.Where(operation => operation.Begin <= end).Select(operation => operation.End <= end ? operation : operation with { End = Operation.Never });
 
     /// <summary>
-    /// Each command of unknown outcome would double the search. Where no two writes write the same and nothing but reads looks at a value, one that nobody read may
-    /// as well not have happened: in any order that has it, another write follows before the next read.
+    /// Each unknown outcome doubles the search. If written values are unique and only reads observe them, an unread write can be dropped:
+    /// in any order that includes it, another write precedes the next read.
     /// </summary>
     private static Operation[] WithoutUnseen(Operation[] history)
     {
@@ -94,7 +94,7 @@ internal sealed class Linearizability
         return [.. history.Where(operation => operation.IsKnown || seen.Contains(operation.Argument))];
     }
 
-    /// <summary>Where no two writes write the same, one that was read has happened before the first read of it ended.</summary>
+    /// <summary>If written values are unique, a write took effect before the first read of its value ended.</summary>
     private static long[] Ends(Operation[] history)
     {
         long[] ends = [.. history.Select(operation => operation.End)];
@@ -139,7 +139,7 @@ internal sealed class Linearizability
             }
             else
             {
-                // It had been answered by now and finds no place: undo the last choice.
+                // The command has returned but fits nowhere. Backtrack.
                 if (!path.TryPop(out var last)) return Verdict.Violated;
                 state = last.Before;
                 _done[last.Operation / 64] &= ~(1UL << last.Operation);

@@ -3,23 +3,25 @@ using System.Globalization;
 namespace Cluster.Scenarios.Workloads;
 
 /// <summary>
-/// A value that only grows, by elements that are appended once each, `client.number;`: nothing acknowledged is missing, nothing refused is there, nothing is there
-/// twice, each client's elements are in its order, what was acknowledged stands where its answer said and before all that was begun later, and whoever read the value saw a beginning of what it is
-/// in the end. A client is one connection: what it sends is never reordered, whatever it was told.
+/// Checks an append-only value made of unique <c>client.number;</c> elements:
+/// - Every acknowledged element is present, no rejected one is, and none appears twice.
+/// - An acknowledged element is at the position in its reply, before all appends that began later.
+/// - Every read returns a prefix of the final value.
+/// - The elements of one client, which is one connection, keep their order whatever the replies were.
 /// </summary>
 internal static class ListChecker
 {
     public static string Element(int client, int number) => $"{client}.{number};";
 
-    /// <summary>Null: all is well.</summary>
-    /// <param name="appends">With the elements that were sent; those refused for certain are not among them.</param>
+    /// <summary>Returns the violation, or null.</summary>
+    /// <param name="appends">The appends that were sent, excluding definite rejections.</param>
     public static string? Check(string key, IEnumerable<Operation> appends, IEnumerable<string> reads, string final)
     {
         var known = new Dictionary<string, Operation>();
         foreach (var append in appends) known.Add(append.Argument!, append);
         var seen = new HashSet<string>();
         var lastOf = new Dictionary<int, int>();
-        Operation? latest = null; // begun last of all so far
+        Operation? latest = null; // the latest start so far
         int length = 0;
         string? misplaced = null;
         foreach (string part in final.Split(';', StringSplitOptions.RemoveEmptyEntries))

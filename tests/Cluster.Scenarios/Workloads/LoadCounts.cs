@@ -1,6 +1,6 @@
 namespace Cluster.Scenarios.Workloads;
 
-/// <summary>What became of the commands of a load.</summary>
+/// <summary>Counts the outcomes of a load's commands.</summary>
 internal sealed class LoadCounts
 {
     private int _known, _refused, _unknown;

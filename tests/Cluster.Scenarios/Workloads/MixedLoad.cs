@@ -5,18 +5,18 @@ using Cluster.Scenarios.Harness;
 namespace Cluster.Scenarios.Workloads;
 
 /// <summary>
-/// Clients of all workloads at once: registers, names (SET NX), a set of unique keys, counters, lists and banks. Each client has one command under way, at any node, and
-/// goes elsewhere now and then and whenever its connection breaks; no command is ever sent twice. The histories are judged at the end.
-/// Beside them runs one <see cref="Workload"/> for expiry, one for SCAN and one for each commit policy.
+/// Runs all workloads together: registers, names (SET NX), unique keys, counters, lists and banks. Each client has one command in flight
+/// and never resends it. A client changes nodes occasionally and when its connection breaks. Expiry, SCAN and each commit policy have their
+/// own <see cref="Workload"/>. The histories are checked at the end.
 /// </summary>
 internal sealed class MixedLoad : IAsyncDisposable
 {
     private const int CommandsPerConnection = 100, Clients = 10;
 
-    /// <summary>Longer than the nodes' write-timeout, so that the node speaks first if it can.</summary>
+    /// <summary>Longer than write-timeout, so that a working node replies first.</summary>
     public static readonly TimeSpan ReplyLimit = TimeSpan.FromSeconds(7);
 
-    /// <summary>With three voters none of these may lose a write, so every history must have an order under any mix of them.</summary>
+    /// <summary>With three voters, none of these policies may lose a write. Any mix of them must be linearizable.</summary>
     private static readonly string[] SafePolicies = [.. Enumerable.Repeat("quorum", 6), "ack-n 1", "ack-n 1", "all", "regions 2"];
 
     private readonly TimeSpan _pace;
@@ -51,14 +51,14 @@ internal sealed class MixedLoad : IAsyncDisposable
         [
             .. Enumerable.Range(0, Clients).Select(_ => new Random(seeds.Next())).Select(random => Task.Run(() => WorkAsync(random))),
 
-            // A step of the others is several commands.
+            // The other workloads send several commands per step.
             .. _workloads.Select(load => Task.Run(() => load.RunAsync(nodes, load is ExpiryWorkload ? pace : 4 * pace, _stop.Token))),
         ];
     }
 
     public LoadCounts Counts { get; } = new();
 
-    /// <summary>The cluster is whole.</summary>
+    /// <summary>Requires a healthy cluster.</summary>
     public static async Task<MixedLoad> StartAsync(NodeGroup cluster, string prefix, int seed, TimeSpan pace, ClusterHistory history)
     {
         Bank[] banks = [new($"{{{prefix}:bank0}}"), new($"{{{prefix}:bank1}}")];
@@ -67,7 +67,7 @@ internal sealed class MixedLoad : IAsyncDisposable
         return new MixedLoad(cluster.All, prefix, banks, seed, pace, history);
     }
 
-    /// <summary>Until this many more commands than now have an answer.</summary>
+    /// <summary>Waits for this many further replies.</summary>
     public Task MoreAsync(int count)
     {
         int wanted = Counts.Known + count;
@@ -84,7 +84,7 @@ internal sealed class MixedLoad : IAsyncDisposable
         await Task.WhenAll(_clients);
     }
 
-    /// <summary>After the stop: reads everything once more, at this node, and judges. Violations are an exception.</summary>
+    /// <summary>Reads everything from this node and checks the histories. Throws on a violation. Stop the load first.</summary>
     public async Task JudgeAsync(Member reader, Tally tally)
     {
         using var client = reader.Connect();
@@ -145,7 +145,8 @@ internal sealed class MixedLoad : IAsyncDisposable
             try
             {
                 using var connection = RespClient.Connect(node.Host.Address, node.RespPort, ReplyLimit);
-                // A client of its own: writes of one connection are never reordered, also those of unknown outcome; what an earlier connection left behind may come later.
+                // Each connection counts as a new client. Its writes keep their order even if their outcome is unknown, but those of an
+                // earlier connection may arrive later.
                 int client = Interlocked.Increment(ref _lastClient);
                 var set = await connection.CallAsync(["CLUSTER", "POLICY", .. SafePolicies[random.Next(SafePolicies.Length)].Split(' ')]);
                 if (!set.IsOk) Count(set, "CLUSTER POLICY");
@@ -195,7 +196,7 @@ internal sealed class MixedLoad : IAsyncDisposable
             _ => ["APPEND", key, argument!],
         };
         var operation = new Operation(client, kind, key, argument, Stopwatch.GetTimestamp(), Operation.Never, null);
-        bool open = true; // the outcome is unknown until an answer says otherwise
+        bool open = true; // the outcome is unknown until a reply arrives
         try
         {
             var reply = await CallAsync(connection, command);

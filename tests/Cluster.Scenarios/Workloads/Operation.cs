@@ -11,12 +11,13 @@ internal enum OperationKind
 }
 
 /// <summary>
-/// One command on one key, as a client saw it. A command that was refused for certain is in no history: what it would have written must not be
-/// seen, and nobody else writes the same.
+/// One command on one key, as a client saw it. Histories omit definite rejections: their values are unique and must never be read.
 /// </summary>
-/// <param name="Begin">Before the command was sent; one clock for all clients.</param>
-/// <param name="End">After its answer was read; <see cref="Never"/> if the outcome is unknown: it may happen at any time, or not at all.</param>
-/// <param name="Result">What was answered, null for nil; without meaning if the outcome is unknown.</param>
+/// <param name="Begin">Taken before the command was sent. All clients share one clock.</param>
+/// <param name="End">
+/// Taken after the reply was read. <see cref="Never"/> means an unknown outcome: the command may take effect at any time or not at all.
+/// </param>
+/// <param name="Result">The reply, or null for nil. Meaningless if the outcome is unknown.</param>
 internal sealed record Operation(int Client, OperationKind Kind, string Key, string? Argument, long Begin, long End, string? Result)
 {
     public const long Never = long.MaxValue;

@@ -4,16 +4,16 @@ using Cluster.Scenarios.Harness;
 namespace Cluster.Scenarios.Workloads;
 
 /// <summary>
-/// Judges a write by the promises of its commit policy (docs/guarantees.md). It is not acknowledged while the voters that the policy needs
-/// are out. It is lost only under a weak policy, only at a change of term, and never after a read has returned it.
+/// Checks a write against its commit policy (docs/guarantees.md). It must not be acknowledged while required voters are down. It may be
+/// lost only under a weak policy, only at a term change, and never after a read has returned it.
 /// </summary>
-/// <param name="policy">As CLUSTER POLICY takes it.</param>
+/// <param name="policy">In the syntax of CLUSTER POLICY.</param>
 internal sealed class PolicyChecker(string policy, ClusterHistory history)
 {
     private readonly string _kind = policy.Split(' ')[0];
     private readonly int _number = policy.Split(' ') is [_, var number] ? int.Parse(number, CultureInfo.InvariantCulture) : 0;
 
-    /// <summary>Null: all is well.</summary>
+    /// <summary>Returns the violation, or null.</summary>
     public string? Check(WrittenKey key)
     {
         if (key.Contradiction() is { } contradiction) return contradiction;
@@ -24,7 +24,7 @@ internal sealed class PolicyChecker(string policy, ClusterHistory history)
         {
             string[] absent = [.. history.Outages.Where(o => o.Begin <= write.Begin && write.End <= o.End).Select(o => o.Node)];
 
-            // Which voters counted is not known if they have changed meanwhile.
+            // If the voters have changed, it is unknown which of them counted.
             if (before.Voters.SequenceEqual(After(write.End, shard).Voters) && !CanBeMet(before.Voters, absent))
                 return $"{key.Name} was acknowledged under '{policy}' without {string.Join(", ", absent)}";
         }

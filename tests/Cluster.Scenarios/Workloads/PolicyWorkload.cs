@@ -3,8 +3,7 @@ using Cluster.Scenarios.Harness;
 namespace Cluster.Scenarios.Workloads;
 
 /// <summary>
-/// Blind writes under one commit policy. Some are named, and sent again under their name after -UNKNOWN: the answer to a repeated write
-/// promises as much as any other.
+/// Blind writes under one commit policy. Named writes are retried after -UNKNOWN. The reply to a retry carries the same guarantee.
 /// </summary>
 internal sealed class PolicyWorkload(string prefix, int seed, string policy, ClusterHistory history) : Workload(seed)
 {

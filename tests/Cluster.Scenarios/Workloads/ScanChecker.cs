@@ -6,9 +6,9 @@ internal sealed record ScannedKey(TimedWrite Set, TimedWrite? Delete = null);
 /// <summary>A full SCAN returns every key that existed throughout, and no key that was absent throughout.</summary>
 internal static class ScanChecker
 {
-    /// <summary>Null: all is well.</summary>
+    /// <summary>Returns the violation, or null.</summary>
     /// <param name="begin">Before the call with cursor 0 was sent.</param>
-    /// <param name="end">After the last answer was read.</param>
+    /// <param name="end">After the last reply was read.</param>
     public static string? Check(IReadOnlyDictionary<string, ScannedKey> model, long begin, long end, IReadOnlySet<string> returned)
     {
         foreach (string name in returned)

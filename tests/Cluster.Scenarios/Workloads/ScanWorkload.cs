@@ -20,7 +20,7 @@ internal sealed class ScanWorkload(string prefix, int seed) : Workload(seed)
 
     public override async Task<IEnumerable<string>> JudgeAsync(RespClient reader, Tally tally)
     {
-        // The scan under way, and one that begins after the last write.
+        // Finish the current scan, then run one that starts after the last write.
         long wanted = _tally["scan.complete"] + 2;
         await Poll.UntilAsync("the last scans end", async () =>
         {

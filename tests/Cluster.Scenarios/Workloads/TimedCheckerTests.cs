@@ -5,8 +5,8 @@ using Xunit;
 namespace Cluster.Scenarios.Workloads;
 
 /// <summary>
-/// The checkers of expiry, SCAN and policies on written histories. Times are seconds. A write is `BEGIN END`, with `?` for an unknown
-/// outcome and `!` for a refusal. A read is `BEGIN END +` if it found the key.
+/// Tests the expiry, SCAN and policy checkers on fixed histories. Times are in seconds. A write is <c>BEGIN END</c>, with <c>?</c> for an
+/// unknown outcome and <c>!</c> for a rejection. A read that found the key is <c>BEGIN END +</c>.
 /// </summary>
 public class TimedCheckerTests
 {

@@ -4,9 +4,7 @@ using Cluster.Scenarios.Harness;
 
 namespace Cluster.Scenarios.Workloads;
 
-/// <summary>
-/// One client with keys of its own and one command under way. It moves to another node now and then, and whenever its connection breaks.
-/// </summary>
+/// <summary>A client with its own keys and one command in flight. It changes nodes occasionally and when its connection breaks.</summary>
 internal abstract class Workload(int seed)
 {
     private const int StepsPerConnection = 20;
@@ -35,7 +33,7 @@ internal abstract class Workload(int seed)
         }
     }
 
-    /// <summary>After the run, on a whole cluster: reads everything once more and counts what was checked.</summary>
+    /// <summary>Reads everything again and counts the checks. Call it after the run, on a healthy cluster.</summary>
     /// <returns>The violations.</returns>
     public abstract Task<IEnumerable<string>> JudgeAsync(RespClient reader, Tally tally);
 

@@ -35,7 +35,7 @@ internal sealed record WrittenKey(string Name, TimedWrite Write)
         }
     }
 
-    /// <summary>What neither expiry nor any policy permits; null if there is nothing.</summary>
+    /// <summary>Returns a violation that neither expiry nor any policy explains, or null.</summary>
     public string? Contradiction()
     {
         if (Write.IsRefused && Reads.Any(read => read.Found)) return $"{Name} was refused for certain, and is there";

@@ -1,18 +1,18 @@
 namespace Cluster.TestSupport.Storage;
 
-/// <summary>What losses of power did to what was not synced, so that a test can tell that it met every kind of loss.</summary>
+/// <summary>Counts the effects of power failures on unsynced data, so that a test can check that it covered every kind.</summary>
 public sealed class CrashReport
 {
-    /// <summary>Sectors that went back to their durable content.</summary>
+    /// <summary>Sectors that reverted to their durable content.</summary>
     public long SectorsLost { get; internal set; }
 
-    /// <summary>Un-synced sectors that reached the disk all the same.</summary>
+    /// <summary>Unsynced sectors that reached the disk anyway.</summary>
     public long SectorsKept { get; internal set; }
 
-    /// <summary>Sectors that hold what was written there before the last write, and never synced.</summary>
+    /// <summary>Sectors left with an earlier unsynced write.</summary>
     public long SectorsOfEarlierWrites { get; internal set; }
 
-    /// <summary>Single writes of which a part reached the disk.</summary>
+    /// <summary>Writes that reached the disk only in part.</summary>
     public long WritesTorn { get; internal set; }
 
     /// <summary>Files in which a later write reached the disk and an earlier one did not.</summary>
@@ -21,7 +21,7 @@ public sealed class CrashReport
     /// <summary>Files whose length is neither the durable nor the last one.</summary>
     public long LengthsBetween { get; internal set; }
 
-    /// <summary>Files that got back what a truncation had taken.</summary>
+    /// <summary>Files whose truncation was undone.</summary>
     public long TruncationsLost { get; internal set; }
 
     public long CreationsLost { get; internal set; }

@@ -3,8 +3,8 @@ using Cluster.Storage.Log;
 namespace Cluster.TestSupport.Storage;
 
 /// <summary>
-/// Runs each round on the caller's thread as soon as it is asked for, so that a test can follow code that blocks until its write is durable, call by call. What is to
-/// come later never comes: such code is over by then.
+/// Runs each round immediately on the caller's thread, so that a test can step through code that blocks until its write is durable. Delayed
+/// rounds never run.
 /// </summary>
 public sealed class ImmediateScheduler : IStorageScheduler, IStorageLane
 {

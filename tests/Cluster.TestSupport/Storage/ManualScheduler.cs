@@ -11,7 +11,7 @@ public sealed class ManualScheduler(ManualTimeProvider time) : IStorageScheduler
     private readonly List<(TimeSpan Due, IStorageParticipant Participant)> _later = [];
     private readonly List<IStorageParticipant> _written = [];
 
-    /// <summary>Somebody waits for a round, or is between write and sync.</summary>
+    /// <summary>True if a participant is waiting for a round or is between write and sync.</summary>
     public bool HasWork => _waiting.Count > 0 || _written.Count > 0;
 
     public IStorageLane Assign() => this;
@@ -60,9 +60,7 @@ public sealed class ManualScheduler(ManualTimeProvider time) : IStorageScheduler
         }
     }
 
-    /// <summary>
-    /// One step of one participant, chosen by the seed: what may happen when participants have lanes of their own. Only those that wait now count.
-    /// </summary>
+    /// <summary>Runs one step of a random waiting participant, as if each had its own lane.</summary>
     public void RunOne(Random random)
     {
         var chosen = random.Next(_waiting.Count + _written.Count);
@@ -87,7 +85,7 @@ public sealed class ManualScheduler(ManualTimeProvider time) : IStorageScheduler
         Sync();
     }
 
-    /// <summary>Rounds until nobody wants another one at the present time.</summary>
+    /// <summary>Runs rounds until none is due at the current time.</summary>
     public void RunAll()
     {
         do

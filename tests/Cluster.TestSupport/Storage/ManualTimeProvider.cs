@@ -1,6 +1,6 @@
 namespace Cluster.TestSupport.Storage;
 
-/// <summary>Time that moves only when a test says so; wall clock and monotonic clock together.</summary>
+/// <summary>A wall clock and a monotonic clock that advance together under a test's control.</summary>
 public sealed class ManualTimeProvider(DateTimeOffset start) : TimeProvider
 {
     private long _ticks;
@@ -19,7 +19,7 @@ public sealed class ManualTimeProvider(DateTimeOffset start) : TimeProvider
 
     public override long GetTimestamp() => Volatile.Read(ref _ticks);
 
-    /// <summary>The wall clock is set; the monotonic one goes on as before.</summary>
+    /// <summary>Moves the wall clock only.</summary>
     public void Leap(TimeSpan by) => Interlocked.Add(ref _leap, by.Ticks);
 
     public void Advance(TimeSpan by) => Interlocked.Add(ref _ticks, by.Ticks);

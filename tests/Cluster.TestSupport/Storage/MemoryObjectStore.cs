@@ -10,19 +10,19 @@ public enum StoreFault
 {
     None,
 
-    /// <summary>The server's own error; nothing was done.</summary>
+    /// <summary>A server error. The call has no effect.</summary>
     Error,
 
-    /// <summary>The call is carried out, and the answer is lost.</summary>
+    /// <summary>The call takes effect, but the reply is lost.</summary>
     LostAnswer,
 
-    /// <summary>No answer until the caller gives up; nothing was done.</summary>
+    /// <summary>The call hangs until it is cancelled and has no effect.</summary>
     Hangs,
 
     /// <summary>A download ends half-way.</summary>
     Truncated,
 
-    /// <summary>A listing does not show what was put last.</summary>
+    /// <summary>A listing omits the latest upload.</summary>
     Lags,
 
     Full,
@@ -30,7 +30,7 @@ public enum StoreFault
     Denied,
 }
 
-/// <summary>An object store in memory whose calls go wrong as a test says.</summary>
+/// <summary>An in-memory object store with fault injection.</summary>
 public sealed class MemoryObjectStore : IObjectStore
 {
     private readonly Lock _lock = new();
@@ -38,10 +38,10 @@ public sealed class MemoryObjectStore : IObjectStore
     private readonly ConcurrentDictionary<string, DateTimeOffset?> _modified = new(StringComparer.Ordinal);
     private string? _newest;
 
-    /// <summary>Operation (put, open, find, list, delete) and name.</summary>
+    /// <summary>Chooses a fault from the operation (put, open, find, list, delete) and the object name.</summary>
     public Func<string, string, StoreFault>? Fault { get; set; }
 
-    /// <summary>Dates what is put. Null: listings have no modification times.</summary>
+    /// <summary>Timestamps uploads. If null, listings have no modification times.</summary>
     public TimeProvider? Clock { get; set; }
 
     public int Calls { get; private set; }
@@ -50,7 +50,7 @@ public sealed class MemoryObjectStore : IObjectStore
 
     public StoreProtections Protections { get; init; } = StoreProtections.All;
 
-    /// <summary>The objects as they are, for a test to look at.</summary>
+    /// <summary>The current objects, for assertions.</summary>
     public IReadOnlyDictionary<string, byte[]> Objects
     {
         get
@@ -60,7 +60,7 @@ public sealed class MemoryObjectStore : IObjectStore
         }
     }
 
-    /// <summary>Behind the store's back; null deletes.</summary>
+    /// <summary>Sets an object directly; null deletes it.</summary>
     public void Place(string name, byte[]? content)
     {
         lock (_lock)

@@ -1,4 +1,4 @@
 namespace Cluster.TestSupport.Storage;
 
-/// <summary>The simulated process is dead: whatever it calls after the crash throws this.</summary>
+/// <summary>Thrown by every call that a simulated process makes after its crash.</summary>
 public sealed class SimulatedCrashException(string where) : Exception($"simulated crash at {where}");

@@ -1,9 +1,8 @@
 namespace Cluster.TestSupport.Storage;
 
 /// <summary>
-/// Content of one simulated file: what reads see, what the disk holds, and which sectors differ. A crash decides for every sector on
-/// its own whether it reached the disk, and in which of its un-synced versions: lost, kept, torn and reordered writes are all the same thing.
-/// A sector is never torn in itself.
+/// A simulated file: its visible content, its durable content and the sectors that differ. A crash decides for each sector whether an
+/// unsynced version reached the disk, and which. This models lost, kept, torn and reordered writes. Sector writes are atomic.
 /// </summary>
 internal sealed class SimulatedFile
 {
@@ -56,7 +55,7 @@ internal sealed class SimulatedFile
             _seen.AsSpan(Length, old - Length).Clear();
     }
 
-    /// <summary>Changes bytes as a failing medium would: at once, everywhere, without anybody's knowledge.</summary>
+    /// <summary>Corrupts both the visible and the durable content without reporting an error.</summary>
     public void FlipBit(long bit)
     {
         OwnSeen(Length);
@@ -83,8 +82,8 @@ internal sealed class SimulatedFile
     }
 
     /// <summary>
-    /// A sync that failed: the dirty sectors are forgotten although reads still show them, as a kernel does that marks pages clean
-    /// after a write-back error. A later sync makes only later writes durable.
+    /// Models a failed sync in a kernel that marks pages clean after a write-back error. Reads still see the dirty sectors, but a later
+    /// sync persists only later writes.
     /// </summary>
     public void LoseDirty()
     {
@@ -92,7 +91,7 @@ internal sealed class SimulatedFile
         _dirty.Clear();
     }
 
-    /// <summary>A file of its own with the same content; both share the bytes until one of them changes.</summary>
+    /// <summary>Returns a copy-on-write clone.</summary>
     public SimulatedFile Fork()
     {
         _seenIsShared = _durableIsShared = true;
@@ -107,7 +106,7 @@ internal sealed class SimulatedFile
         return fork;
     }
 
-    /// <summary>What a machine finds after the crash.</summary>
+    /// <summary>Returns the file as it is found after a crash.</summary>
     public SimulatedFile AfterCrash(Random random, CrashReport report)
     {
         var length = LengthAfterCrash(random, report);
@@ -145,7 +144,7 @@ internal sealed class SimulatedFile
         int newestKept = -1, oldestLost = int.MaxValue;
         Span<bool> kept = stackalloc bool[2];
         var torn = -1;
-        // In the order of the file, so that one write's sectors are neighbours.
+        // In file order, so that the sectors of one write are adjacent.
         var sectors = _dirty.Keys.ToArray();
         Array.Sort(sectors);
         var write = -1;

@@ -7,8 +7,8 @@ namespace Cluster.TestSupport.Storage;
 public readonly record struct FileOperation(string Name, string Path);
 
 /// <summary>
-/// A file system in memory that keeps apart what was written and what was synced. <see cref="AfterPowerLoss"/> gives the disk as the
-/// next boot finds it: un-synced sectors, lengths and names kept, lost, torn or reordered by a seeded choice. Single-threaded.
+/// An in-memory file system that distinguishes written from synced data. <see cref="AfterPowerLoss"/> returns the disk as the next boot
+/// finds it. A seed decides which unsynced sectors, lengths and names are kept, lost, torn or reordered. Single-threaded.
 /// </summary>
 public sealed class SimulatedFileLayer : IFileLayer
 {
@@ -22,19 +22,19 @@ public sealed class SimulatedFileLayer : IFileLayer
 
     private SimulatedFileLayer(SimulatedFolder root) => _root = root;
 
-    /// <summary>Asked before every call that changes or reads something: an exception to throw, or null.</summary>
+    /// <summary>Called before every read or change. Returns an exception to throw, or null.</summary>
     public Func<FileOperation, Exception?>? Fault { get; set; }
 
-    /// <summary>A write of more than what is left writes a part of it, then fails with "no space".</summary>
+    /// <summary>A larger write succeeds in part and then fails with "no space".</summary>
     public long FreeSpace { get; set; } = long.MaxValue;
 
-    /// <summary>Changing calls until the machine crashes in the middle of one; negative: never.</summary>
+    /// <summary>The number of mutating calls before the machine crashes during one. Negative means never.</summary>
     public int CrashAfter { get; set; } = -1;
 
-    /// <summary>Changing calls so far.</summary>
+    /// <summary>The number of mutating calls so far.</summary>
     public int OperationCount { get; private set; }
 
-    /// <summary>How many of them were syncs of files.</summary>
+    /// <summary>The number of file syncs so far.</summary>
     public int SyncCount { get; private set; }
 
     public bool IsHalted => _halted;
@@ -45,13 +45,13 @@ public sealed class SimulatedFileLayer : IFileLayer
     /// <summary>The disk after the loss of the page cache.</summary>
     public SimulatedFileLayer AfterPowerLoss(Random random) => AfterPowerLoss(random, new CrashReport());
 
-    /// <summary>The same, and what was lost is counted.</summary>
+    /// <summary>Simulates a power failure and counts the losses.</summary>
     public SimulatedFileLayer AfterPowerLoss(Random random, CrashReport report) => new(_root.AfterCrash(random, report));
 
-    /// <summary>A disk of its own that looks the same; cheap, for the bytes are shared until one of the two changes them.</summary>
+    /// <summary>Returns a copy-on-write clone.</summary>
     public SimulatedFileLayer Fork() => new(_root.Fork());
 
-    /// <summary>The disk and the page cache after the death of the process alone. The old instance must not be used any more.</summary>
+    /// <summary>The disk and page cache after a process crash. The old instance must no longer be used.</summary>
     public SimulatedFileLayer AfterProcessDeath()
     {
         Halt();
@@ -101,7 +101,7 @@ public sealed class SimulatedFileLayer : IFileLayer
         return [.. FolderAt(folder).Entries.Where(entry => entry.Value is SimulatedFile).Select(entry => entry.Key)];
     }
 
-    /// <summary>Names of the folders in a folder; not a call of Storage, and so never refused.</summary>
+    /// <summary>Lists subfolders. Storage does not call this, so no faults are injected.</summary>
     public IReadOnlyList<string> ListFolders(string folder) => [.. FolderAt(folder).Entries.Where(entry => entry.Value is SimulatedFolder).Select(entry => entry.Key)];
 
     public void Rename(string from, string to)

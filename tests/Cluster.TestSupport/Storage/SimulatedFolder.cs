@@ -1,9 +1,9 @@
 namespace Cluster.TestSupport.Storage;
 
 /// <summary>
-/// Names in one simulated folder: what is seen, what is durable, and the changes between the two in order. A crash keeps some of them:
-/// none, all, a prefix as one journal would, or any choice in which changes of one name or of one file keep their order, which is all that
-/// a file system promises. A rename is kept whole or not at all. Content is another matter (<see cref="SimulatedFile"/>).
+/// The entries of a simulated folder: visible, durable, and the ordered changes in between. A crash keeps none of the changes, all, a
+/// prefix, or any subset that preserves the order per name and per file. File systems guarantee no more. Renames are atomic.
+/// <see cref="SimulatedFile"/> models the content.
 /// </summary>
 internal sealed class SimulatedFolder
 {
@@ -11,7 +11,7 @@ internal sealed class SimulatedFolder
     private readonly Dictionary<string, object> _durable = [];
     private readonly List<Change> _pending = [];
 
-    /// <summary>Node null: the name goes away.</summary>
+    /// <summary>A null node removes the name.</summary>
     private readonly record struct Change(string Name, object? Node, string? AlsoRemoved)
     {
         public bool MustFollow(in Change earlier) =>
@@ -70,7 +70,7 @@ internal sealed class SimulatedFolder
         {
             for (var i = 0; i < keep.Length; i++)
             {
-                // Not kept if one that it must follow was not.
+                // A change is lost if one that it depends on is lost.
                 for (var j = 0; j < i && keep[i]; j++)
                     keep[i] = keep[j] || !_pending[i].MustFollow(_pending[j]);
             }

@@ -87,7 +87,7 @@ internal sealed class PlacementDriver(
                 if (_core.Remove(step.Node, now) == MembershipVerdict.Started)
                     context.Journal.Info($"removing the replica on {step.Node} to follow the placement");
                 break;
-            case PlacementStepKind.HandOver:
+            case PlacementStepKind.TransferLeadership:
                 // Without a target the core picks any voter. One that declines would transfer leadership straight back.
                 var target = transfer.ChooseTarget(now, CanRelieve);
                 if (target is null && _core.Configuration.Voters.Any(voter => registry.DeclinesLeadership(voter.Node))) parking.Unpark(now);

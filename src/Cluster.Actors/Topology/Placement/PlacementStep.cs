@@ -15,7 +15,7 @@ public enum PlacementStepKind : byte
     Remove = 2,
 
     /// <summary><see cref="ReplicaCore.TransferLeadership"/>, because the leader's own replica is to be removed.</summary>
-    HandOver = 3,
+    TransferLeadership = 3,
 }
 
 /// <summary>
@@ -42,6 +42,6 @@ public readonly record struct PlacementStep(PlacementStepKind Kind, Guid Node)
             isSurplus = true;
         }
 
-        return isSurplus ? new PlacementStep(PlacementStepKind.HandOver, desired[0]) : default;
+        return isSurplus ? new PlacementStep(PlacementStepKind.TransferLeadership, desired[0]) : default;
     }
 }

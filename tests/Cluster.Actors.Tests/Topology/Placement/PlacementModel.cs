@@ -126,7 +126,7 @@ internal sealed class PlacementModel(int shards, int replicas, int movesPerNode,
                 int wanted = shard.Desired.Count(n => StandingOf(n) is NodeAvailability.Serving or NodeAvailability.Draining);
                 Assert.True(LiveVoters(shard) >= Math.Min(before, wanted), $"shard {shard.Shard} has fewer live voters than before, and than it is to have");
                 break;
-            case PlacementStepKind.HandOver:
+            case PlacementStepKind.TransferLeadership:
                 Assert.True(members.IsVoter(step.Node));
                 if (StandingOf(step.Node) is not (NodeAvailability.Away or NodeAvailability.Gone)) shard.Leader = step.Node;
                 else return false;

@@ -185,7 +185,7 @@ public sealed class NodeGuardian : ReceiveActor, IWithTimers
         if (_transfers is not { } queue) return;
         while (queue.TryStart(out int shard))
         {
-            _shards[shard].Tell(HandOverShard.Instance, Self);
+            _shards[shard].Tell(TransferBeforeLeaving.Instance, Self);
             Timers.StartSingleTimer("hand-over", TransfersOverdue.Instance, LeadershipTransferQueue.Patience);
         }
 

@@ -36,7 +36,7 @@ public sealed class LeadershipTransferTests : ShardTestKit
             async Task<string[]> HandOver()
             {
                 await Until(() => Volatile.Read(ref answered) > 90);
-                await leader.Actor!.Ask<ReadyToLeave>(HandOverShard.Instance, Patience);
+                await leader.Actor!.Ask<ReadyToLeave>(TransferBeforeLeaving.Instance, Patience);
                 return [];
             }
         }
@@ -119,7 +119,7 @@ public sealed class LeadershipTransferTests : ShardTestKit
         shards.StartAll();
         var client = shards.Nodes[0].Client();
         await client.SetUntilAcknowledged(0, "first", "1");
-        await shards.Nodes[0].Actor!.Ask<ReadyToLeave>(HandOverShard.Instance, Patience);
+        await shards.Nodes[0].Actor!.Ask<ReadyToLeave>(TransferBeforeLeaving.Instance, Patience);
         Assert.Equal("OK", await client.Set(0, "second", "2"));
     }
 

@@ -72,7 +72,7 @@ public sealed class ReplicaTests
     public void Nothing_is_acknowledged_or_voted_during_a_truncation()
     {
         TestReplica replica = Following(5, TestReplica.Timeline((1, 1), (2, 4)), new Lsn(6), flushed: new Lsn(3));
-        replica.HoldCuts = true;
+        replica.HoldTruncations = true;
         Pull pull = replica.Last<Pull>();
         replica.Do(core => core.Receive(Leader, Diverged(pull, 12, (1, 1), (5, 4)), replica.Now));
         replica.Do(core => core.FlushedThrough(new Lsn(6), replica.Now));

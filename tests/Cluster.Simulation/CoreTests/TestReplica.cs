@@ -57,7 +57,7 @@ internal sealed class TestReplica
 
     public bool HoldSaves { get; set; }
 
-    public bool HoldCuts { get; set; }
+    public bool HoldTruncations { get; set; }
 
     /// <summary>The local digest, if the store is to find that it differs from the leader's.</summary>
     public ulong? WrongDigest { get; set; }
@@ -154,7 +154,7 @@ internal sealed class TestReplica
         while (Core.TryTakeEffect(out Effect effect))
         {
             Effects.Add(effect);
-            if ((effect.Kind == EffectKind.PersistState && HoldSaves) || (effect.Kind == EffectKind.TruncateAfter && HoldCuts))
+            if ((effect.Kind == EffectKind.PersistState && HoldSaves) || (effect.Kind == EffectKind.TruncateAfter && HoldTruncations))
                 _held.Enqueue(effect);
             else
                 Complete(effect);
@@ -169,7 +169,7 @@ internal sealed class TestReplica
                 Core.StatePersisted(effect.State, Now);
                 break;
             case EffectKind.TruncateAfter:
-                Core.CutDone(effect.Lsn, Now);
+                Core.TruncationDone(effect.Lsn, Now);
                 break;
             case EffectKind.AppendNoOp:
                 Core.NoOpAppended(Core.Last.Next, Now);

@@ -47,7 +47,7 @@ internal sealed partial class FaultPlan
             return;
         world.Coverage.TransfersIsolated++;
         if (leader.Shard.Id == ShardId.Meta)
-            leader.Ask(HandOverShard.Instance);
+            leader.Ask(TransferBeforeLeaving.Instance);
         else
             Order(leader, CommandKind.Transfer, random.Pick(leader.Core!.Configuration.Voters.AsSpan()).Node);
         Later(random.Around(500), () =>

@@ -86,7 +86,7 @@ internal sealed partial class FaultPlan
         world.Trace(node, $"leaves");
         node.Process?.Publish(NodeLeaves.Instance);
         foreach (var replica in node.Replicas)
-            replica.Ask(HandOverShard.Instance);
+            replica.Ask(TransferBeforeLeaving.Instance);
         world.Loop.After(Math.Min(random.Between(10_000, 1_200_000), world.Options.FaultMicros - world.Loop.Now), () =>
         {
             if (node.Process is { IsPaused: false } process)

@@ -34,7 +34,7 @@ public sealed class ShardActor : UntypedActor
     {
         switch (message)
         {
-            case ProposeTopology or ConfirmMetaLeadership or SlotRequest or ReadRecords or HandOverShard:
+            case ProposeTopology or ConfirmMetaLeadership or SlotRequest or ReadRecords or TransferBeforeLeaving:
                 _host.Receive(new ShardRequest(message, new ActorMailbox(Sender)));
                 break;
             case TopologySnapshot topology:

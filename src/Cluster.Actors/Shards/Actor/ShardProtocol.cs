@@ -11,7 +11,7 @@ public sealed class StopShard
 }
 
 /// <summary>
-/// From the node's guardian, before <see cref="HandOverShard"/>. The other replicas learn not to transfer leadership to this node. A
+/// From the node's guardian, before <see cref="TransferBeforeLeaving"/>. The other replicas learn not to transfer leadership to this node. A
 /// leadership that arrives anyway is passed on.
 /// </summary>
 public sealed class NodeLeaves
@@ -22,9 +22,9 @@ public sealed class NodeLeaves
 /// <summary>
 /// From the node's guardian. A leader transfers its leadership. The reply is <see cref="ReadyToLeave"/>, within two election timeouts.
 /// </summary>
-public sealed class HandOverShard
+public sealed class TransferBeforeLeaving
 {
-    public static readonly HandOverShard Instance = new();
+    public static readonly TransferBeforeLeaving Instance = new();
 }
 
 /// <summary>This node does not lead the shard, or no other node can take over.</summary>

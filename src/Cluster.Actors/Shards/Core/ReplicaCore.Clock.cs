@@ -14,7 +14,7 @@ public sealed partial class ReplicaCore
 
     private bool _knowsTime;
     private bool _clockIsWrong;
-    private long _clockHandOverAt = long.MinValue;
+    private long _clockTransferAt = long.MinValue;
 
     /// <summary>W2: the node knows cluster time from now on.</summary>
     public void TimeAgreed() => _knowsTime = true;
@@ -25,14 +25,14 @@ public sealed partial class ReplicaCore
         if (_stopped)
             return;
         if (!wrong || _clockIsWrong != wrong)
-            _clockHandOverAt = long.MinValue;
+            _clockTransferAt = long.MinValue;
         _clockIsWrong = wrong;
-        if (!wrong || !IsLeading || _transfer is not null || now < _clockHandOverAt)
+        if (!wrong || !IsLeading || _transfer is not null || now < _clockTransferAt)
             return;
         Unpark(now);
         if (BestTarget(now) is not { } best)
             return;
-        _clockHandOverAt = now + _settings.TransferMicros + ClockRetryTimeouts * _settings.ElectionTimeoutMicros;
+        _clockTransferAt = now + _settings.TransferMicros + ClockRetryTimeouts * _settings.ElectionTimeoutMicros;
         _transfer = new Transfer(best.Member.Node, TransferReason.ClockWrong, now, _settings.TransferMicros)
         {
             Mark = _last, IsFrozen = best.Durable >= _last,

@@ -29,7 +29,7 @@ public sealed partial class ReplicaCore
     {
         if (_stopped || !IsLeading || unflushed <= _settings.FlushLagBytesMax || _flushed >= _commit)
             return;
-        HandOver(TransferReason.OwnDiskBehind, now);
+        TransferAway(TransferReason.OwnDiskBehind, now);
         AdvanceTransfer(now);
         Finish();
     }

@@ -171,7 +171,7 @@ public sealed partial class ReplicaCore
         }
 
         if (diskBehind)
-            HandOver(TransferReason.OwnDiskBehind, now);
+            TransferAway(TransferReason.OwnDiskBehind, now);
         AdvanceTransfer(now);
         if (!IsLeading)
             return;

@@ -181,7 +181,7 @@ public sealed partial class ReplicaCore
     private void StepDownIfRemoved(long now)
     {
         if (Configuration.Lsn <= _commit && !Configuration.IsVoter(_self, _incarnation))
-            HandOver(TransferReason.Removed, now);
+            TransferAway(TransferReason.Removed, now);
     }
 
     private void TellCommittedConfiguration()

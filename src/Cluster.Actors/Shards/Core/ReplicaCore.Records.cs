@@ -71,7 +71,7 @@ public sealed partial class ReplicaCore
     }
 
     /// <summary>Answer to TruncateAfter: the log ends at <paramref name="last"/>, and all of it is durable.</summary>
-    public void CutDone(Lsn last, long now)
+    public void TruncationDone(Lsn last, long now)
     {
         if (_stopped)
             return;
@@ -146,7 +146,7 @@ public sealed partial class ReplicaCore
         TellCommittedConfiguration();
     }
 
-    private void CutDiverged(in PullAnswer answer)
+    private void TruncateDiverged(in PullAnswer answer)
     {
         Lsn keep = Timeline.CommonPoint(_terms, _last, answer.Timeline, answer.Head);
         if (keep >= _last || keep >= answer.Head)

@@ -131,7 +131,7 @@ public sealed partial class ReplicaCore
                 TakeRecords(answer, now);
                 break;
             case PullOutcome.Diverged:
-                CutDiverged(answer);
+                TruncateDiverged(answer);
                 break;
             case PullOutcome.PositionGone:
                 _needsResync = true;

@@ -160,7 +160,7 @@ public sealed partial class ReplicaCore
     }
 
     /// <summary>Gives up leadership because of a local problem: by a transfer if a voter is reachable, otherwise by resigning.</summary>
-    private void HandOver(TransferReason reason, long now)
+    private void TransferAway(TransferReason reason, long now)
     {
         if (_transfer is { } running)
         {

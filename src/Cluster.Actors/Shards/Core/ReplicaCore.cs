@@ -148,7 +148,7 @@ public sealed partial class ReplicaCore
         Finish();
     }
 
-    /// <summary>The log is durable through this LSN. A notification from before a truncation must not follow its CutDone.</summary>
+    /// <summary>The log is durable through this LSN. A notification from before a truncation must not follow its TruncationDone.</summary>
     public void FlushedThrough(Lsn through, long now)
     {
         if (_stopped || InFlux)

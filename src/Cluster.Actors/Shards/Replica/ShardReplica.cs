@@ -245,7 +245,7 @@ internal sealed class ShardReplica
     {
         if (request is SlotRequest slot) _parts.Slots.Serve(slot, replyTo, now);
         else if (request is ReadRecords read) _parts.Readers.Read(read, replyTo, now);
-        else if (request is HandOverShard) _parts.Transfer.BeforeLeaving(replyTo, now);
+        else if (request is TransferBeforeLeaving) _parts.Transfer.BeforeLeaving(replyTo, now);
         else if (request is ProposeTopology proposal && _meta is not null) _meta.Propose(proposal, replyTo, now);
         else if (request is ConfirmMetaLeadership question && _meta is not null) _meta.Confirm(question, replyTo, now);
         else return false;
@@ -279,7 +279,7 @@ internal sealed class ShardReplica
                 else Fail(saved.Error, "saving term and vote has failed", now);
                 break;
             case TruncationFinished cut:
-                if (cut.Error is null) Core.CutDone(_context.Store.LastLsn, now);
+                if (cut.Error is null) Core.TruncationDone(_context.Store.LastLsn, now);
                 else Fail(cut.Error, "truncating the log has failed", now);
                 break;
             case FlushFailed failed:

@@ -15,7 +15,8 @@ internal sealed record FaultRow(string Name, bool IsPlanned, Func<FaultyCluster,
     [
         new("kill-9", false, (_, target) => Done(() => target.Process!.Send(Signal.Kill))),
         new("sigstop", false, (_, target) => Done(() => target.Process!.Send(Signal.Stop))),
-        new("silent-partition", false, (cluster, target) => Done(() => cluster.Network.Cut(CutKind.Silent, [cluster.PlaceOf(target)], cluster.PlacesExcept(cluster.PlaceOf(target))))),
+        new("silent-partition", false, (cluster, target) =>
+            Done(() => cluster.Network.Cut(CutKind.Silent, [cluster.PlaceOf(target)], cluster.PlacesExcept(cluster.PlaceOf(target))))),
         new("hung-disk", false, (cluster, _) => Done(cluster.Disk.Freeze)),
         new("transfer", true, TransferAllAsync),
         new("sigterm", true, RestartAsync),
@@ -30,7 +31,8 @@ internal sealed record FaultRow(string Name, bool IsPlanned, Func<FaultyCluster,
     ];
 
     /// <summary>The node with the small disk for a disk fault, otherwise the one that leads the most shards.</summary>
-    public Task<Member> TargetAsync(FaultyCluster cluster) => Name == "hung-disk" ? Task.FromResult(cluster.OnDisk) : cluster.LeaderOfMostAsync();
+    public Task<Member> TargetAsync(FaultyCluster cluster) =>
+        Name == "hung-disk" ? Task.FromResult(cluster.OnDisk) : cluster.LeaderOfMostAsync();
 
     /// <summary>Transfers the target's shards to the other nodes, round-robin.</summary>
     private static async Task TransferAllAsync(FaultyCluster cluster, Member target)

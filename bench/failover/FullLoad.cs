@@ -12,7 +12,8 @@ namespace Cluster.Bench.Failover;
 internal sealed class FullLoad(FaultyCluster cluster, bool large, bool spin)
 {
     private const int Connections = 48, Pipeline = 16, LargeBytes = 64 << 20;
-    private static readonly TimeSpan Settle = TimeSpan.FromSeconds(3), Look = TimeSpan.FromMilliseconds(250), Word = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan Settle = TimeSpan.FromSeconds(3), Look = TimeSpan.FromMilliseconds(250),
+        Word = TimeSpan.FromSeconds(30);
 
     private readonly CancellationTokenSource _stop = new();
     private long _answered, _unknown, _refused, _errors, _closed, _large;
@@ -21,7 +22,10 @@ internal sealed class FullLoad(FaultyCluster cluster, bool large, bool spin)
     public async Task<bool> RunAsync(TimeSpan time)
     {
         await cluster.IsWholeAsync();
-        var burners = spin ? Enumerable.Range(0, Environment.ProcessorCount).Select(_ => Process.Start("timeout", [$"{time.TotalSeconds + 120:F0}", "sh", "-c", "while :; do :; done"])).ToArray() : [];
+        var burners = spin
+            ? Enumerable.Range(0, Environment.ProcessorCount)
+                .Select(_ => Process.Start("timeout", [$"{time.TotalSeconds + 120:F0}", "sh", "-c", "while :; do :; done"])).ToArray()
+            : [];
         try
         {
             var clients = Enumerable.Range(0, Connections).Select(number => Task.Run(() => WorkAsync(number))).ToList();
@@ -43,7 +47,8 @@ internal sealed class FullLoad(FaultyCluster cluster, bool large, bool spin)
                     {
                         if (row.Status == "up") continue;
                         sightings++;
-                        if (unreachable.Add($"{row.Name} {row.Status} for {node.Name}")) Console.WriteLine($"{clock.Elapsed.TotalSeconds:F0} s: {row.Name} is {row.Status} for {node.Name}");
+                        if (unreachable.Add($"{row.Name} {row.Status} for {node.Name}"))
+                            Console.WriteLine($"{clock.Elapsed.TotalSeconds:F0} s: {row.Name} is {row.Status} for {node.Name}");
                     }
                 }
 
@@ -59,7 +64,9 @@ internal sealed class FullLoad(FaultyCluster cluster, bool large, bool spin)
             await _stop.CancelAsync();
             await Task.WhenAll(clients);
             // Show why leaderships ended and what the nodes logged about their peers.
-            foreach (string line in cluster.All.SelectMany((node, i) => node.Log.Find(logs[i], "no longer leads", "lost ", "[WRN]", "[ERR]")).Order(StringComparer.Ordinal)) Console.WriteLine(line);
+            foreach (string line in cluster.All.SelectMany((node, i) =>
+                node.Log.Find(logs[i], "no longer leads", "lost ", "[WRN]", "[ERR]")).Order(StringComparer.Ordinal))
+                Console.WriteLine(line);
             Console.WriteLine();
             Console.WriteLine("| minutes | beside it | SET/s | cores busy | 64 MiB values | elections | handed over | lost links | seen unreachable | -UNKNOWN | refused | closed | other errors |");
             Console.WriteLine("|---:|---|---:|---:|---:|---:|---:|---:|---:|---:|---:|---:|---:|");
@@ -82,7 +89,8 @@ internal sealed class FullLoad(FaultyCluster cluster, bool large, bool spin)
     /// <param name="LinksLost">Between any two nodes.</param>
     private readonly record struct Counts(long Elections, long Transferred, long LinksLost)
     {
-        public static Counts operator -(Counts a, Counts b) => new(a.Elections - b.Elections, a.Transferred - b.Transferred, a.LinksLost - b.LinksLost);
+        public static Counts operator -(Counts a, Counts b) =>
+            new(a.Elections - b.Elections, a.Transferred - b.Transferred, a.LinksLost - b.LinksLost);
 
         public override string ToString() => $"{Elections} elections, {Transferred} handed over, {LinksLost} links lost";
     }
@@ -138,7 +146,9 @@ internal sealed class FullLoad(FaultyCluster cluster, bool large, bool spin)
     {
         string value = new('x', LargeBytes);
         int number = 0;
-        await OverConnectionsAsync(() => cluster.All[number % cluster.All.Length], async client => Note(await client.CallAsync("SET", $"large:{number++ % 8}", value), ref _large));
+        await OverConnectionsAsync(
+            () => cluster.All[number % cluster.All.Length],
+            async client => Note(await client.CallAsync("SET", $"large:{number++ % 8}", value), ref _large));
     }
 
     private async Task OverConnectionsAsync(Func<Member> next, Func<RespClient, Task> round)
@@ -170,7 +180,8 @@ internal sealed class FullLoad(FaultyCluster cluster, bool large, bool spin)
     /// <summary>The busy time of all cores, in hundredths of a second.</summary>
     private static long BusyTicks()
     {
-        long[] ticks = [.. File.ReadLines("/proc/stat").First().Split(' ', StringSplitOptions.RemoveEmptyEntries).Skip(1).Select(text => long.Parse(text, CultureInfo.InvariantCulture))];
+        long[] ticks = [.. File.ReadLines("/proc/stat").First().Split(' ',
+            StringSplitOptions.RemoveEmptyEntries).Skip(1).Select(text => long.Parse(text, CultureInfo.InvariantCulture))];
         return ticks.Sum() - ticks[3] - ticks[4];
     }
 }

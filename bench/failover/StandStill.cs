@@ -24,7 +24,8 @@ internal sealed class StandStill : IDisposable
     public TimeSpan Within(long begin, TimeSpan length)
     {
         long end = begin + (long)(length.TotalSeconds * Stopwatch.Frequency);
-        lock (_seen) return Stopwatch.GetElapsedTime(0, _seen.Sum(still => Math.Max(0, Math.Min(end, still.End) - Math.Max(begin, still.Begin))));
+        lock (_seen) return Stopwatch.GetElapsedTime(
+            0, _seen.Sum(still => Math.Max(0, Math.Min(end, still.End) - Math.Max(begin, still.Begin))));
     }
 
     public void Dispose()

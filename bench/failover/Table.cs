@@ -16,7 +16,8 @@ internal static class Table
     private static void Print(FaultRow row, Trial[] trials)
     {
         double[] times = [.. trials.Select(trial => trial.Milliseconds ?? double.PositiveInfinity).Order()];
-        int unknown = trials.Sum(trial => trial.Errors.GetValueOrDefault("UNKNOWN")), errors = trials.Sum(trial => trial.Errors.Values.Sum());
+        int unknown = trials.Sum(trial => trial.Errors.GetValueOrDefault("UNKNOWN")),
+            errors = trials.Sum(trial => trial.Errors.Values.Sum());
         Console.WriteLine(string.Create(CultureInfo.InvariantCulture,
             $"| {row.Name} | {trials.Length} | {(row.IsPlanned ? "longest pause" : "next write on every shard")} | {times[(times.Length - 1) / 2]:F0} | {times[(times.Length * 9 - 1) / 10]:F0} | {times[^1]:F0} | {trials.Average(trial => trial.Shards):F1} | {unknown} | {errors - unknown} | {trials.Sum(trial => trial.Refused)} | {trials.Sum(trial => trial.Closed)} | {trials.Min(trial => trial.Load):F0}–{trials.Max(trial => trial.Load):F0} | {trials.Min(trial => trial.At):yyyy-MM-dd HH:mm}–{trials.Max(trial => trial.At):HH:mm} | {string.Join(' ', trials.OrderBy(trial => trial.Milliseconds ?? double.PositiveInfinity).Select(Text))} |"));
     }

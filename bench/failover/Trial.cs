@@ -12,7 +12,10 @@ namespace Cluster.Bench.Failover;
 /// How much of the longest pause the clients themselves did not run, milliseconds: see <see cref="StandStill"/>.
 /// </param>
 /// <param name="Errors">Errors other than definite rejections, grouped by their first word.</param>
-internal sealed record Trial(string Fault, DateTime At, double Load, double? Milliseconds, double? After, int Shards, Dictionary<string, int> Errors, int Refused, int Closed, double Still = 0)
+internal sealed record Trial(
+    string Fault, DateTime At, double Load, double? Milliseconds, double? After, int Shards, Dictionary<string, int> Errors, int Refused,
+    int Closed, double Still = 0)
 {
-    public static double LoadAverage() => double.Parse(File.ReadAllText("/proc/loadavg").Split(' ')[0], System.Globalization.CultureInfo.InvariantCulture);
+    public static double LoadAverage() =>
+        double.Parse(File.ReadAllText("/proc/loadavg").Split(' ')[0], System.Globalization.CultureInfo.InvariantCulture);
 }

@@ -23,7 +23,9 @@ internal sealed class Trials(FaultyCluster cluster, FaultRow row)
         {
             await Hold.ForAsync(Before);
             var topology = await cluster.All[0].TopologyAsync();
-            var watched = row.IsPlanned ? clients : [.. clients.Where(client => topology.Shards.Any(shard => shard.Shard == client.Shard && shard.Leader == target.Name))];
+            var watched = row.IsPlanned
+                ? clients
+                : [.. clients.Where(client => topology.Shards.Any(shard => shard.Shard == client.Shard && shard.Leader == target.Name))];
             using var still = new StandStill();
             long begin = Stopwatch.GetTimestamp();
             await row.Begin(cluster, target);
@@ -44,8 +46,11 @@ internal sealed class Trials(FaultyCluster cluster, FaultRow row)
                 if (time is null) Console.Error.WriteLine($"{row.Name}: no write on shard {string.Join(", ", watched.Where(client => client.FirstAckAfter(inForce) is null).Select(client => client.Shard))}\n{cluster.Logs()}");
             }
 
-            var errors = clients.SelectMany(client => client.Errors).GroupBy(error => error.Key).ToDictionary(group => group.Key, group => group.Sum(error => error.Value));
-            return new Trial(row.Name, DateTime.UtcNow, Trial.LoadAverage(), time?.TotalMilliseconds, after?.TotalMilliseconds, watched.Length, errors, clients.Sum(client => client.Refused), clients.Sum(client => client.Closed), stood.TotalMilliseconds);
+            var errors = clients.SelectMany(client => client.Errors).GroupBy(error => error.Key).ToDictionary(
+                group => group.Key, group => group.Sum(error => error.Value));
+            return new Trial(
+                row.Name, DateTime.UtcNow, Trial.LoadAverage(), time?.TotalMilliseconds, after?.TotalMilliseconds, watched.Length, errors,
+                clients.Sum(client => client.Refused), clients.Sum(client => client.Closed), stood.TotalMilliseconds);
         }
         finally
         {
@@ -74,7 +79,9 @@ internal sealed class Trials(FaultyCluster cluster, FaultRow row)
     {
         int shards = (await cluster.All[0].TopologyAsync()).Shards.Length;
         Member[] nodes = row.IsPlanned ? cluster.All : cluster.Except(target);
-        var clients = Enumerable.Range(0, shards).Select(shard => new ShardClient(shard, Keys.TagOf(shard, shards), [.. nodes[(shard % nodes.Length)..], .. nodes[..(shard % nodes.Length)]])).ToArray();
+        var clients = Enumerable.Range(0, shards)
+            .Select(shard => new ShardClient(shard, Keys.TagOf(shard, shards),
+            [.. nodes[(shard % nodes.Length)..], .. nodes[..(shard % nodes.Length)]])).ToArray();
         long now = Stopwatch.GetTimestamp();
         await Poll.UntilAsync("every client writes", () => clients.All(client => client.FirstAckAfter(now) is not null));
         return clients;

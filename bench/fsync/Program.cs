@@ -42,7 +42,10 @@ double Measure(int processes, int threads, int files, Layout layout)
     {
         var own = Directory.CreateDirectory(Path.Combine(root, $"p{i}")).FullName;
         var start = new ProcessStartInfo(Environment.ProcessPath!) { RedirectStandardInput = true, RedirectStandardOutput = true };
-        foreach (var argument in new[] { "--folder", own, "--seconds", seconds.ToString(CultureInfo.InvariantCulture), "--cell", $"{files},{layout},{threads}" })
+        foreach (var argument in new[]
+        {
+            "--folder", own, "--seconds", seconds.ToString(CultureInfo.InvariantCulture), "--cell", $"{files},{layout},{threads}"
+        })
             start.ArgumentList.Add(argument);
         children[i] = Process.Start(start)!;
     }
@@ -64,7 +67,8 @@ double Measure(int processes, int threads, int files, Layout layout)
 int RunCell(string[] parts)
 {
     var files = int.Parse(parts[0], CultureInfo.InvariantCulture);
-    var measured = new Cell(folder, files, Enum.Parse<Layout>(parts[1]), int.Parse(parts[2], CultureInfo.InvariantCulture), TimeSpan.FromSeconds(seconds));
+    var measured = new Cell(
+        folder, files, Enum.Parse<Layout>(parts[1]), int.Parse(parts[2], CultureInfo.InvariantCulture), TimeSpan.FromSeconds(seconds));
     Console.WriteLine(measured.Run(() =>
     {
         Console.WriteLine("prepared");

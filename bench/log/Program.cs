@@ -88,7 +88,8 @@ void Readers(ShardLog log)
 {
     var watch = Stopwatch.StartNew();
     long bytes = 0, records = 0;
-    for (var after = Lsn.None; log.ReadFromDisk(after, 1 << 20, out var slice) == LogReadOutcome.Records && watch.Elapsed.TotalSeconds < seconds;)
+    for (var after = Lsn.None;
+        log.ReadFromDisk(after, 1 << 20, out var slice) == LogReadOutcome.Records && watch.Elapsed.TotalSeconds < seconds;)
     {
         bytes += slice!.Length;
         records += slice.Last - after;

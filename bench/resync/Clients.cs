@@ -49,9 +49,11 @@ internal sealed class Clients : IDisposable
     {
         string[] arguments =
         [
-            "-h", node.Host.Address, "-p", Text(node.RespPort), "-t", "set", "-d", Text(valueBytes), "-n", Text(count), "-r", Text(keys), "-c", "50", "-P", Text(pipeline), "--csv",
+            "-h", node.Host.Address, "-p", Text(node.RespPort), "-t", "set", "-d", Text(valueBytes), "-n", Text(count), "-r", Text(keys),
+            "-c", "50", "-P", Text(pipeline), "--csv",
         ];
-        var process = Process.Start(new ProcessStartInfo("redis-benchmark", arguments) { RedirectStandardOutput = true, RedirectStandardError = true })!;
+        var process = Process.Start(
+            new ProcessStartInfo("redis-benchmark", arguments) { RedirectStandardOutput = true, RedirectStandardError = true })!;
         var clients = new Clients(process);
         process.OutputDataReceived += clients.Hear;
         process.ErrorDataReceived += clients.Hear;

@@ -26,7 +26,8 @@ internal sealed class Figures
             int space = line.LastIndexOf(' ');
             if (space < 0 || line.Contains("shard=\"meta\"", StringComparison.Ordinal)) continue;
             string name = line[..(line.IndexOf('{', StringComparison.Ordinal) is var brace and >= 0 ? brace : space)];
-            if (double.TryParse(line.AsSpan(space + 1), NumberStyles.Float, CultureInfo.InvariantCulture, out double value)) figures._values[name] = figures[name] + value;
+            if (double.TryParse(line.AsSpan(space + 1), NumberStyles.Float, CultureInfo.InvariantCulture, out double value))
+                figures._values[name] = figures[name] + value;
         }
 
         return figures;

@@ -9,7 +9,8 @@ string[] only = ["alone", "beside", "lag", "cut", "stopped"];
 for (int i = 0; i < args.Length; i++)
 {
     if (args[i] == "--megabytes" && i + 1 < args.Length) megabytes = int.Parse(args[++i], CultureInfo.InvariantCulture);
-    else if (args[i] == "--pipelines" && i + 1 < args.Length) pipelines = [.. args[++i].Split(',').Select(number => int.Parse(number, CultureInfo.InvariantCulture))];
+    else if (args[i] == "--pipelines" && i + 1 < args.Length)
+        pipelines = [.. args[++i].Split(',').Select(number => int.Parse(number, CultureInfo.InvariantCulture))];
     else if (args[i] == "--only" && i + 1 < args.Length && args[i + 1].Split(',').All(known.Contains)) only = args[++i].Split(',');
     else
     {

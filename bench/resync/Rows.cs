@@ -44,7 +44,8 @@ internal sealed partial class Rows(BenchCluster cluster, int megabytes)
         double before = await RateAsync(leader, Window);
         var copy = await CopyAsync();
         clients.CheckTheyWrite();
-        return Row($"a whole copy beside 50 clients, pipeline {pipeline}", copy, string.Create(CultureInfo.InvariantCulture, $"{copy.Rate:F0} SETs/s, {100 * copy.Rate / before:F0} % of the {before:F0} before"));
+        return Row($"a whole copy beside 50 clients, pipeline {pipeline}", copy, string.Create(CultureInfo.InvariantCulture,
+            $"{copy.Rate:F0} SETs/s, {100 * copy.Rate / before:F0} % of the {before:F0} before"));
     }
 
     /// <summary>
@@ -62,7 +63,8 @@ internal sealed partial class Rows(BenchCluster cluster, int megabytes)
         clients.CheckTheyWrite();
         cluster.Network.SpeedUp(place);
         var after = await Figures.OfAsync(leader);
-        foreach (string line in Lines(leader).Where(line => line.Contains("throttled", StringComparison.Ordinal))) Console.Error.WriteLine(line);
+        foreach (string line in Lines(leader).Where(line => line.Contains("throttled", StringComparison.Ordinal)))
+            Console.Error.WriteLine(line);
         return Row("a whole copy over 100 Mbit/s beside 50 clients, pipeline 16", copy, string.Create(
             CultureInfo.InvariantCulture,
             $"{copy.Rate:F0} SETs/s, {100 * copy.Rate / before:F0} % of the {before:F0} before; slowed for {after["cluster_shard_writers_slowed_seconds_total"]:F0} s"));
@@ -102,7 +104,8 @@ internal sealed partial class Rows(BenchCluster cluster, int megabytes)
         clients.CheckTheyWrite();
         await Hold.ForAsync(TimeSpan.FromSeconds(1)); // its counters are refreshed a few times per second
         var after = await Figures.OfAsync(away);
-        foreach (string line in Lines(away).Concat(Lines(leader)).Where(line => line.Contains("caught up from the log", StringComparison.Ordinal) || line.Contains("link", StringComparison.Ordinal)))
+        foreach (string line in Lines(away).Concat(Lines(leader)).Where(line =>
+            line.Contains("caught up from the log", StringComparison.Ordinal) || line.Contains("link", StringComparison.Ordinal)))
             if (string.CompareOrdinal(line, began) > 0) Console.Error.WriteLine(line);
         return string.Create(CultureInfo.InvariantCulture, $"| back after {Away.TotalSeconds:F0} s away ({how}), pipeline {pipeline} | {missed} records missed; {Delta("partial")} partial, {Delta("full")} full | {took.TotalMilliseconds:F0} ms | |");
 
@@ -120,7 +123,9 @@ internal sealed partial class Rows(BenchCluster cluster, int megabytes)
     }
 
     public Task<string> StoppedAsync(int pipeline) =>
-        ReconnectAsync("SIGSTOP", node => Quietly(() => node.Process!.Send(Signal.Stop)), node => Quietly(() => node.Process!.Send(Signal.Continue)), pipeline);
+        ReconnectAsync(
+            "SIGSTOP", node => Quietly(() => node.Process!.Send(Signal.Stop)), node => Quietly(() => node.Process!.Send(Signal.Continue)),
+            pipeline);
 
     private static Task Quietly(Action action)
     {
@@ -139,17 +144,22 @@ internal sealed partial class Rows(BenchCluster cluster, int megabytes)
         Directory.Delete(BenchCluster.ShardFolderOf(away), recursive: true);
         int told = Installed(leader);
         away.Start();
-        await Poll.UntilAsync("it knows that it needs a copy", () => Lines(away).Any(line => line.Contains("cannot catch up from the leader's log", StringComparison.Ordinal)));
+        await Poll.UntilAsync(
+            "it knows that it needs a copy",
+            () => Lines(away).Any(line => line.Contains("cannot catch up from the leader's log", StringComparison.Ordinal)));
         var clock = Stopwatch.StartNew();
         long begin = (await Figures.OfAsync(leader)).Commit;
         await Poll.UntilAsync("the copy is there", () => Installed(leader) > told);
         var took = clock.Elapsed;
         double rate = ((await Figures.OfAsync(leader)).Commit - begin) / took.TotalSeconds;
         var size = Lines(away).Select(line => Installs().Match(line)).Last(match => match.Success);
-        foreach (string line in Lines(away).Concat(Lines(leader)).Where(line => line.Contains("snapshot", StringComparison.Ordinal))) Console.Error.WriteLine(line);
+        foreach (string line in Lines(away).Concat(Lines(leader)).Where(line => line.Contains("snapshot", StringComparison.Ordinal)))
+            Console.Error.WriteLine(line);
         if (alsoCaughtUp) await CaughtUpAsync(leader, away);
         var caughtUp = clock.Elapsed;
-        return new Copy(long.Parse(size.Groups[1].Value, CultureInfo.InvariantCulture), long.Parse(size.Groups[2].Value, CultureInfo.InvariantCulture), long.Parse(size.Groups[3].Value, CultureInfo.InvariantCulture), took, caughtUp, rate);
+        return new Copy(
+            long.Parse(size.Groups[1].Value, CultureInfo.InvariantCulture), long.Parse(size.Groups[2].Value, CultureInfo.InvariantCulture),
+            long.Parse(size.Groups[3].Value, CultureInfo.InvariantCulture), took, caughtUp, rate);
     }
 
     private static string Row(string name, Copy copy, string clients) => string.Create(
@@ -180,7 +190,8 @@ internal sealed partial class Rows(BenchCluster cluster, int megabytes)
         return null;
     });
 
-    private static int Installed(Member leader) => leader.Process!.Output.Concat(leader.Process.Errors).Count(line => line.Contains("has installed the snapshot", StringComparison.Ordinal));
+    private static int Installed(Member leader) => leader.Process!.Output.Concat(leader.Process.Errors).Count(
+        line => line.Contains("has installed the snapshot", StringComparison.Ordinal));
 
     private static IEnumerable<string> Lines(Member node) => node.Process!.Output.Concat(node.Process.Errors);
 

@@ -107,7 +107,8 @@ void Measure(Row row)
 
 void Report()
 {
-    var path = options.Report ?? (options.Rows.Count == 0 && !options.Quick ? Path.Combine(Workplace.Repository, "artifacts/reports/storage.md") : null);
+    var path = options.Report
+        ?? (options.Rows.Count == 0 && !options.Quick ? Path.Combine(Workplace.Repository, "artifacts/reports/storage.md") : null);
     if (path is null)
         return;
     table.WriteReport(path);

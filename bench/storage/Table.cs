@@ -29,7 +29,8 @@ internal sealed class Table(TextWriter output)
             + $"| {(missed.Count == 0 ? "yes" : "**no**: " + string.Join("; ", missed.Select(static aim => aim.Text)))} "
             + $"| {Other(row, samples, static sample => sample.Raw)} | {Other(row, samples, static sample => sample.Sqlite)} | {Other(row, samples, static sample => sample.Redis)} "
             + $"| {Ratio(row, samples, static sample => sample.Raw)} · {Ratio(row, samples, static sample => sample.Sqlite)} · {Ratio(row, samples, static sample => sample.Redis)} |");
-        var figures = samples[0].Figures.Select(figure => $"{figure.Name} {Range(samples.Select(sample => sample[figure.Name]))} {figure.Unit}".TrimEnd());
+        var figures = samples[0].Figures.Select(
+            figure => $"{figure.Name} {Range(samples.Select(sample => sample[figure.Name]))} {figure.Unit}".TrimEnd());
         var note = string.Join("; ", figures);
         if (row.Note.Length > 0)
             note = note.Length > 0 ? $"{note}. {row.Note}" : row.Note;
@@ -88,7 +89,9 @@ internal sealed class Table(TextWriter output)
     private static string Range(IEnumerable<double> figures)
     {
         var all = figures.ToArray();
-        return all.Length == 1 || all.Min() == all.Max() ? Short(all[0]) : $"{Short(Statistics.Median(all))} ({Short(all.Min())}–{Short(all.Max())})";
+        return all.Length == 1 || all.Min() == all.Max()
+            ? Short(all[0])
+            : $"{Short(Statistics.Median(all))} ({Short(all.Min())}–{Short(all.Max())})";
     }
 
     private static string Other(Row row, IReadOnlyList<Sample> samples, Func<Sample, double?> figure)
@@ -104,7 +107,8 @@ internal sealed class Table(TextWriter output)
         return all.Length == 0 ? "–" : $"{Short(Statistics.Median(all))}×";
     }
 
-    public static string Load() => File.Exists("/proc/loadavg") ? string.Join(' ', File.ReadAllText("/proc/loadavg").Split(' ')[..3]) : "unknown";
+    public static string Load() =>
+        File.Exists("/proc/loadavg") ? string.Join(' ', File.ReadAllText("/proc/loadavg").Split(' ')[..3]) : "unknown";
 
     private void Line(string line)
     {

@@ -36,13 +36,15 @@ public sealed partial class ClusterNode(string repository, string folder, int nu
             RedirectStandardOutput = true,
             RedirectStandardError = true,
         };
-        foreach (string argument in (string[])["node", "--config", $"hocon/three-nodes/{Name}.conf", "--data", Path.Combine(folder, Name)]) start.ArgumentList.Add(argument);
+        foreach (string argument in (string[])["node", "--config", $"hocon/three-nodes/{Name}.conf", "--data", Path.Combine(folder, Name)])
+            start.ArgumentList.Add(argument);
         var process = Process.Start(start) ?? throw new InvalidOperationException($"{Name} did not start");
         var log = new StreamWriter(Path.Combine(folder, $"{Name}.log"), append: true) { AutoFlush = true };
         var ready = new TaskCompletionSource();
         process.OutputDataReceived += (_, line) =>
         {
-            if (line.Data is null) ready.TrySetException(new InvalidOperationException($"{Name} ended before it was ready: see {folder}/{Name}.log"));
+            if (line.Data is null)
+                ready.TrySetException(new InvalidOperationException($"{Name} ended before it was ready: see {folder}/{Name}.log"));
             else if (line.Data.StartsWith("ready ", StringComparison.Ordinal)) ready.TrySetResult();
         };
         process.ErrorDataReceived += (_, line) =>

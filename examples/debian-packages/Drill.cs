@@ -64,11 +64,13 @@ public sealed class Drill(string repository, string folder, IReadOnlyList<Packag
 
     private async Task<(ClusterNode, TimeSpan)> KillForGood(Loader loader, ClusterNode[] nodes, ClusterNode restarted)
     {
-        if (loader.Acknowledged >= packages.Count) throw new InvalidOperationException("the load was over before the second kill: lower --rate");
+        if (loader.Acknowledged >= packages.Count)
+            throw new InvalidOperationException("the load was over before the second kill: lower --rate");
         var (_, most) = await ByLeaders([.. nodes.Where(n => n != restarted)], nodes.First(n => n != restarted));
         var clock = Stopwatch.StartNew();
         most.Kill();
-        await Until("every shard has a living leader", nodes.First(n => n != most), t => Leaders(t).All(l => l is not null && l != most.Name));
+        await Until(
+            "every shard has a living leader", nodes.First(n => n != most), t => Leaders(t).All(l => l is not null && l != most.Name));
         return (most, clock.Elapsed);
     }
 

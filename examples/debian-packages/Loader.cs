@@ -42,7 +42,8 @@ public sealed class Loader(IReadOnlyList<IPEndPoint> nodes, AckLog acks, LoadSet
 
         await Task.WhenAll(workers);
         return new LoadReport(
-            acks.Count, _clock.Elapsed, TimeSpan.FromTicks(_longestGap), TimeSpan.FromTicks(_longestRecord), _retries, _unknown, _reconnects);
+            acks.Count, _clock.Elapsed, TimeSpan.FromTicks(_longestGap), TimeSpan.FromTicks(_longestRecord), _retries, _unknown,
+            _reconnects);
     }
 
     private async Task Work(int node, Action<int> progress, CancellationToken cancel)
@@ -56,7 +57,8 @@ public sealed class Loader(IReadOnlyList<IPEndPoint> nodes, AckLog acks, LoadSet
                 client = await RespClient.Connect(nodes[node % nodes.Count], settings.Timeout);
                 while (await Fill(window, cancel)) await Round(client, window, progress, cancel);
             }
-            catch (Exception failure) when (failure is IOException or SocketException or OperationCanceledException && !cancel.IsCancellationRequested)
+            catch (Exception failure)
+                when (failure is IOException or SocketException or OperationCanceledException && !cancel.IsCancellationRequested)
             {
                 // Commands still in the window have an unknown outcome, so resend them.
                 foreach (var item in window) _again.Enqueue(item);
@@ -93,7 +95,8 @@ public sealed class Loader(IReadOnlyList<IPEndPoint> nodes, AckLog acks, LoadSet
         return false;
     }
 
-    private async Task Round(RespClient client, List<(Package Package, long FirstSent)> window, Action<int> progress, CancellationToken cancel)
+    private async Task Round(
+        RespClient client, List<(Package Package, long FirstSent)> window, Action<int> progress, CancellationToken cancel)
     {
         long now = _clock.ElapsedTicks;
         for (int i = 0; i < window.Count; i++)
@@ -159,7 +162,8 @@ public sealed record LoadSettings(int Connections, int Pipeline, int RatePerSeco
 
 /// <param name="LongestGap">Longest time without any acknowledgement.</param>
 /// <param name="LongestRecord">Longest time from the first sending of one record to its acknowledgement.</param>
-public sealed record LoadReport(int Acknowledged, TimeSpan Elapsed, TimeSpan LongestGap, TimeSpan LongestRecord, int Retries, int Unknown, int Reconnects)
+public sealed record LoadReport(
+    int Acknowledged, TimeSpan Elapsed, TimeSpan LongestGap, TimeSpan LongestRecord, int Retries, int Unknown, int Reconnects)
 {
     public override string ToString() =>
         $"{Acknowledged} acknowledged in {Elapsed.TotalSeconds:F1} s ({Acknowledged / Elapsed.TotalSeconds:F0}/s), longest pause {LongestGap.TotalMilliseconds:F0} ms, "

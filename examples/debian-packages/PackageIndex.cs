@@ -22,7 +22,8 @@ public static class PackageIndex
             var paragraph = end < 0 ? rest.TrimEnd((byte)'\n') : rest[..end];
             rest = end < 0 ? default : rest[(end + 2)..].TrimStart((byte)'\n');
             if (paragraph.IsEmpty) continue;
-            if (!paragraph.StartsWith("Package: "u8)) throw new InvalidDataException($"paragraph {packages.Count + 1} does not begin with 'Package: '");
+            if (!paragraph.StartsWith("Package: "u8))
+                throw new InvalidDataException($"paragraph {packages.Count + 1} does not begin with 'Package: '");
             int lineEnd = paragraph.IndexOf((byte)'\n');
             var name = (lineEnd < 0 ? paragraph : paragraph[..lineEnd])["Package: "u8.Length..];
             // Several versions of one package: the first is the one that apt would take.

@@ -3,14 +3,24 @@ using System.Net;
 using DebianPackages;
 
 var input = new Option<string?>("--input") { Description = "Package index; default: what apt-cache dumpavail prints" };
-var nodes = new Option<string[]>("--node") { Description = "host:port of a node; give several to survive one", DefaultValueFactory = _ => ["127.0.0.1:7379"], AllowMultipleArgumentsPerToken = true };
-var acked = new Option<string>("--acknowledged") { Description = "File with the acknowledged keys", DefaultValueFactory = _ => "acknowledged" };
+var nodes = new Option<string[]>("--node")
+{
+    Description = "host:port of a node; give several to survive one",
+    DefaultValueFactory = _ => ["127.0.0.1:7379"],
+    AllowMultipleArgumentsPerToken = true
+};
+var acked =
+    new Option<string>("--acknowledged") { Description = "File with the acknowledged keys", DefaultValueFactory = _ => "acknowledged" };
 var connections = new Option<int>("--connections") { DefaultValueFactory = _ => 8 };
 var pipeline = new Option<int>("--pipeline") { DefaultValueFactory = _ => 8 };
 var rate = new Option<int>("--rate") { Description = "Records per second at most; 0 = as fast as it goes", DefaultValueFactory = _ => 0 };
 var readOnly = new Option<bool>("--readonly") { Description = "Read the node's own copy" };
 var runs = new Option<int>("--runs") { DefaultValueFactory = _ => 1 };
-var folder = new Option<string>("--folder") { Description = "Data and logs of the runs", DefaultValueFactory = _ => Path.Combine(Path.GetTempPath(), $"debian-packages-{Environment.ProcessId}") };
+var folder = new Option<string>("--folder")
+{
+    Description = "Data and logs of the runs",
+    DefaultValueFactory = _ => Path.Combine(Path.GetTempPath(), $"debian-packages-{Environment.ProcessId}")
+};
 
 var load = new Command("load", "Loads the packages and records each acknowledged key") { input, nodes, acked, connections, pipeline, rate };
 load.SetAction(async (parsed, cancel) =>
@@ -22,7 +32,8 @@ load.SetAction(async (parsed, cancel) =>
     return 0;
 });
 
-var verify = new Command("verify", "Reads the acknowledged records back from one node and compares every byte") { input, nodes, acked, readOnly };
+var verify =
+    new Command("verify", "Reads the acknowledged records back from one node and compares every byte") { input, nodes, acked, readOnly };
 verify.SetAction(async (parsed, _) =>
 {
     var packages = PackageIndex.Read(parsed.GetValue(input));
@@ -50,7 +61,15 @@ pipe.SetAction(parsed =>
     return 0;
 });
 
-var drill = new Command("drill", "Three nodes, a load, a killed and restarted node, a killed leader; then everything is checked") { input, connections, pipeline, rate, runs, folder };
+var drill = new Command("drill", "Three nodes, a load, a killed and restarted node, a killed leader; then everything is checked")
+{
+    input,
+    connections,
+    pipeline,
+    rate,
+    runs,
+    folder
+};
 drill.SetAction(async (parsed, _) =>
 {
     var packages = PackageIndex.Read(parsed.GetValue(input));

@@ -6,7 +6,8 @@ namespace DebianPackages;
 public static class Verifier
 {
     /// <returns>Number of records that are missing or differ; the first few are named on the console.</returns>
-    public static async Task<int> Run(IPEndPoint node, bool readOnly, IReadOnlyList<Package> packages, HashSet<string> acknowledged, Action<int> progress)
+    public static async Task<int> Run(
+        IPEndPoint node, bool readOnly, IReadOnlyList<Package> packages, HashSet<string> acknowledged, Action<int> progress)
     {
         const int Window = 64;
         using var client = await RespClient.Connect(node, TimeSpan.FromSeconds(5));

@@ -144,8 +144,11 @@ public sealed class NodeGuardian : ReceiveActor, IWithTimers
     /// <summary>The slot manager needs a journal.</summary>
     private void StartSlotManager()
     {
-        if (Context.System.Settings.Config.GetString("cluster.persistence.journal.folder", "").Length == 0 || _node.Shards is not { } shards) return;
-        var manager = Context.ActorOf(SlotManager.Props(_node.Contact.Self.Id, shards.Directory, shards.SlotPolicies, _node.Clocks.Hybrid.TimeOfDay));
+        if (Context.System.Settings.Config.GetString("cluster.persistence.journal.folder", "").Length == 0
+            || _node.Shards is not { } shards)
+            return;
+        var manager =
+            Context.ActorOf(SlotManager.Props(_node.Contact.Self.Id, shards.Directory, shards.SlotPolicies, _node.Clocks.Hybrid.TimeOfDay));
         _node.SlotManager = manager;
         Context.WatchWith(manager, SlotManagerEnded.Instance);
     }

@@ -15,7 +15,9 @@ public class ArchitectureTests
 
     [Fact]
     public void Actors_reference_Storage_and_Akka_only() =>
-        Assert.DoesNotContain(References(typeof(Actors.Shards.ShardRouter)), name => !IsRuntime(name) && name is not ("Cluster.Storage" or "Cluster.Persistence" or "Hyperion" or "Google.Protobuf") && name.Split('.')[0] != "Akka");
+        Assert.DoesNotContain(References(typeof(Actors.Shards.ShardRouter)),
+            name => !IsRuntime(name) && name is not ("Cluster.Storage" or "Cluster.Persistence" or "Hyperion" or "Google.Protobuf")
+                && name.Split('.')[0] != "Akka");
 
     [Fact]
     public void The_persistence_plugin_references_only_Storage_and_Akka_Persistence() => Assert.Equal(
@@ -50,11 +52,13 @@ public class ArchitectureTests
         {
             number++;
             if (line.TrimStart().StartsWith("//", StringComparison.Ordinal)) continue;
-            Assert.False(Regex.IsMatch(line, pattern), $"{Path.GetRelativePath(Repository.Root, file)}:{number} must not know this: {line.Trim()}");
+            Assert.False(
+                Regex.IsMatch(line, pattern), $"{Path.GetRelativePath(Repository.Root, file)}:{number} must not know this: {line.Trim()}");
         }
     }
 
     private static IEnumerable<string> References(Type type) => type.Assembly.GetReferencedAssemblies().Select(assembly => assembly.Name!);
 
-    private static bool IsRuntime(string name) => name.StartsWith("System.", StringComparison.Ordinal) || name is "System" or "netstandard" or "mscorlib" or "Microsoft.Win32.Primitives";
+    private static bool IsRuntime(string name) => name.StartsWith("System.",
+        StringComparison.Ordinal) || name is "System" or "netstandard" or "mscorlib" or "Microsoft.Win32.Primitives";
 }

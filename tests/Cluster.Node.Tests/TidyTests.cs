@@ -33,7 +33,8 @@ public partial class TidyTests
         {
             string text = File.ReadAllText(file);
             Assert.False(BlockNamespace().IsMatch(text), $"{Name(file)} has a namespace in braces");
-            Assert.True(text.EndsWith('\n') && !text.EndsWith("\n\n", StringComparison.Ordinal), $"{Name(file)} does not end with one line end");
+            Assert.True(
+                text.EndsWith('\n') && !text.EndsWith("\n\n", StringComparison.Ordinal), $"{Name(file)} does not end with one line end");
         }
     }
 

@@ -50,7 +50,8 @@ public sealed class ArchiveOutageScenarios(ITestOutputHelper output) : IDisposab
             // The command line looks for credentials where the AWS tools do.
             Environment.SetEnvironmentVariable("AWS_ACCESS_KEY_ID", S3Server.Key);
             Environment.SetEnvironmentVariable("AWS_SECRET_ACCESS_KEY", S3Server.Key);
-            await ArchiveCommand.SucceedsAsync("the archive is whole", node.Log, "verify", "--from", url, "--http", $"127.0.0.1:{node.HttpPort}");
+            await ArchiveCommand.SucceedsAsync(
+                "the archive is whole", node.Log, "verify", "--from", url, "--http", $"127.0.0.1:{node.HttpPort}");
             await RestoredHasAsync(url, written);
         });
 
@@ -103,7 +104,9 @@ public sealed class ArchiveOutageScenarios(ITestOutputHelper output) : IDisposab
         string mount = Path.Combine(_folder.Path, "mounted"), url = Path.Combine(mount, "archive"), value = new('x', 48 << 10);
         using var disk = new SmallDisk(Path.Combine(_folder.Path, "node"), 40 << 20);
         var written = new Dictionary<string, string>();
-        using var node = Node(url, "cluster.segment-bytes=1MiB", "cluster.merge.min-bytes=1MiB", "cluster.free-bytes-low=8MiB", "cluster.free-bytes-high=12MiB", "cluster.reserve-bytes=1MiB");
+        using var node = Node(
+            url, "cluster.segment-bytes=1MiB", "cluster.merge.min-bytes=1MiB", "cluster.free-bytes-low=8MiB",
+            "cluster.free-bytes-high=12MiB", "cluster.reserve-bytes=1MiB");
         await RunAsync(node, async () =>
         {
             await node.StartAsync();
@@ -123,9 +126,11 @@ public sealed class ArchiveOutageScenarios(ITestOutputHelper output) : IDisposab
 
             // Otherwise the back-off could delay the next attempt for too long.
             Assert.Equal(0, (await ArchiveCommand.RunAsync(node.Log, "snapshot", "--http", $"127.0.0.1:{node.HttpPort}")).Code);
-            var back = await Poll.UntilAsync("writes go on by themselves", async () => (await client.CallAsync("SET", "key:0", "after")).IsOk ? null : "refused");
+            var back = await Poll.UntilAsync(
+                "writes go on by themselves", async () => (await client.CallAsync("SET", "key:0", "after")).IsOk ? null : "refused");
             written["key:0"] = "after";
-            output.WriteLine($"{writes} writes of 48 KiB filled the disk; they went on {back.TotalSeconds:F1} s after the archive was there");
+            output.WriteLine(
+                $"{writes} writes of 48 KiB filled the disk; they went on {back.TotalSeconds:F1} s after the archive was there");
             await ArchiveCommand.HasCaughtUpAsync(node);
             await RestoredHasAsync(url, written);
         });
@@ -177,12 +182,17 @@ public sealed class ArchiveOutageScenarios(ITestOutputHelper output) : IDisposab
         const string lost = "never-committed-7c1f";
         string url = Path.Combine(_folder.Path, "archive");
         var written = new Dictionary<string, string>();
-        using var cluster = new FaultyCluster(3, $"cluster.archive.url={url}", "cluster.archive.rpo-target=200ms", "cluster.archive.compress=off", "cluster.shards=1", "cluster.write-timeout=2s");
+        using var cluster = new FaultyCluster(
+            3, $"cluster.archive.url={url}", "cluster.archive.rpo-target=200ms", "cluster.archive.compress=off", "cluster.shards=1",
+            "cluster.write-timeout=2s");
         try
         {
             await cluster.StartAsync();
             await cluster.IsWholeAsync();
-            var leader = cluster.All.Single(node => node.Name == cluster.All[0].TopologyAsync().GetAwaiter().GetResult().Shards.Single(static shard => shard.Shard == 0).Leader);
+            var leader = cluster.All.Single(node =>
+                node.Name == cluster.All[0].TopologyAsync()
+                    .GetAwaiter()
+                    .GetResult().Shards.Single(static shard => shard.Shard == 0).Leader);
             var others = cluster.Except(leader);
             await WriteAsync(leader, written, 20);
             int place = cluster.PlaceOf(leader);
@@ -191,14 +201,17 @@ public sealed class ArchiveOutageScenarios(ITestOutputHelper output) : IDisposab
 
             // The node still believes that it leads, and has these writes in its log.
             await client.SendAsync(Enumerable.Range(0, 20).Select(static i => (string[])["SET", $"lost:{i}", lost]));
-            await Poll.UntilAsync("somebody else leads", async () => (await others[0].TopologyAsync()).NotLedBy([.. others.Select(static node => node.Name)]));
+            await Poll.UntilAsync(
+                "somebody else leads",
+                async () => (await others[0].TopologyAsync()).NotLedBy([.. others.Select(static node => node.Name)]));
             foreach (var reply in await client.ReceiveAsync(20)) Assert.False(reply.IsOk);
             Assert.True(LogHas(leader, lost), "the records never came to the log of the node that was cut off");
             await WriteAsync(others[0], written, 20);
             cluster.Network.Heal();
             await cluster.IsWholeAsync();
             await ArchiveCommand.HasCaughtUpAsync(others[0]);
-            foreach (string file in Directory.GetFiles(url, "*", SearchOption.AllDirectories)) Assert.False(Has(file, lost), $"{file} has a record that was never committed");
+            foreach (string file in Directory.GetFiles(url, "*", SearchOption.AllDirectories))
+                Assert.False(Has(file, lost), $"{file} has a record that was never committed");
             await ArchiveCommand.SucceedsAsync("the archive is whole", leader.Log, "verify", "--from", url);
             await RestoredHasAsync(url, written);
         }
@@ -214,7 +227,8 @@ public sealed class ArchiveOutageScenarios(ITestOutputHelper output) : IDisposab
     private async Task CatchesUpAsync(Member node, string fault) =>
         output.WriteLine($"everything was archived {(await ArchiveCommand.HasCaughtUpAsync(node)).TotalSeconds:F1} s after {fault}");
 
-    private static bool LogHas(Member node, string text) => Directory.GetFiles(node.Folder, "wal-*", SearchOption.AllDirectories).Any(file => Has(file, text));
+    private static bool LogHas(Member node, string text) =>
+        Directory.GetFiles(node.Folder, "wal-*", SearchOption.AllDirectories).Any(file => Has(file, text));
 
     private static bool Has(string file, string text)
     {
@@ -242,7 +256,8 @@ public sealed class ArchiveOutageScenarios(ITestOutputHelper output) : IDisposab
 
     /// <summary>Every start uses the same data folder.</summary>
     private Member Node(string url, params string[] definitions) =>
-        new("archiving", Path.Combine(_folder.Path, "node"), 0, [$"cluster.archive.url={url}", "cluster.archive.rpo-target=200ms", "cluster.segment-bytes=64KiB", "cluster.shards=1", .. definitions]);
+        new("archiving", Path.Combine(_folder.Path, "node"), 0, [$"cluster.archive.url={url}", "cluster.archive.rpo-target=200ms",
+            "cluster.segment-bytes=64KiB", "cluster.shards=1", .. definitions]);
 
     private async Task RunAsync(Member node, Func<Task> story)
     {

@@ -36,7 +36,8 @@ public sealed class ArchiveRescueScenarios(ITestOutputHelper output) : IDisposab
             Assert.True((await client.AnswerAsync("SET", "user:1", "somebody else by now")).IsOk);
             await ArchiveCommand.HasCaughtUpAsync(node);
 
-            string into = $"127.0.0.1:{node.RespPort}", before = BeforeLast(await SaysAsync("find", "--from", Url, "--command", "FLUSHALL"));
+            string into = $"127.0.0.1:{node.RespPort}",
+                before = BeforeLast(await SaysAsync("find", "--from", Url, "--command", "FLUSHALL"));
             string[] arguments = ["restore", "--from", Url, "--time", before, "--keys", "user:*", "--only-missing", "--into", into];
             var (code, text) = await ArchiveCommand.RunAsync(_log, arguments);
             Assert.True(code == 2 && text.Contains("CLUSTER_PASSWORD", StringComparison.Ordinal), text);
@@ -50,11 +51,14 @@ public sealed class ArchiveRescueScenarios(ITestOutputHelper output) : IDisposab
 
             // One node is lost before the others.
             using var changes = JsonDocument.Parse(await SaysAsync("find", "--from", Url, "--key", "user:7", "--json"));
-            var deletion = changes.RootElement.GetProperty("changes").EnumerateArray().First(static change => change.GetProperty("change").GetString() == "delete");
+            var deletion = changes.RootElement.GetProperty("changes")
+                .EnumerateArray()
+                .First(static change => change.GetProperty("change").GetString() == "delete");
             string record = $"{deletion.GetProperty("shard").GetInt32()}:{deletion.GetProperty("lsn").GetInt64() - 1}";
             await SaysAsync("restore", "--from", Url, "--lsn", record, "--keys", "user:7", "--into", into);
             Assert.Equal("name 7", (await client.AnswerAsync("GET", "user:7")).Text);
-            Assert.Contains("nothing to delete", await SaysAsync("retention", "--from", Url, "--keep-for", "1", "--dry-run"), StringComparison.Ordinal);
+            Assert.Contains(
+                "nothing to delete", await SaysAsync("retention", "--from", Url, "--keep-for", "1", "--dry-run"), StringComparison.Ordinal);
         });
 
         static string BeforeLast(string found)
@@ -106,7 +110,8 @@ public sealed class ArchiveRescueScenarios(ITestOutputHelper output) : IDisposab
         _folder.Dispose();
     }
 
-    private Member Archived(string name, params string[] definitions) => new(name, Path.Combine(_folder.Path, name), 0, [$"cluster.archive.url={Url}", "cluster.archive.rpo-target=200ms", .. definitions]);
+    private Member Archived(string name, params string[] definitions) =>
+        new(name, Path.Combine(_folder.Path, name), 0, [$"cluster.archive.url={Url}", "cluster.archive.rpo-target=200ms", .. definitions]);
 
     private async Task RunAsync(Member node, Func<Task> story)
     {

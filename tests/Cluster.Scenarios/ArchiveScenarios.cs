@@ -10,7 +10,9 @@ public sealed class ArchiveScenarios(ITestOutputHelper output) : IDisposable
     private readonly Folder _store = new();
 
     /// <summary>CLUSTER_ARCHIVE_FAILOVERS sets the number of failovers.</summary>
-    private static int Failovers { get; } = int.TryParse(Environment.GetEnvironmentVariable("CLUSTER_ARCHIVE_FAILOVERS"), out int count) ? count : 5;
+    private static int Failovers { get; } = int.TryParse(Environment.GetEnvironmentVariable("CLUSTER_ARCHIVE_FAILOVERS"), out int count)
+        ? count
+        : 5;
 
     private string Url => Path.Combine(_store.Path, "archive");
 
@@ -19,7 +21,8 @@ public sealed class ArchiveScenarios(ITestOutputHelper output) : IDisposable
     {
         var writes = new List<Write>();
         // With small files, leaders die between a segment and its side object, and between a tail and its successor.
-        using var cluster = new ThreeNodes($"cluster.archive.url={Url}", "cluster.archive.rpo-target=200ms", "cluster.segment-bytes=64KiB", "cluster.shards=4");
+        using var cluster = new ThreeNodes(
+            $"cluster.archive.url={Url}", "cluster.archive.rpo-target=200ms", "cluster.segment-bytes=64KiB", "cluster.shards=4");
         try
         {
             await cluster.StartAsync();
@@ -37,7 +40,9 @@ public sealed class ArchiveScenarios(ITestOutputHelper output) : IDisposable
 
             await cluster.MakeWholeAsync();
             var took = await IsArchivedAsync(cluster);
-            await Poll.UntilAsync("the archive tells of the cluster", () => Directory.GetFiles(Url, "cluster-*.info", SearchOption.AllDirectories).Length > 0);
+            await Poll.UntilAsync(
+                "the archive tells of the cluster",
+                () => Directory.GetFiles(Url, "cluster-*.info", SearchOption.AllDirectories).Length > 0);
             output.WriteLine($"{Failovers} leaders killed; everything is archived {took.TotalMilliseconds:F0} ms after the last was back");
             await WriteLagsAsync(cluster);
             await RunAsync(cluster.All[0].Log, "verify", "--from", Url);
@@ -54,7 +59,9 @@ public sealed class ArchiveScenarios(ITestOutputHelper output) : IDisposable
     public async Task Writes_stop_at_the_backlog_limit_and_resume_when_the_archive_returns()
     {
         string late = Path.Combine(_store.Path, "not-mounted", "archive");
-        using var node = new Member("archived", Path.Combine(_store.Path, "node"), 0, $"cluster.archive.url={late}", "cluster.archive.max-behind-bytes=1MiB", "cluster.segment-bytes=64KiB", "cluster.shards=1");
+        using var node = new Member(
+            "archived", Path.Combine(_store.Path, "node"), 0, $"cluster.archive.url={late}", "cluster.archive.max-behind-bytes=1MiB",
+            "cluster.segment-bytes=64KiB", "cluster.shards=1");
         try
         {
             await node.StartAsync();
@@ -76,13 +83,18 @@ public sealed class ArchiveScenarios(ITestOutputHelper output) : IDisposable
             Assert.NotNull((await client.AnswerAsync("GET", "key:0")).Text);
 
             Directory.CreateDirectory(Path.GetDirectoryName(late)!);
-            var back = await Poll.UntilAsync("writes go on by themselves", async () => (await client.CallAsync("SET", "after", "1")).IsOk ? null : "refused");
+            var back = await Poll.UntilAsync(
+                "writes go on by themselves", async () => (await client.CallAsync("SET", "after", "1")).IsOk ? null : "refused");
             output.WriteLine($"{written} writes before they were refused; they went on {back.TotalSeconds:F1} s after the store was there");
             Assert.True((await client.CallAsync("CLUSTER", "ARCHIVE", "SNAPSHOT")).IsOk);
             Assert.Equal(0, await CodeAsync(node.Log, "snapshot", "--http", $"127.0.0.1:{node.HttpPort}"));
-            await Poll.UntilAsync("everything is archived", async () => await CodeAsync(node.Log, "status", "--http", $"127.0.0.1:{node.HttpPort}") == 0 ? null : "not yet");
-            await Poll.UntilAsync("a snapshot is archived", () => Directory.GetFiles(late, "*.side", SearchOption.AllDirectories).Any(static name => name.Contains("shard-0/snapshots", StringComparison.Ordinal)));
-            await Poll.UntilAsync("the archive is whole", async () => await CodeAsync(node.Log, "verify", "--from", late) == 0 ? null : "not yet");
+            await Poll.UntilAsync(
+                "everything is archived",
+                async () => await CodeAsync(node.Log, "status", "--http", $"127.0.0.1:{node.HttpPort}") == 0 ? null : "not yet");
+            await Poll.UntilAsync("a snapshot is archived", () => Directory.GetFiles(late, "*.side",
+                SearchOption.AllDirectories).Any(static name => name.Contains("shard-0/snapshots", StringComparison.Ordinal)));
+            await Poll.UntilAsync(
+                "the archive is whole", async () => await CodeAsync(node.Log, "verify", "--from", late) == 0 ? null : "not yet");
         }
         catch
         {
@@ -101,8 +113,10 @@ public sealed class ArchiveScenarios(ITestOutputHelper output) : IDisposable
         {
             using var answer = JsonDocument.Parse(await client.GetStringAsync($"http://127.0.0.1:{cluster.All[0].HttpPort}/api/archive"));
             var nodes = answer.RootElement.GetProperty("nodes").EnumerateArray().ToList();
-            var shards = nodes.Where(static node => node.TryGetProperty("shards", out _)).SelectMany(static node => node.GetProperty("shards").EnumerateArray()).ToList();
-            bool whole = shards.Count == 5 && nodes.All(static node => node.GetProperty("state").GetString() == "archiving") && shards.All(static shard => shard.GetProperty("gapRecords").GetInt64() == 0);
+            var shards = nodes.Where(static node => node.TryGetProperty("shards", out _)).SelectMany(static node =>
+                node.GetProperty("shards").EnumerateArray()).ToList();
+            bool whole = shards.Count == 5 && nodes.All(static node => node.GetProperty("state").GetString() == "archiving") && shards.All(
+                static shard => shard.GetProperty("gapRecords").GetInt64() == 0);
             return whole ? null : answer.RootElement.GetRawText();
         });
     }
@@ -114,7 +128,8 @@ public sealed class ArchiveScenarios(ITestOutputHelper output) : IDisposable
         foreach (var node in cluster.All)
         {
             string metrics = await client.GetStringAsync($"http://127.0.0.1:{node.HttpPort}/metrics");
-            var lags = metrics.Split('\n').Where(static line => line.StartsWith("cluster_archive_lag_total{", StringComparison.Ordinal) && !line.EndsWith(" 0", StringComparison.Ordinal));
+            var lags = metrics.Split('\n').Where(static line =>
+                line.StartsWith("cluster_archive_lag_total{", StringComparison.Ordinal) && !line.EndsWith(" 0", StringComparison.Ordinal));
             output.WriteLine($"{node.Name}: {string.Join(", ", lags.Select(static line => line["cluster_archive_lag_total".Length..]))}");
         }
     }
@@ -143,7 +158,9 @@ public sealed class ArchiveScenarios(ITestOutputHelper output) : IDisposable
     {
         using var process = NodeProcess.Start(log, ["archive", .. arguments]);
         int code = await process.ExitCodeAsync();
-        foreach (string line in process.Output.Concat(process.Errors).Where(static line => !line.StartsWith("notice", StringComparison.Ordinal))) output.WriteLine(line);
+        foreach (string line in process.Output.Concat(process.Errors).Where(static line =>
+            !line.StartsWith("notice", StringComparison.Ordinal)))
+            output.WriteLine(line);
         Assert.Equal(0, code);
     }
 }

@@ -86,12 +86,14 @@ public class FailoverScenarios(SharedCluster shared, ITestOutputHelper output)
         {
             writes[i] = await clients[i].ReceiveAsync();
             Assert.True(writes[i].IsDefiniteRefusal || writes[i].IsUnknownOutcome, $"SET in shard {i}: {writes[i]}");
-            if (writes[i].IsUnknownOutcome) Assert.Matches($"^UNKNOWN outcome unknown, shard={i} term=[0-9]+ lsn=([0-9]+|[?])$", writes[i].Text);
+            if (writes[i].IsUnknownOutcome)
+                Assert.Matches($"^UNKNOWN outcome unknown, shard={i} term=[0-9]+ lsn=([0-9]+|[?])$", writes[i].Text);
             var read = await clients[shards + i].ReceiveAsync();
             Assert.True(read.IsDefiniteRefusal, $"GET in shard {i}: {read}");
         }
 
-        output.WriteLine($"answered after {clock.Elapsed.TotalMilliseconds:F0} ms: {string.Join("; ", writes.Select(reply => reply.Text).Distinct())}");
+        output.WriteLine(
+            $"answered after {clock.Elapsed.TotalMilliseconds:F0} ms: {string.Join("; ", writes.Select(reply => reply.Text).Distinct())}");
         Assert.InRange(clock.Elapsed, TimeSpan.Zero, 3 * ThreeNodes.WriteTimeout);
         foreach (var each in clients) each.Dispose();
         Assert.Equal("PONG", (await client.CallAsync("PING")).Text);
@@ -127,7 +129,9 @@ public class FailoverScenarios(SharedCluster shared, ITestOutputHelper output)
         var asleep = Stopwatch.StartNew();
         var awake = cluster.Except(sleeper);
         string[] names = [.. awake.Select(node => node.Name)];
-        var led = await Poll.UntilAsync("the others lead every shard", async () => (await awake[0].TopologyAsync()).NotLedBy(names) ?? (await awake[1].TopologyAsync()).NotLedBy(names));
+        var led = await Poll.UntilAsync(
+            "the others lead every shard",
+            async () => (await awake[0].TopologyAsync()).NotLedBy(names) ?? (await awake[1].TopologyAsync()).NotLedBy(names));
         await using var load = new WriteLoad(awake.Select(node => node.RespPort), $"asleep{Stopwatch.GetTimestamp()}");
         await load.MoreAsync(Scale.Writes);
         foreach (string tag in tags) Assert.Equal("OK", (await atOther.AnswerAsync("SET", $"{tag}:register", "new")).Text);
@@ -139,7 +143,8 @@ public class FailoverScenarios(SharedCluster shared, ITestOutputHelper output)
 
         await Poll.UntilAsync($"{sleeper.Name} is down", async () =>
         {
-            var statuses = await Task.WhenAll(awake.Select(async node => (await node.TopologyAsync()).Nodes.First(row => row.Name == sleeper.Name).Status));
+            var statuses = await Task.WhenAll(
+                awake.Select(async node => (await node.TopologyAsync()).Nodes.First(row => row.Name == sleeper.Name).Status));
             return statuses.All(status => status == "down") ? null : string.Join(", ", statuses);
         });
         await Poll.UntilAsync("the pause is over", () => asleep.Elapsed > Scale.Pause);
@@ -152,7 +157,8 @@ public class FailoverScenarios(SharedCluster shared, ITestOutputHelper output)
             Assert.True(read.Text == "new" || read.IsDefiniteRefusal, $"GET {tag}:register: {read}");
             var written = await atSleeper.ReceiveAsync();
             Assert.True(written.IsOk || written.IsDefiniteRefusal || written.IsUnknownOutcome, $"SET {tag}:queued: {written}");
-            outcomes.Add(new Write($"{tag}:queued", written.IsOk ? WriteOutcome.Acknowledged : written.IsDefiniteRefusal ? WriteOutcome.Refused : WriteOutcome.Unknown));
+            outcomes.Add(new Write($"{tag}:queued",
+                written.IsOk ? WriteOutcome.Acknowledged : written.IsDefiniteRefusal ? WriteOutcome.Refused : WriteOutcome.Unknown));
         }
 
         var whole = Stopwatch.StartNew();
@@ -166,7 +172,8 @@ public class FailoverScenarios(SharedCluster shared, ITestOutputHelper output)
             var reply = await atOther.AnswerAsync("GET", key);
             Assert.False(reply.Kind == ReplyKind.Error, $"GET {key}: {reply}");
             if (outcome == WriteOutcome.Acknowledged) Assert.Equal("1", reply.Text);
-            if (outcome == WriteOutcome.Refused) Assert.True(reply.Kind == ReplyKind.Nil, $"the write of {key} was refused for certain, and is there");
+            if (outcome == WriteOutcome.Refused)
+                Assert.True(reply.Kind == ReplyKind.Nil, $"the write of {key} was refused for certain, and is there");
         }
 
         Assert.True((await atSleeper.CallAsync("READONLY")).IsOk);

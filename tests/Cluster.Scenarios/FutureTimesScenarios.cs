@@ -19,7 +19,8 @@ public sealed class FutureTimesScenarios
         using var folder = new Folder();
         string data = Directory.CreateDirectory(Path.Combine(folder.Path, "node-1")).FullName;
         string archive = Path.Combine(folder.Path, "archive");
-        using (var golden = new GZipStream(File.OpenRead(Path.Combine(AppContext.BaseDirectory, "folder-clock-ahead.tar.gz")), CompressionMode.Decompress))
+        using (var golden =
+            new GZipStream(File.OpenRead(Path.Combine(AppContext.BaseDirectory, "folder-clock-ahead.tar.gz")), CompressionMode.Decompress))
             await TarFile.ExtractToDirectoryAsync(golden, data, overwriteFiles: true);
         int offset = (int)(WrittenAt + secondsLater - DateTimeOffset.UtcNow.ToUnixTimeSeconds());
 
@@ -44,7 +45,8 @@ public sealed class FutureTimesScenarios
     private static async Task CheckAsync(Member node, int secondsLater)
     {
         using var client = node.Connect();
-        await Poll.UntilAsync("the lock has ended", async () => (await client.AnswerAsync("EXISTS", "lock")).Text == "0" ? null : "it is held");
+        await Poll.UntilAsync(
+            "the lock has ended", async () => (await client.AnswerAsync("EXISTS", "lock")).Text == "0" ? null : "it is held");
         for (int i = 1; i <= 50; i++)
         {
             await HasLeftAsync($"month:{i}", 30 * Day - secondsLater);

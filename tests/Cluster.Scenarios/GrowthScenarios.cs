@@ -50,7 +50,8 @@ public class GrowthScenarios(ITestOutputHelper output)
                     Assert.Equal("OK", (await client.AnswerAsync("CLUSTER", "FORGET", node.Name)).Text);
                 }
 
-                await Poll.UntilAsync("three nodes are listed", async () => (await all[4].TopologyAsync()).Nodes.Length == 3 ? null : "more");
+                await Poll.UntilAsync(
+                    "three nodes are listed", async () => (await all[4].TopologyAsync()).Nodes.Length == 3 ? null : "more");
             });
             await registers.MoreAsync(Scale.Writes);
             await registers.StopAsync();

@@ -29,7 +29,9 @@ public class LifeScenarios(LifeScenarios.Nodes nodes, ITestOutputHelper output) 
         await Poll.UntilAsync("its replicas are on their way", async () =>
         {
             var placement = (await all[1].TopologyAsync()).Placement!;
-            return placement.Moving > 0 && DutyOf(placement) == "draining" ? null : $"{placement.Moving} move, node-4 is {DutyOf(placement)}";
+            return placement.Moving > 0 && DutyOf(placement) == "draining"
+                ? null
+                : $"{placement.Moving} move, node-4 is {DutyOf(placement)}";
         });
         Assert.Equal("OK", (await client.AnswerAsync("CLUSTER", "DRAIN", "node-4", "CANCEL")).Text);
         await cluster.IsSettledOnAsync(all);
@@ -37,7 +39,8 @@ public class LifeScenarios(LifeScenarios.Nodes nodes, ITestOutputHelper output) 
         await load.MoreAsync(Scale.Writes);
         await load.StopAsync();
         await load.VerifyAsync(client);
-        output.WriteLine($"{load.Acknowledged} written, {load.Refusals} refused, longest pause {load.LongestPause.TotalMilliseconds:F0} ms");
+        output.WriteLine(
+            $"{load.Acknowledged} written, {load.Refusals} refused, longest pause {load.LongestPause.TotalMilliseconds:F0} ms");
         Assert.Equal(0, load.Unknown);
     });
 
@@ -53,8 +56,11 @@ public class LifeScenarios(LifeScenarios.Nodes nodes, ITestOutputHelper output) 
         {
             var topology = await all[1].TopologyAsync();
             moving |= topology.Placement!.Moving > 0;
-            copying |= topology.Shards.Any(shard => shard.Replicas.Any(replica => replica.AppliedLsn > 0 && replica.AppliedLsn < shard.CommitLsn));
-            return topology.Placement.Nodes.Single(row => row.Node == "node-4") is { Replicas: 0 } && topology.Placement.Moving == 0 ? null : $"{topology.Placement.Moving} move";
+            copying |= topology.Shards.Any(
+                shard => shard.Replicas.Any(replica => replica.AppliedLsn > 0 && replica.AppliedLsn < shard.CommitLsn));
+            return topology.Placement.Nodes.Single(row => row.Node == "node-4") is { Replicas: 0 } && topology.Placement.Moving == 0
+                ? null
+                : $"{topology.Placement.Moving} move";
         });
         // At least one whole shard has left a node.
         double least = ((double)ValueBytes * ValuesPerShard - BurstBytes) / CopyBytesPerSecond;
@@ -134,7 +140,8 @@ public class LifeScenarios(LifeScenarios.Nodes nodes, ITestOutputHelper output) 
             {
                 if (_cluster is null)
                 {
-                    _cluster = new GrowingCluster(nodes: 4, $"cluster.shards={Shards}", $"cluster.copy-bytes-per-second={CopyBytesPerSecond}");
+                    _cluster =
+                        new GrowingCluster(nodes: 4, $"cluster.shards={Shards}", $"cluster.copy-bytes-per-second={CopyBytesPerSecond}");
                     await _cluster.All[0].StartAsync();
                     await Task.WhenAll(_cluster.All[1..].Select(node => node.StartAsync()));
                     await _cluster.IsSettledOnAsync(_cluster.All);

@@ -36,7 +36,8 @@ public class ManyShardsScenarios(ITestOutputHelper output)
                 output.WriteLine($"{cluster.All[i].Name}: idle {(after[i] - before[i]) / Window.TotalSeconds * 100:F1} % of a core, {memory[i] / (1 << 20):F0} MiB");
 
             long epoch = (await cluster.All[0].TopologyAsync()).Epoch;
-            var others = cluster.All[1..].Select(node => http.GetStringAsync($"http://127.0.0.1:{node.HttpPort}/api/topology?view=local&after={epoch}")).ToArray();
+            var others = cluster.All[1..].Select(node =>
+                http.GetStringAsync($"http://127.0.0.1:{node.HttpPort}/api/topology?view=local&after={epoch}")).ToArray();
             using (var client = cluster.All[0].Connect())
             {
                 clock.Restart();
@@ -76,8 +77,15 @@ public class ManyShardsScenarios(ITestOutputHelper output)
 
         async Task<double[]> MetricAsync(string name)
         {
-            string[] texts = await Task.WhenAll(cluster.All.Select(node => http.GetStringAsync($"http://127.0.0.1:{node.HttpPort}/metrics")));
-            return [.. texts.Select(text => double.Parse(text.Split('\n').First(line => line.StartsWith(name + " ", StringComparison.Ordinal))[(name.Length + 1)..], CultureInfo.InvariantCulture))];
+            string[] texts =
+                await Task.WhenAll(cluster.All.Select(node => http.GetStringAsync($"http://127.0.0.1:{node.HttpPort}/metrics")));
+            return
+            [
+                .. texts.Select(text =>
+                    double.Parse(
+                        text.Split('\n').First(line => line.StartsWith(name + " ", StringComparison.Ordinal))[(name.Length + 1)..],
+                        CultureInfo.InvariantCulture))
+            ];
         }
     }
 }

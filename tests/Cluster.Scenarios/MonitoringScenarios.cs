@@ -52,7 +52,8 @@ public sealed class MonitoringScenarios : IDisposable
         for (int i = 0; i < 10; i++) Assert.True((await client.CallAsync("SET", $"k{i}", "1")).IsOk);
         // A shard publishes its gauges after its replies.
         string metrics = "";
-        await Poll.UntilAsync("ten keys", async () => (metrics = await MetricsAsync(node)).Contains("\ncluster_keys 10\n") ? null : metrics);
+        await Poll.UntilAsync(
+            "ten keys", async () => (metrics = await MetricsAsync(node)).Contains("\ncluster_keys 10\n") ? null : metrics);
         Assert.Matches(@"\ncluster_storage_sync_duration_seconds_count [1-9]\d", metrics);
 
         var start = new ProcessStartInfo("promtool", "check metrics") { RedirectStandardInput = true, RedirectStandardError = true };

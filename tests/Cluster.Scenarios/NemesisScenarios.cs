@@ -21,7 +21,9 @@ public class NemesisScenarios(ITestOutputHelper output)
         double minutes = Number("CLUSTER_NEMESIS_MINUTES", 0);
         int seed = (int)Number("CLUSTER_NEMESIS_SEED", minutes > 0 ? Random.Shared.Next(1_000_000_000) : 0), runs = 0;
         int faults = (int)Number("CLUSTER_NEMESIS_FAULTS", 8);
-        FaultKind[]? kinds = Environment.GetEnvironmentVariable("CLUSTER_NEMESIS_KINDS") is { Length: > 0 } names ? [.. names.Split(',').Select(Enum.Parse<FaultKind>)] : null;
+        FaultKind[]? kinds = Environment.GetEnvironmentVariable("CLUSTER_NEMESIS_KINDS") is { Length: > 0 } names
+            ? [.. names.Split(',').Select(Enum.Parse<FaultKind>)]
+            : null;
         int? nodes = Number("CLUSTER_NEMESIS_NODES", 0) is > 0 and var count ? (int)count : null;
         var pace = TimeSpan.FromMilliseconds(Number("CLUSTER_NEMESIS_PACE", minutes > 0 ? 50 : 10));
         if (seed == 0)

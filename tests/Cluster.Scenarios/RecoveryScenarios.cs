@@ -25,11 +25,16 @@ public class RecoveryScenarios(ITestOutputHelper output)
 
             await third.KillAsync();
             await last.KillAsync();
-            Assert.Contains("still reachable: node-2", await CommandAsync(2, last, "--give-up", "node-2,node-3", "--accept-loss"), StringComparison.Ordinal);
+            Assert.Contains(
+                "still reachable: node-2", await CommandAsync(2, last, "--give-up", "node-2,node-3", "--accept-loss"),
+                StringComparison.Ordinal);
             await second.KillAsync();
-            Assert.Contains("--give-up node-3", await CommandAsync(2, last, "--give-up", "node-2", "--accept-loss"), StringComparison.Ordinal);
+            Assert.Contains(
+                "--give-up node-3", await CommandAsync(2, last, "--give-up", "node-2", "--accept-loss"), StringComparison.Ordinal);
             Assert.Contains("MAY BE LOST", await CommandAsync(1, last, "--give-up", "node-2,node-3"), StringComparison.Ordinal);
-            Assert.Contains("recovery generation 1", await CommandAsync(0, last, "--give-up", "node-2,node-3", "--accept-loss"), StringComparison.Ordinal);
+            Assert.Contains(
+                "recovery generation 1", await CommandAsync(0, last, "--give-up", "node-2,node-3", "--accept-loss"),
+                StringComparison.Ordinal);
 
             await last.StartAsync();
             using (var client = last.Connect())
@@ -47,7 +52,9 @@ public class RecoveryScenarios(ITestOutputHelper output)
             foreach (var node in (Member[])[second, third])
             {
                 Assert.Equal(2, await node.Process!.ExitCodeAsync());
-                Assert.Contains("given up by an unsafe recovery", Assert.Single(node.Process.Errors, line => line.StartsWith("cluster: ", StringComparison.Ordinal)), StringComparison.Ordinal);
+                Assert.Contains("given up by an unsafe recovery",
+                    Assert.Single(node.Process.Errors, line => line.StartsWith("cluster: ", StringComparison.Ordinal)),
+                    StringComparison.Ordinal);
                 Assert.Empty(node.Process.Output);
             }
 
@@ -85,8 +92,11 @@ public class RecoveryScenarios(ITestOutputHelper output)
             await Task.WhenAll(cluster.All.Select(node => node.KillAsync()));
 
             foreach (var node in left) await CommandAsync(0, node, "--report", node.Folder + ".report");
-            string[] order = ["--give-up", gone.Name, "--with", left[0].Folder + ".report", "--with", left[1].Folder + ".report", "--accept-loss"];
-            Assert.Contains("own report is missing", await CommandAsync(2, left[0], "--give-up", gone.Name, "--with", left[1].Folder + ".report"), StringComparison.Ordinal);
+            string[] order =
+                ["--give-up", gone.Name, "--with", left[0].Folder + ".report", "--with", left[1].Folder + ".report", "--accept-loss"];
+            Assert.Contains(
+                "own report is missing", await CommandAsync(2, left[0], "--give-up", gone.Name, "--with", left[1].Folder + ".report"),
+                StringComparison.Ordinal);
             foreach (var node in left) await CommandAsync(0, node, order);
             await Task.WhenAll(left.Select(node => node.StartAsync()));
 
@@ -119,19 +129,24 @@ public class RecoveryScenarios(ITestOutputHelper output)
             await cluster.StartAsync();
             await cluster.IsWholeAsync();
             var before = await first.TopologyAsync();
-            string key = Enumerable.Range(0, Keys).Select(i => $"key{i}").First(name => before.Shards[Harness.Keys.ShardOf(name, before.Shards.Length)].Leader == late.Name);
+            string key = Enumerable.Range(0, Keys)
+                .Select(i => $"key{i}")
+                .First(name => before.Shards[Harness.Keys.ShardOf(name, before.Shards.Length)].Leader == late.Name);
             using (var client = late.Connect()) Assert.True((await client.AnswerAsync("SET", key, "only there")).IsOk);
             await Task.WhenAll(cluster.All.Select(node => node.KillAsync()));
 
             foreach (var node in (Member[])[first, late]) await CommandAsync(0, node, "--report", node.Folder + ".report");
-            string[] order = ["--give-up", gone.Name, "--with", first.Folder + ".report", "--with", late.Folder + ".report", "--accept-loss"];
+            string[] order =
+                ["--give-up", gone.Name, "--with", first.Folder + ".report", "--with", late.Folder + ".report", "--accept-loss"];
             await CommandAsync(0, first, order);
             var running = first.Start();
             Assert.Equal(2, await late.Start().ExitCodeAsync());
             Assert.Contains(late.Process!.Errors, line => line.Contains("If this node is a survivor, first run", StringComparison.Ordinal));
 
             // The node takes no part in a recovery other than the one in progress.
-            Assert.Contains("given up by an unsafe recovery", await CommandAsync(2, late, "--give-up", $"{first.Name},{gone.Name}", "--accept-loss"), StringComparison.Ordinal);
+            Assert.Contains(
+                "given up by an unsafe recovery", await CommandAsync(2, late, "--give-up", $"{first.Name},{gone.Name}", "--accept-loss"),
+                StringComparison.Ordinal);
             await CommandAsync(0, late, order);
             await Task.WhenAll(running.ReadyAsync(), late.StartAsync());
             using (var client = first.Connect()) Assert.Equal("only there", (await client.AnswerAsync("GET", key)).Text);

@@ -16,7 +16,9 @@ public sealed class RestoreScenarios(ITestOutputHelper output) : IDisposable
     private readonly NodeLog _log = new("restore");
 
     /// <summary>CLUSTER_PACKAGES=70000 loads the whole index.</summary>
-    private static int Packages { get; } = int.TryParse(Environment.GetEnvironmentVariable("CLUSTER_PACKAGES"), out int count) ? count : 900;
+    private static int Packages { get; } = int.TryParse(Environment.GetEnvironmentVariable("CLUSTER_PACKAGES"), out int count)
+        ? count
+        : 900;
 
     private string Url => Path.Combine(_folder.Path, "archive");
 
@@ -27,7 +29,9 @@ public sealed class RestoreScenarios(ITestOutputHelper output) : IDisposable
     {
         await File.WriteAllTextAsync(IdentityFile, Identity + "\n");
         string recipient = (await DebianTool.RunAsync("age-keygen", "-y", IdentityFile)).Trim();
-        using var cluster = new ThreeNodes($"cluster.archive.url={Url}", $"cluster.archive.recipients=[\"{recipient}\"]", "cluster.archive.rpo-target=200ms", "cluster.shards=3");
+        using var cluster = new ThreeNodes(
+            $"cluster.archive.url={Url}", $"cluster.archive.recipients=[\"{recipient}\"]", "cluster.archive.rpo-target=200ms",
+            "cluster.shards=3");
         try
         {
             await cluster.StartAsync();
@@ -40,10 +44,12 @@ public sealed class RestoreScenarios(ITestOutputHelper output) : IDisposable
                 var writer = cluster.Living.First();
                 using (var client = writer.Connect())
                 {
-                    foreach (var (name, text) in packages.Skip(step * packages.Count / 3).Take(packages.Count / 3)) await WriteAsync(client, model, name, text);
+                    foreach (var (name, text) in packages.Skip(step * packages.Count / 3).Take(packages.Count / 3))
+                        await WriteAsync(client, model, name, text);
 
                     // Also delete or overwrite some keys of earlier steps.
-                    foreach (string name in model.Keys.Where((_, i) => i % 7 == step).ToList()) await WriteAsync(client, model, name, i: step);
+                    foreach (string name in model.Keys.Where((_, i) => i % 7 == step).ToList())
+                        await WriteAsync(client, model, name, i: step);
                 }
 
                 moments.Add((Now(), new SortedDictionary<string, string>(model, StringComparer.Ordinal)));
@@ -57,7 +63,8 @@ public sealed class RestoreScenarios(ITestOutputHelper output) : IDisposable
 
             await cluster.MakeWholeAsync();
             await IsArchivedThroughAsync(moments[^1].Time);
-            foreach (var (time, expected) in moments) await CompareAsync($"at-{time}", expected, "--time", time.ToString(CultureInfo.InvariantCulture));
+            foreach (var (time, expected) in moments)
+                await CompareAsync($"at-{time}", expected, "--time", time.ToString(CultureInfo.InvariantCulture));
             await CompareAsync("latest", model, "--latest");
             // A running node deletes the tails that it has replaced.
             await Task.WhenAll(cluster.All.Select(node => node.KillAsync()));
@@ -87,7 +94,8 @@ public sealed class RestoreScenarios(ITestOutputHelper output) : IDisposable
             await Poll.UntilAsync("a snapshot is archived", () => Directory.GetFiles(Url, "*.side", SearchOption.AllDirectories)
                 .Any(static name => name.Contains("shard-0/snapshots", StringComparison.Ordinal)));
             await IsArchivedThroughAsync(Now());
-            await KilledRestoresAsync(all[0].Folder, "restore.state.durable", "restore.snapshot-in-place", "restore.shard-settled", "restore.founded");
+            await KilledRestoresAsync(
+                all[0].Folder, "restore.state.durable", "restore.snapshot-in-place", "restore.shard-settled", "restore.founded");
             await ArchiveAsync("restore", "--to", all[0].Folder);
 
             // The old cluster keeps running next to the new one.
@@ -117,7 +125,9 @@ public sealed class RestoreScenarios(ITestOutputHelper output) : IDisposable
         string watcher = $"http://127.0.0.1:{Ports.Take()}/";
         using var service = new System.Net.HttpListener { Prefixes = { watcher } };
         service.Start();
-        using var node = new Member("tested", Path.Combine(_folder.Path, "tested"), 0, $"cluster.archive.url={Url}", "cluster.archive.test-restore-interval=1s", $"cluster.archive.heartbeat-url={watcher}well", "cluster.shards=2");
+        using var node = new Member(
+            "tested", Path.Combine(_folder.Path, "tested"), 0, $"cluster.archive.url={Url}", "cluster.archive.test-restore-interval=1s",
+            $"cluster.archive.heartbeat-url={watcher}well", "cluster.shards=2");
         try
         {
             await node.StartAsync();
@@ -131,7 +141,8 @@ public sealed class RestoreScenarios(ITestOutputHelper output) : IDisposable
             var took = await Poll.UntilAsync("a test restore went well", async () =>
             {
                 string metrics = await http.GetStringAsync("/metrics");
-                string line = metrics.Split('\n').FirstOrDefault(static line => line.StartsWith("cluster_archive_test_restore_time ", StringComparison.Ordinal)) ?? "no metric";
+                string line = metrics.Split('\n').FirstOrDefault(static line =>
+                    line.StartsWith("cluster_archive_test_restore_time ", StringComparison.Ordinal)) ?? "no metric";
                 return line.EndsWith(" 0", StringComparison.Ordinal) || line == "no metric" ? line : null;
             });
             output.WriteLine($"the first test restore was over after {took.TotalMilliseconds:F0} ms");
@@ -203,7 +214,9 @@ public sealed class RestoreScenarios(ITestOutputHelper output) : IDisposable
         {
             using var restore = NodeProcess.StartUntil(point, _log, "archive", "restore", "--from", Url, "--to", folder);
             Assert.Equal(128 + 9, await restore.ExitCodeAsync());
-            using var node = NodeProcess.Start(_log, "node", "--data", folder, "-D", "cluster.resp.port=0", "-D", "cluster.http.port=0", "-D", "akka.remote.dot-netty.tcp.port=0");
+            using var node = NodeProcess.Start(
+                _log, "node", "--data", folder, "-D", "cluster.resp.port=0", "-D", "cluster.http.port=0", "-D",
+                "akka.remote.dot-netty.tcp.port=0");
             Assert.Equal(2, await node.ExitCodeAsync());
             Assert.Contains(node.Errors, static line => line.Contains("holds an unfinished restore (", StringComparison.Ordinal));
         }
@@ -214,7 +227,9 @@ public sealed class RestoreScenarios(ITestOutputHelper output) : IDisposable
         string[] files = [.. Directory.EnumerateFiles(Url, "*.age", SearchOption.AllDirectories)];
         Assert.NotEmpty(files);
         string line = text.Split('\n')[0];
-        foreach (string file in files) Assert.DoesNotContain(line, System.Text.Encoding.Latin1.GetString(await File.ReadAllBytesAsync(file)), StringComparison.Ordinal);
+        foreach (string file in files)
+            Assert.DoesNotContain(
+                line, System.Text.Encoding.Latin1.GetString(await File.ReadAllBytesAsync(file)), StringComparison.Ordinal);
         await DebianTool.RunAsync("age", "-d", "-i", IdentityFile, "-o", Path.Combine(_folder.Path, "decrypted"), files[0]);
     }
 
@@ -243,7 +258,8 @@ internal static class DebianTool
 {
     public static async Task<string> RunAsync(string program, params string[] arguments)
     {
-        using var process = Process.Start(new ProcessStartInfo(program, arguments) { RedirectStandardOutput = true, StandardOutputEncoding = System.Text.Encoding.Latin1 })!;
+        using var process = Process.Start(new ProcessStartInfo(program,
+            arguments) { RedirectStandardOutput = true, StandardOutputEncoding = System.Text.Encoding.Latin1 })!;
         string text = await process.StandardOutput.ReadToEndAsync();
         await process.WaitForExitAsync();
         Assert.True(process.ExitCode == 0, $"{program} {string.Join(' ', arguments)}: exit code {process.ExitCode}");

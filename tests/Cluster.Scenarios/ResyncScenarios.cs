@@ -40,10 +40,12 @@ public class ResyncScenarios(ITestOutputHelper output)
             await away.StartAsync();
             await cluster.HasCaughtUpAsync(away);
             output.WriteLine($"back after {clock.Elapsed.TotalMilliseconds:F0} ms");
-            Assert.Contains(away.Process!.Output.Concat(away.Process.Errors), line => line.Contains("installs the snapshot", StringComparison.Ordinal));
+            Assert.Contains(
+                away.Process!.Output.Concat(away.Process.Errors), line => line.Contains("installs the snapshot", StringComparison.Ordinal));
             using var reader = away.Connect();
             Assert.True((await reader.CallAsync("READONLY")).IsOk);
-            for (int i = 0; i < KeysOfShard; i++) Assert.Equal(ValueOf(i, $"round{rounds}"), (await reader.AnswerAsync("GET", $"k{i}")).Text);
+            for (int i = 0; i < KeysOfShard; i++)
+                Assert.Equal(ValueOf(i, $"round{rounds}"), (await reader.AnswerAsync("GET", $"k{i}")).Text);
         }
         catch
         {

@@ -28,7 +28,8 @@ public class RollingRestartScenarios(SharedCluster shared, ITestOutputHelper out
             await load.MoreAsync(100);
             await node.StartAsync();
             await cluster.IsWholeUnderLoadAsync();
-            output.WriteLine($"{node.Name} ended after {stopped.TotalMilliseconds:F0} ms and was back after {clock.Elapsed.TotalMilliseconds:F0} ms");
+            output.WriteLine(
+                $"{node.Name} ended after {stopped.TotalMilliseconds:F0} ms and was back after {clock.Elapsed.TotalMilliseconds:F0} ms");
         }
 
         await load.MoreAsync(100);

@@ -43,15 +43,19 @@ public class SlotScenarios(ITestOutputHelper output)
                 using (var writer = cluster.Except(leader)[0].Connect()) await FillAsync(writer, $"round{failover}+");
                 await leader.StartAsync();
                 await cluster.IsWholeAsync();
-                Assert.All(cluster.All, node => Assert.True(OldestLsn(node) <= restart, $"after failover {failover} the log of {node.Name} begins with LSN {OldestLsn(node)}, the slot holds {restart}"));
+                Assert.All(cluster.All, node => Assert.True(OldestLsn(node) <= restart,
+                    $"after failover {failover} the log of {node.Name} begins with LSN {OldestLsn(node)}, the slot holds {restart}"));
             }
 
             // A consumer that kept reconnecting has the last value of every key, and received each key's changes in LSN order.
-            await Poll.UntilAsync("the reader has all changes", () => Enumerable.Range(0, KeysOfShard).All(i => reader.LastOf($"k{i}") == ValueOf(i, "round5+")));
+            await Poll.UntilAsync(
+                "the reader has all changes",
+                () => Enumerable.Range(0, KeysOfShard).All(i => reader.LastOf($"k{i}") == ValueOf(i, "round5+")));
             output.WriteLine($"{reader.Changes} changes were read in {reader.Connections} connections, {reader.Repeated} of them again");
 
             using var last = cluster.All[1].Connect();
-            var advanced = await last.AnswerAsync("CLUSTER", "REPLSLOT", "ADVANCE", "0", "archive", reader.UpTo.ToString(CultureInfo.InvariantCulture), "NOW");
+            var advanced = await last.AnswerAsync(
+                "CLUSTER", "REPLSLOT", "ADVANCE", "0", "archive", reader.UpTo.ToString(CultureInfo.InvariantCulture), "NOW");
             Assert.True(long.Parse(advanced.Text, CultureInfo.InvariantCulture) > restart, advanced.ToString());
             await FillAsync(last, "afterwards");
             await Poll.UntilAsync("what the slot held is released", () => cluster.All.All(node => OldestLsn(node) > restart));
@@ -76,14 +80,16 @@ public class SlotScenarios(ITestOutputHelper output)
             using var writer = stays[0].Connect();
             await FillAsync(writer, "before");
             await cluster.HasCaughtUpAsync(away);
-            await Poll.UntilAsync("its slot is valid", async () => await StateOfAsync(stays[0], away) is "reserved" or "at-risk" ? null : "it is not");
+            await Poll.UntilAsync(
+                "its slot is valid", async () => await StateOfAsync(stays[0], away) is "reserved" or "at-risk" ? null : "it is not");
             await away.KillAsync();
             int rounds = 0;
             do await FillAsync(writer, $"round{++rounds}");
             while (await StateOfAsync(stays[0], away) != "lost");
 
             await Poll.UntilAsync("the loss is logged", () => stays.Any(node => node.Log.Find(0, "of shard 0 is invalidated").Length > 0));
-            var alarms = stays.SelectMany(node => node.Process!.Output.Concat(node.Process.Errors)).Where(line => line.Contains("replication slot replica:", StringComparison.Ordinal)).ToArray();
+            var alarms = stays.SelectMany(node => node.Process!.Output.Concat(node.Process.Errors)).Where(line =>
+                line.Contains("replication slot replica:", StringComparison.Ordinal)).ToArray();
             foreach (string line in alarms) output.WriteLine(line);
             int risk = Array.FindIndex(alarms, line => line.Contains("of shard 0 is at risk", StringComparison.Ordinal));
             int lost = Array.FindIndex(alarms, line => line.Contains("of shard 0 is invalidated", StringComparison.Ordinal));
@@ -91,7 +97,8 @@ public class SlotScenarios(ITestOutputHelper output)
 
             await away.StartAsync();
             await cluster.HasCaughtUpAsync(away);
-            await Poll.UntilAsync("it has a valid slot again", async () => await StateOfAsync(stays[0], away) == "reserved" ? null : "it has not");
+            await Poll.UntilAsync(
+                "it has a valid slot again", async () => await StateOfAsync(stays[0], away) == "reserved" ? null : "it has not");
             output.WriteLine($"given up after {rounds} rounds, valid again");
         }
         catch
@@ -107,7 +114,8 @@ public class SlotScenarios(ITestOutputHelper output)
         using var http = new HttpClient();
         using var document = JsonDocument.Parse(await http.GetStringAsync($"http://{asked.Host.Address}:{asked.HttpPort}/api/slots"));
         foreach (var slot in document.RootElement.GetProperty("shards")[0].GetProperty("slots").EnumerateArray())
-            if (slot.TryGetProperty("node", out var node) && node.GetString() == replica.Name) return slot.GetProperty("state").GetString()!;
+            if (slot.TryGetProperty("node", out var node) && node.GetString() == replica.Name)
+                return slot.GetProperty("state").GetString()!;
         return "";
     }
 

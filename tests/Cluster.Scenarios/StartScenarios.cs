@@ -58,11 +58,14 @@ public class StartScenarios(ITestOutputHelper output)
         try
         {
             await local.LinesAsync("cluster ready", lines => lines.Contains("cluster ready nodes=3"));
-            var ready = local.Output.Where(line => line.StartsWith("ready ", StringComparison.Ordinal)).Select(ReadyLine.Parse).OrderBy(line => line.Name).ToArray();
+            var ready = local.Output.Where(line =>
+                line.StartsWith("ready ", StringComparison.Ordinal)).Select(ReadyLine.Parse).OrderBy(line => line.Name).ToArray();
             Assert.Equal(["node-1", "node-2", "node-3"], ready.Select(line => line.Name));
-            for (int i = 0; i < 3; i++) Assert.Equal((resp + i, http + i, remoting + i), (ready[i].Resp.Port, ready[i].Http.Port, ready[i].Remoting.Port));
+            for (int i = 0; i < 3; i++)
+                Assert.Equal((resp + i, http + i, remoting + i), (ready[i].Resp.Port, ready[i].Http.Port, ready[i].Remoting.Port));
 
-            int[] nodes = [.. Enumerable.Range(1, 3).Select(i => int.Parse(File.ReadAllText(Path.Combine(folder.Path, $"node-{i}", "node.pid")), CultureInfo.InvariantCulture))];
+            int[] nodes = [.. Enumerable.Range(1, 3).Select(i =>
+                int.Parse(File.ReadAllText(Path.Combine(folder.Path, $"node-{i}", "node.pid")), CultureInfo.InvariantCulture))];
             using (var client = RespClient.Connect(resp + 1)) Assert.Equal("OK", (await client.AnswerAsync("SET", "key", "value")).Text);
             Assert.All(nodes, node => Assert.True(Signals.Lives(node)));
 

@@ -16,7 +16,8 @@ public class StrangerScenarios(ITestOutputHelper output)
         using var cluster = new ThreeNodes("cluster.secret=the-secret-of-these-three");
         using var folder = new Folder();
         using var without = new Member("node-4", Path.Combine(folder.Path, "4"), 0, cluster.SeedNodes);
-        using var withAnother = new Member("node-5", Path.Combine(folder.Path, "5"), 0, cluster.SeedNodes, "cluster.secret=the-secret-of-somebody-else");
+        using var withAnother =
+            new Member("node-5", Path.Combine(folder.Path, "5"), 0, cluster.SeedNodes, "cluster.secret=the-secret-of-somebody-else");
         try
         {
             await cluster.StartAsync();
@@ -63,7 +64,8 @@ public class StrangerScenarios(ITestOutputHelper output)
         int[] ports = [Ports.Take(), Ports.Take(), Ports.Take()];
         string[] common =
         [
-            SeedNodes(ports), "cluster.bootstrap-expect=3", "cluster.election-timeout=1s", $"cluster.secret-file={folder.Path}/secret", $"cluster.tls.certificate={folder.Path}/node.pem",
+            SeedNodes(ports), "cluster.bootstrap-expect=3", "cluster.election-timeout=1s", $"cluster.secret-file={folder.Path}/secret",
+            $"cluster.tls.certificate={folder.Path}/node.pem",
         ];
         Member[] nodes = [.. ports.Select((port, i) => new Member($"node-{i + 1}", Path.Combine(folder.Path, $"{i + 1}"), port, common))];
         try
@@ -71,9 +73,12 @@ public class StrangerScenarios(ITestOutputHelper output)
             await Task.WhenAll(nodes.Select(node => node.StartAsync()));
             int process = nodes[0].Process!.Id;
             Issue(folder.Path, days: 80);
-            await Poll.UntilAsync("a node shows the renewed certificate", () => nodes.Any(node => node.Process!.Errors.Any(line => line.Contains("was renewed", StringComparison.Ordinal))));
+            await Poll.UntilAsync(
+                "a node shows the renewed certificate",
+                () => nodes.Any(node => node.Process!.Errors.Any(line => line.Contains("was renewed", StringComparison.Ordinal))));
             using (var client = nodes[0].Connect())
-                await Poll.UntilAsync("writes go on", async () => (await client.AnswerAsync("SET", "renewed", "1")).IsOk ? null : "refused");
+                await Poll.UntilAsync(
+                    "writes go on", async () => (await client.AnswerAsync("SET", "renewed", "1")).IsOk ? null : "refused");
             Assert.Equal(process, nodes[0].Process!.Id);
             Assert.True(nodes[0].Runs);
 
@@ -81,13 +86,20 @@ public class StrangerScenarios(ITestOutputHelper output)
             Issue(folder.Path, days: 0);
             using var refused = new Member("node-4", Path.Combine(folder.Path, "4"), 0, common);
             Assert.Equal(2, await refused.Start().ExitCodeAsync());
-            output.WriteLine(Assert.Single(refused.Process!.Errors, line => line.Contains("node.pem expired at", StringComparison.Ordinal)));
-            Shell.Run("openssl", "pkcs12", "-export", "-in", $"{folder.Path}/node.pem", "-out", $"{folder.Path}/expired.pfx", "-passout", "pass:");
+            output.WriteLine(
+                Assert.Single(refused.Process!.Errors, line => line.Contains("node.pem expired at", StringComparison.Ordinal)));
+            Shell.Run(
+                "openssl", "pkcs12", "-export", "-in", $"{folder.Path}/node.pem", "-out", $"{folder.Path}/expired.pfx", "-passout",
+                "pass:");
             Issue(folder.Path, days: 70);
             int port = Ports.Take();
-            using var server = new Member("expired", Path.Combine(folder.Path, "5"), port, $"cluster.secret-file={folder.Path}/secret", "akka.remote.dot-netty.tcp.enable-ssl=on", $"akka.remote.dot-netty.tcp.ssl.certificate.path={folder.Path}/expired.pfx");
+            using var server = new Member(
+                "expired", Path.Combine(folder.Path, "5"), port, $"cluster.secret-file={folder.Path}/secret",
+                "akka.remote.dot-netty.tcp.enable-ssl=on", $"akka.remote.dot-netty.tcp.ssl.certificate.path={folder.Path}/expired.pfx");
             await server.StartAsync();
-            using var newcomer = new Member("newcomer", Path.Combine(folder.Path, "6"), 0, SeedNodes(port), $"cluster.secret-file={folder.Path}/secret", $"cluster.tls.certificate={folder.Path}/node.pem");
+            using var newcomer = new Member(
+                "newcomer", Path.Combine(folder.Path, "6"), 0, SeedNodes(port), $"cluster.secret-file={folder.Path}/secret",
+                $"cluster.tls.certificate={folder.Path}/node.pem");
             newcomer.Start();
             await Poll.UntilAsync("the newcomer says why", () => newcomer.Process!.Errors.Any(IsRefusal));
             output.WriteLine(newcomer.Process!.Errors.First(IsRefusal));
@@ -109,5 +121,7 @@ public class StrangerScenarios(ITestOutputHelper output)
 
     /// <summary>The node's log lines about the rejected peer. For that peer itself, its lines about all nodes.</summary>
     private static string[] LinesOf(Member node, Member stranger) =>
-        [.. node.Process!.Errors.Where(line => line.Contains(Refusal, StringComparison.Ordinal) && (node == stranger || line.Contains($":{stranger.RemotingPort}", StringComparison.Ordinal)))];
+        [.. node.Process!.Errors.Where(line =>
+            line.Contains(Refusal, StringComparison.Ordinal)
+                && (node == stranger || line.Contains($":{stranger.RemotingPort}", StringComparison.Ordinal)))];
 }

@@ -16,7 +16,9 @@ public class UpgradeScenarios(SharedCluster shared, ITestOutputHelper output)
 
     private const string OlderLevels = "1-1";
 
-    private static readonly string? Other = Environment.GetEnvironmentVariable("CLUSTER_OTHER_PROGRAM") is { Length: > 0 } program ? program : null;
+    private static readonly string? Other = Environment.GetEnvironmentVariable("CLUSTER_OTHER_PROGRAM") is { Length: > 0 } program
+        ? program
+        : null;
 
     [Fact]
     public async Task Node_by_node_into_another_build_and_back_loses_no_acknowledged_write()
@@ -79,7 +81,9 @@ public class UpgradeScenarios(SharedCluster shared, ITestOutputHelper output)
             Assert.Equal(2, await last.Process!.ExitCodeAsync());
             string line = Assert.Single(last.Process.Errors, line => line.StartsWith("cluster: ", StringComparison.Ordinal));
             output.WriteLine(line);
-            Assert.Contains("supports feature levels 1 to 1, but the cluster is at level 4, which cannot be lowered: start this node with a build", line);
+            Assert.Contains(
+                "supports feature levels 1 to 1, but the cluster is at level 4, which cannot be lowered: start this node with a build",
+                line);
             await load.MoreAsync(50);
             await load.StopAsync();
             output.WriteLine($"{load.Acknowledged} acknowledged, {load.Refusals} refused and repeated, {load.Unknown} unknown, {load.Closed} connections closed, longest pause {load.LongestPause.TotalMilliseconds:F0} ms");
@@ -127,7 +131,8 @@ public class UpgradeScenarios(SharedCluster shared, ITestOutputHelper output)
         last.Program = program;
         last.Start();
         Assert.NotEqual(0, await last.Process!.ExitCodeAsync());
-        output.WriteLine($"after the raise: {CannotRun(last) ?? throw new InvalidOperationException($"{last.Name} does not say why it ended")}");
+        output.WriteLine(
+            $"after the raise: {CannotRun(last) ?? throw new InvalidOperationException($"{last.Name} does not say why it ended")}");
         last.Program = null;
         await last.StartAsync();
         await cluster.IsWholeUnderLoadAsync();
@@ -139,12 +144,15 @@ public class UpgradeScenarios(SharedCluster shared, ITestOutputHelper output)
         using (var client = cluster.All[0].Connect())
         {
             // The feature levels of a node that has just restarted may not be known yet.
-            await Poll.UntilAsync("the level is raised", async () => await client.CallAsync("CLUSTER", "LEVEL", "RAISE") is { IsOk: false } refusal ? refusal.ToString() : null);
+            await Poll.UntilAsync(
+                "the level is raised",
+                async () => await client.CallAsync("CLUSTER", "LEVEL", "RAISE") is { IsOk: false } refusal ? refusal.ToString() : null);
         }
 
         output.WriteLine($"raised within {clock.ElapsedMilliseconds} ms");
         foreach (var node in cluster.All)
-            await Poll.UntilAsync($"{node.Name} is at the new level", async () => (await node.TopologyAsync()).Level == 4 ? null : "not yet");
+            await Poll.UntilAsync(
+                $"{node.Name} is at the new level", async () => (await node.TopologyAsync()).Level == 4 ? null : "not yet");
     }
 
     /// <summary>
@@ -162,7 +170,9 @@ public class UpgradeScenarios(SharedCluster shared, ITestOutputHelper output)
             string? before = node.Program;
             node.Program = program;
             node.Start();
-            await Poll.UntilAsync($"{node.Name} is ready or refused", () => refused || node.Process!.Output.Any(IsReady) || !node.Process.Runs || (refused = cluster.All.Any(Refuses)));
+            await Poll.UntilAsync(
+                $"{node.Name} is ready or refused",
+                () => refused || node.Process!.Output.Any(IsReady) || !node.Process.Runs || (refused = cluster.All.Any(Refuses)));
             if (!node.Process!.Runs)
             {
                 // This build reports that it cannot read the other's data. The node continues with the other build.
@@ -195,7 +205,8 @@ public class UpgradeScenarios(SharedCluster shared, ITestOutputHelper output)
 
         await cluster.IsWholeUnderLoadAsync();
         await load.MoreAsync(Scale.Writes / 5);
-        output.WriteLine($"{where}: {(refused ? "the builds refused each other, and went on once the last was replaced" : "mixed, without a refusal")}");
+        output.WriteLine(
+            $"{where}: {(refused ? "the builds refused each other, and went on once the last was replaced" : "mixed, without a refusal")}");
         return !refused;
     }
 
@@ -205,15 +216,19 @@ public class UpgradeScenarios(SharedCluster shared, ITestOutputHelper output)
         string[] names = [.. cluster.All.Select(node => node.Name)];
         bool cannot = false;
         await Poll.UntilAsync("every shard is led, or a node says why it cannot run", async () =>
-            (cannot = cluster.All.Any(node => CannotRun(node) is not null)) ? null : (await cluster.All[0].TopologyAsync()).NotLedBy(names));
+            (cannot = cluster.All.Any(node => CannotRun(node) is not null))
+                ? null
+                : (await cluster.All[0].TopologyAsync()).NotLedBy(names));
         return !cannot;
     }
 
     /// <summary>A build with feature levels reports the levels. An older build reports an unknown format.</summary>
     private static string? CannotRun(Member node) => node.Process!.Output.Concat(node.Process.Errors).FirstOrDefault(line =>
-        line.Contains("feature level", StringComparison.Ordinal) && line.StartsWith("cluster: ", StringComparison.Ordinal) || line.Contains("is unreadable: expected ", StringComparison.Ordinal));
+        line.Contains("feature level", StringComparison.Ordinal) && line.StartsWith("cluster: ", StringComparison.Ordinal)
+            || line.Contains("is unreadable: expected ", StringComparison.Ordinal));
 
     private static bool IsReady(string line) => line.StartsWith("ready ", StringComparison.Ordinal);
 
-    private static bool Refuses(Member node) => node.Process!.Output.Concat(node.Process.Errors).Any(line => line.Contains(Refusal, StringComparison.Ordinal));
+    private static bool Refuses(Member node) =>
+        node.Process!.Output.Concat(node.Process.Errors).Any(line => line.Contains(Refusal, StringComparison.Ordinal));
 }

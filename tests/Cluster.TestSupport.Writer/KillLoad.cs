@@ -53,7 +53,8 @@ public static class KillLoad
         {
             NameOf(changes[i].Key).CopyTo(source, at);
             Fill(source.AsSpan(at + 4, changes[i].ValueLength), lsn, term, i);
-            operations[i] = new KeyOperation(changes[i].IsDelete ? KeyOperationKind.Delete : KeyOperationKind.Put, at, 4, at + 4, changes[i].ValueLength);
+            operations[i] = new KeyOperation(
+                changes[i].IsDelete ? KeyOperationKind.Delete : KeyOperationKind.Put, at, 4, at + 4, changes[i].ValueLength);
             at += 4 + changes[i].ValueLength;
         }
 

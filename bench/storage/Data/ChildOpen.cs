@@ -45,7 +45,8 @@ internal sealed record ChildOpen(double Seconds, double CpuSeconds, long Keys, l
         GC.WaitForPendingFinalizers();
         GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
         Console.Write(string.Create(
-            CultureInfo.InvariantCulture, $"{seconds} {used} {open.Store.Count} {Devices.PrivateBytes() - before} {open.Store.DirectoryBytes}"));
+            CultureInfo.InvariantCulture,
+            $"{seconds} {used} {open.Store.Count} {Devices.PrivateBytes() - before} {open.Store.DirectoryBytes}"));
         return 0;
     }
 }

@@ -15,7 +15,9 @@ internal sealed class CountingFiles : IFileLayer
     public IDataFile Open(string path, FileOpening opening)
     {
         var file = _files.Open(path, opening);
-        return path.EndsWith(".seg", StringComparison.Ordinal) || path.Contains("wal-", StringComparison.Ordinal) ? new Counted(file, this) : file;
+        return path.EndsWith(".seg", StringComparison.Ordinal) || path.Contains("wal-", StringComparison.Ordinal)
+            ? new Counted(file, this)
+            : file;
     }
 
     public bool FileExists(string path) => _files.FileExists(path);

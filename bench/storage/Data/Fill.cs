@@ -43,7 +43,9 @@ internal static class Fill
         var cpuPerKey = (process.TotalProcessorTime - cpu).TotalNanoseconds / keys;
         var allocatedPerKey = (GC.GetTotalAllocatedBytes() - allocated) / (double)keys;
         GC.Collect();
-        return new Filling(seconds, store.DirectoryBytes, Devices.PrivateBytes() - memory, pauses.LongestMs, pauses.Collections, cpuPerKey, allocatedPerKey);
+        return new Filling(
+            seconds, store.DirectoryBytes, Devices.PrivateBytes() - memory, pauses.LongestMs, pauses.Collections, cpuPerKey,
+            allocatedPerKey);
     }
 
     /// <summary>Blocks while the store has no room.</summary>

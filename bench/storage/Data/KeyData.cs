@@ -66,9 +66,12 @@ internal sealed class KeyData : IDisposable
             Thread.Sleep(50);
         }
 
-        throw new TimeoutException($"{Hints.Count} hints for {Segments.Count} segments after two minutes; committed {store.Store.CommitLsn}");
+        throw new TimeoutException(
+            $"{Hints.Count} hints for {Segments.Count} segments after two minutes; committed {store.Store.CommitLsn}");
     }
 }
 
 /// <summary>Measurements taken while the keys were written.</summary>
-internal sealed record Filling(double Seconds, long DirectoryBytes, long PrivateBytes, double LongestPauseMs, int Collections, double CpuNanosecondsPerKey, double AllocatedPerKey);
+internal sealed record Filling(
+    double Seconds, long DirectoryBytes, long PrivateBytes, double LongestPauseMs, int Collections, double CpuNanosecondsPerKey,
+    double AllocatedPerKey);

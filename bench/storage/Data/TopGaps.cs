@@ -38,6 +38,7 @@ internal sealed class TopGaps(int count, TimeSpan moment)
     public override string ToString()
     {
         lock (_gate)
-            return string.Join(", ", _gaps.Select(static gap => string.Create(CultureInfo.InvariantCulture, $"{gap.Length.TotalMilliseconds:F0} ms at {gap.At.TotalSeconds:F1} s")));
+            return string.Join(", ", _gaps.Select(static gap =>
+                string.Create(CultureInfo.InvariantCulture, $"{gap.Length.TotalMilliseconds:F0} ms at {gap.At.TotalSeconds:F1} s")));
     }
 }

@@ -41,7 +41,9 @@ internal sealed class RedisRival : IDisposable
         var request = new MemoryStream();
         for (var i = 0; i < pipeline; i++)
         {
-            request.Write(Encoding.ASCII.GetBytes(string.Create(CultureInfo.InvariantCulture, $"*3\r\n$3\r\nSET\r\n$8\r\nkey{i:D5}\r\n${bytes}\r\n")));
+            request.Write(
+                Encoding.ASCII.GetBytes(
+                    string.Create(CultureInfo.InvariantCulture, $"*3\r\n$3\r\nSET\r\n$8\r\nkey{i:D5}\r\n${bytes}\r\n")));
             request.Write(new byte[bytes]);
             request.Write("\r\n"u8);
         }
@@ -137,7 +139,8 @@ internal sealed class RedisRival : IDisposable
         var port = ((IPEndPoint)probe.LocalEndpoint).Port;
         probe.Stop();
         var start = new ProcessStartInfo("redis-server") { WorkingDirectory = folder, RedirectStandardOutput = true };
-        foreach (var argument in (string[])["--port", $"{port}", "--bind", "127.0.0.1", "--dir", folder, "--save", "", "--appendonly", "yes", "--appendfsync", "always",
+        foreach (var argument in (string[])["--port", $"{port}", "--bind", "127.0.0.1", "--dir", folder, "--save", "", "--appendonly",
+            "yes", "--appendfsync", "always",
             "--auto-aof-rewrite-percentage", "0", "--enable-debug-command", "local"])
             start.ArgumentList.Add(argument);
         _process = Process.Start(start)!;
@@ -146,7 +149,8 @@ internal sealed class RedisRival : IDisposable
         var watch = Stopwatch.StartNew();
         while (true)
         {
-            var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true, ReceiveTimeout = 120_000, SendTimeout = 60_000 };
+            var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream,
+                ProtocolType.Tcp) { NoDelay = true, ReceiveTimeout = 120_000, SendTimeout = 60_000 };
             try
             {
                 socket.Connect(IPAddress.Loopback, port);

@@ -12,7 +12,8 @@ internal sealed class SqliteRival : IDisposable
 
     public SqliteRival(string folder)
     {
-        Check(raw.sqlite3_open_v2(Path.Combine(folder, "sqlite.db"), out _database, raw.SQLITE_OPEN_READWRITE | raw.SQLITE_OPEN_CREATE, null), "open");
+        Check(raw.sqlite3_open_v2(Path.Combine(folder, "sqlite.db"), out _database, raw.SQLITE_OPEN_READWRITE | raw.SQLITE_OPEN_CREATE,
+            null), "open");
         Run("PRAGMA journal_mode=WAL");
         Run("PRAGMA synchronous=FULL");
         Run("PRAGMA cache_size=-262144"); // 256 MiB

@@ -26,7 +26,8 @@ internal static class AppendRows
                 Raw = RawDevice.WritesPerSecond(place.Folder, 256 * SmallRecord, place.Time) * 256 / 1e3,
                 Sqlite = SqliteRival.AppendsPerSecond(place, SmallRecord - RecordFormat.HeaderBytes, 256) / 1e3,
                 Redis = place.Redis.SetsPerSecond(SmallRecord - RecordFormat.HeaderBytes, 256, place.Time) / 1e3,
-                Figures = [new("records per sync", records / (double)syncs, ""), new("syncs", syncs, ""), new("CPU", cpu / records, "ns per record")],
+                Figures = [new("records per sync", records / (double)syncs, ""), new("syncs", syncs, ""),
+                    new("CPU", cpu / records, "ns per record")],
             };
         })
     {
@@ -78,7 +79,8 @@ internal static class AppendRows
         Note = "32 records in flight, so that one batch is laid out while the one before is synced; raw: writes of 1 MiB with fdatasync to a growing file, before and after ours; SQLite: transactions of 16; Redis: a pipeline of 16",
     };
 
-    private static (double Rate, long Syncs, long Records, double CpuNanoseconds) Append(Workplace place, int record, int inFlight, int burst)
+    private static (double Rate, long Syncs, long Records, double CpuNanoseconds) Append(
+        Workplace place, int record, int inFlight, int burst)
     {
         using var pool = new WriterPool(1);
         var files = new CountingFiles();

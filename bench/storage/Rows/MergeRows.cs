@@ -163,7 +163,8 @@ internal static class MergeRows
             var number = random.Next(keys);
             KeyData.WriteKey(key, number);
             var found = open.Store.FindCommitted(key);
-            if (!found.Found || open.Store.ReadFromDisk(found.Location, key, value) != Cluster.Storage.Keys.ValueReadOutcome.Copied || BitConverter.ToInt32(value) != number)
+            if (!found.Found || open.Store.ReadFromDisk(found.Location, key, value) != Cluster.Storage.Keys.ValueReadOutcome.Copied
+                || BitConverter.ToInt32(value) != number)
                 throw new InvalidOperationException($"key {number} has lost its value");
         }
     }

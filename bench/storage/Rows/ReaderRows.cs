@@ -78,7 +78,11 @@ internal static class ReaderRows
             var seconds = watch.Elapsed.TotalSeconds;
             var used = (Cpu() - cpu).TotalNanoseconds / (bytes / 1e3);
             raw = (raw + RawDevice.ReadCold(files, out _)) / 2;
-            return new Sample(bytes / seconds / 1e6) { Raw = read / raw / 1e6, Figures = [new("CPU", used, "ns per kB"), new("CPU of raw", rawUsed, "ns per kB")] };
+            return new Sample(bytes / seconds / 1e6)
+            {
+                Raw = read / raw / 1e6,
+                Figures = [new("CPU", used, "ns per kB"), new("CPU of raw", rawUsed, "ns per kB")]
+            };
         }))
     {
         Note = "raw: a cold sequential read of the same files, before and after",

@@ -23,7 +23,8 @@ internal static class RestoreRows
         "restore",
         "restore 2 shards, 1 KB values, from compressed segments in a folder",
         "MB/s",
-        [new Aim("≥ 200 MB/s, or 60 % of the device", static sample => Math.Max(sample.Ours / 200, sample.Ours / (0.6 * sample.Raw!.Value)), 1, AtLeast: true)],
+        [new Aim("≥ 200 MB/s, or 60 % of the device", static sample => Math.Max(sample.Ours / 200, sample.Ours / (0.6 * sample.Raw!.Value)),
+            1, AtLeast: true)],
         Measure)
     {
         Note = "raw: writes of 1 MiB, each with fdatasync",
@@ -49,7 +50,8 @@ internal static class RestoreRows
         using var writers = new WriterPool();
         var options = new RestoreOptions
         {
-            Store = store, Root = Root, Folder = Path.Combine(folder, "restored"), Identity = new NoIdentity(), FolderOf = static shard => $"shard-{shard}", Environment = StorageEnvironment.ForProcess(writers),
+            Store = store, Root = Root, Folder = Path.Combine(folder, "restored"), Identity = new NoIdentity(),
+                FolderOf = static shard => $"shard-{shard}", Environment = StorageEnvironment.ForProcess(writers),
         };
         var watch = Stopwatch.StartNew();
         var processor = Process.GetCurrentProcess().TotalProcessorTime;
@@ -57,7 +59,11 @@ internal static class RestoreRows
         var seconds = watch.Elapsed.TotalSeconds;
         processor = Process.GetCurrentProcess().TotalProcessorTime - processor;
         Directory.Delete(folder, recursive: true);
-        return new Sample(bytes / 1e6 / seconds) { Raw = raw, Figures = [new Figure("processor", processor.TotalSeconds / (bytes / 1e9), "s/GB")] };
+        return new Sample(bytes / 1e6 / seconds)
+        {
+            Raw = raw,
+            Figures = [new Figure("processor", processor.TotalSeconds / (bytes / 1e9), "s/GB")]
+        };
     }
 
     /// <summary>Returns the size of the log in bytes.</summary>
@@ -109,9 +115,12 @@ internal static class RestoreRows
         var file = ArchiveContent.Encode(new MemoryStream(plain), stored, name, ArchiveEncoding.Lz4, []);
         var value = new ArchiveObject
         {
-            Kind = ArchiveObjectKind.Segment, Name = name, ClusterId = Cluster, Generation = 0, Node = Cluster, CreatedAt = 1, Encoding = ArchiveEncoding.Lz4, PlainBytes = plain.Length, Files = [file], Ranges = [range],
+            Kind = ArchiveObjectKind.Segment, Name = name, ClusterId = Cluster, Generation = 0, Node = Cluster, CreatedAt = 1,
+                Encoding = ArchiveEncoding.Lz4, PlainBytes = plain.Length, Files = [file], Ranges = [range],
         };
-        ArchiveUpload.PutAsync(store, Root.Path, value, [ObjectContent.FromBytes(stored.ToArray())], new RetryPolicy()).GetAwaiter().GetResult();
+        ArchiveUpload.PutAsync(store, Root.Path, value, [ObjectContent.FromBytes(stored.ToArray())], new RetryPolicy())
+            .GetAwaiter()
+            .GetResult();
     }
 
     private sealed class NoIdentity : IRestoredIdentity

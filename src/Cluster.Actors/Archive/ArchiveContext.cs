@@ -7,12 +7,14 @@ namespace Cluster.Actors.Archive;
 /// <param name="IsExcluded">Another process archives under this node's id.</param>
 /// <param name="Shards">The shards that this node leads.</param>
 /// <param name="Failures">The current failures, one line each.</param>
-public sealed record ArchiveReport(string? Address, bool IsExcluded, IReadOnlyList<ShardArchiveStatus> Shards, IReadOnlyList<string> Failures)
+public sealed record ArchiveReport(
+    string? Address, bool IsExcluded, IReadOnlyList<ShardArchiveStatus> Shards, IReadOnlyList<string> Failures)
 {
     public static readonly ArchiveReport None = new(null, false, [], []);
 
     /// <summary>Everything that is led here is archived, and nothing fails.</summary>
-    public bool IsWell => !IsExcluded && Failures.Count == 0 && Shards.All(static shard => shard is { State: ShardArchiveState.Archiving, Problem: null });
+    public bool IsWell =>
+        !IsExcluded && Failures.Count == 0 && Shards.All(static shard => shard is { State: ShardArchiveState.Archiving, Problem: null });
 }
 
 /// <summary>The archiving state that outlives an ActorSystem. The host creates and disposes it. Any thread may read it.</summary>

@@ -15,7 +15,9 @@ internal sealed class ArchiveHeartbeat(ArchiveContext archive) : IDisposable
     private TimeSpan GapMax => archive.Settings.RpoTarget * 5 + TimeSpan.FromSeconds(30);
 
     /// <summary>A heartbeat URL is configured and archiving is healthy.</summary>
-    public bool HasGoodNews => archive.Settings.HeartbeatUrl is not null && archive.Report is { IsWell: true, Address: not null } && archive.Report.Shards.All(shard => shard.GapAge <= GapMax);
+    public bool HasGoodNews =>
+        archive.Settings.HeartbeatUrl is not null && archive.Report is { IsWell: true, Address: not null }
+            && archive.Report.Shards.All(shard => shard.GapAge <= GapMax);
 
     public async Task BeatAsync(CancellationToken cancellation)
     {

@@ -9,7 +9,8 @@ namespace Cluster.Actors.Archive;
 /// <param name="run">Returns true if work remains.</param>
 /// <param name="when">A precondition. An overdue run starts as soon as it holds.</param>
 /// <param name="firstAt">The earliest start, monotonic µs.</param>
-internal sealed class ArchiveRound(string name, Func<TimeSpan, TimeSpan> next, Func<CancellationToken, Task<bool>> run, Func<bool>? when = null, long firstAt = 0)
+internal sealed class ArchiveRound(
+    string name, Func<TimeSpan, TimeSpan> next, Func<CancellationToken, Task<bool>> run, Func<bool>? when = null, long firstAt = 0)
 {
     public static readonly TimeSpan LongestPause = TimeSpan.FromMinutes(5);
 

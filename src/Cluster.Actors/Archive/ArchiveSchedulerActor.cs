@@ -85,10 +85,13 @@ public sealed class ArchiveSchedulerActor : ReceiveActor, IWithTimers
             new("whole segments", Second, _archiver.UploadSegmentsAsync, MayUpload),
             new("merging", archive.Settings.MergeInterval, Quietly(_archiver.MergeTailsAsync), MayUpload),
             new("checking archived objects",
-                archive.Settings.CheckInterval, Quietly(_archiver.CheckArchivedAsync), MayUpload, _clock.Now + (long)archive.Settings.CheckInterval.TotalMicroseconds),
+                archive.Settings.CheckInterval, Quietly(_archiver.CheckArchivedAsync), MayUpload,
+                _clock.Now + (long)archive.Settings.CheckInterval.TotalMicroseconds),
             new("writing the cluster info", InfoInterval, Quietly(_archiver.UploadClusterInfoAsync), SpeaksForAll),
-            new("applying retention", ClearingInterval, Quietly(_archiver.ApplyRetentionAsync), SpeaksForAll, _clock.Now + FirstClearingMicros),
-            new("the heartbeat", archive.Settings.HeartbeatInterval, Quietly(_heartbeat.BeatAsync), () => MayUpload() && _heartbeat.HasGoodNews),
+            new("applying retention", ClearingInterval, Quietly(_archiver.ApplyRetentionAsync), SpeaksForAll,
+                _clock.Now + FirstClearingMicros),
+            new("the heartbeat", archive.Settings.HeartbeatInterval, Quietly(_heartbeat.BeatAsync),
+                () => MayUpload() && _heartbeat.HasGoodNews),
         ];
         (_lease, _takeover, _newest) = (_rounds[0], _rounds[1], _rounds[2]);
         Receive<Tick>(_ => OnTick());
@@ -101,7 +104,8 @@ public sealed class ArchiveSchedulerActor : ReceiveActor, IWithTimers
 
     public ITimerScheduler Timers { get; set; } = null!;
 
-    public static Props Props(NodeContext node, NodeShards shards, ArchiveContext archive) => Akka.Actor.Props.Create(() => new ArchiveSchedulerActor(node, shards, archive));
+    public static Props Props(NodeContext node, NodeShards shards, ArchiveContext archive) =>
+        Akka.Actor.Props.Create(() => new ArchiveSchedulerActor(node, shards, archive));
 
     protected override void PreStart()
     {
@@ -158,7 +162,8 @@ public sealed class ArchiveSchedulerActor : ReceiveActor, IWithTimers
         if (!_led.Has(answer.Shard)) Wake(_clock.Now + SoonMicros);
     }
 
-    private void Begin(ArchiveRound round) => round.Begin(_clock.Now, _ending.Token).PipeTo(Self, success: more => new RoundEnded(round, more, null), failure: error => new RoundEnded(round, false, error));
+    private void Begin(ArchiveRound round) => round.Begin(_clock.Now, _ending.Token).PipeTo(
+        Self, success: more => new RoundEnded(round, more, null), failure: error => new RoundEnded(round, false, error));
 
     private void OnRoundEnded(RoundEnded ended)
     {
@@ -233,14 +238,17 @@ public sealed class ArchiveSchedulerActor : ReceiveActor, IWithTimers
     private void Describe()
     {
         var archiver = _archiver;
-        Task.Run(archiver.Describe).PipeTo(Self, success: static shards => new Described(shards, null), failure: static error => new Described(null, error));
+        Task.Run(archiver.Describe)
+            .PipeTo(Self, success: static shards => new Described(shards, null), failure: static error => new Described(null, error));
     }
 
     private void OnDescribed(Described described)
     {
         if (described.Shards is { } shards)
         {
-            _archive.Report = new ArchiveReport(_archiver.Address, _archiver.IsExcluded, shards, [.. _rounds.Where(static round => round.Failure is not null).Select(static round => $"{round.Name}: {round.Failure}")]);
+            _archive.Report = new ArchiveReport(
+                _archiver.Address, _archiver.IsExcluded, shards,
+                [.. _rounds.Where(static round => round.Failure is not null).Select(static round => $"{round.Name}: {round.Failure}")]);
             foreach (var shard in shards)
                 if (shard.State == ShardArchiveState.Archiving) _slots.Archived(shard.Shard, shard.Segments);
             foreach (int shard in _behind.Look(shards)) GiveUp(shard);
@@ -325,7 +333,8 @@ public sealed class ArchiveSchedulerActor : ReceiveActor, IWithTimers
         Task.Run(
             async () =>
             {
-                if (await wanted.AnswerAsync(ending).ConfigureAwait(false) is { } start) await archiver.UploadSnapshotAsync(shard, start, ending).ConfigureAwait(false);
+                if (await wanted.AnswerAsync(ending).ConfigureAwait(false) is { } start)
+                    await archiver.UploadSnapshotAsync(shard, start, ending).ConfigureAwait(false);
             },
             ending).PipeTo(Self, success: () => new SnapshotEnded(shard, null), failure: error => new SnapshotEnded(shard, error));
     }

@@ -48,7 +48,8 @@ internal sealed class ArchiveSlots(Action<int, SlotRequest> ask)
         if (state.IsReady || now - state.AskedAt < AgainMicros) return;
         state.AskedAt = now;
         if (state.IsSpent) ask(shard, new DropSlot(ArchiveSource.SlotName, state));
-        else ask(shard, new CreateSlot(ArchiveSource.SlotName, ReplicationSlotKind.Archiver, state.FromNowOn ? Lsn.None : Lsn.First, Unlimited, state));
+        else ask(shard,
+            new CreateSlot(ArchiveSource.SlotName, ReplicationSlotKind.Archiver, state.FromNowOn ? Lsn.None : Lsn.First, Unlimited, state));
     }
 
     public void Forget(int shard) => _states.Remove(shard);

@@ -58,7 +58,8 @@ public sealed class TicklessScheduler : SchedulerBase, IDisposable
     protected override void InternalScheduleOnce(TimeSpan delay, IRunnable action, ICancelable cancelable) =>
         InternalScheduleRepeatedly(delay, TimeSpan.Zero, action.Run, cancelable);
 
-    protected override void InternalScheduleRepeatedly(TimeSpan initialDelay, TimeSpan interval, IRunnable action, ICancelable cancelable) =>
+    protected override void InternalScheduleRepeatedly(
+        TimeSpan initialDelay, TimeSpan interval, IRunnable action, ICancelable cancelable) =>
         InternalScheduleRepeatedly(initialDelay, interval, action.Run, cancelable);
 
     protected override void InternalScheduleRepeatedly(TimeSpan initialDelay, TimeSpan interval, Action action, ICancelable cancelable)
@@ -110,7 +111,9 @@ public sealed class TicklessScheduler : SchedulerBase, IDisposable
         }
     }
 
-    /// <summary>Repetitions fall on multiples of 50 ms where the interval allows it, so they share wake-ups. Missed ones are skipped.</summary>
+    /// <summary>
+    /// Repetitions fall on multiples of 50 ms where the interval allows it, so they share wake-ups. Missed ones are skipped.
+    /// </summary>
     private static long NextDue(long due, long interval, long now)
     {
         const long grid = 50 * TimeSpan.TicksPerMillisecond;

@@ -53,5 +53,6 @@ public sealed record ClusterLineage(Guid ClusterId, long Generation, Guid Recove
 
     internal static ClusterLineage Read(ref WireReader from) => new(from.Guid(), from.I64(), from.Guid());
 
-    public override string ToString() => Generation == 0 ? $"cluster {ClusterId}" : $"cluster {ClusterId}, recovery generation {Generation}";
+    public override string ToString() =>
+        Generation == 0 ? $"cluster {ClusterId}" : $"cluster {ClusterId}, recovery generation {Generation}";
 }

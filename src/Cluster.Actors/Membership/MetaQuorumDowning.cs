@@ -66,7 +66,8 @@ internal sealed class DowningActor : ReceiveActor, IWithTimers
         {
             known.Add(member.UniqueAddress);
             if (!_unreachableSince.TryGetValue(member.UniqueAddress, out long since)) _unreachableSince[member.UniqueAddress] = since = now;
-            due |= member.Status is not (MemberStatus.Down or MemberStatus.Removed) && now - since >= node.Membership.DownAfter.TotalMilliseconds;
+            due |= member.Status is not (MemberStatus.Down or MemberStatus.Removed)
+                && now - since >= node.Membership.DownAfter.TotalMilliseconds;
         }
 
         foreach (var member in _unreachableSince.Keys.ToArray())
@@ -83,7 +84,9 @@ internal sealed class DowningActor : ReceiveActor, IWithTimers
         foreach (var member in cluster.State.Unreachable)
         {
             if (member.Status is MemberStatus.Down or MemberStatus.Removed) continue;
-            if (!_unreachableSince.TryGetValue(member.UniqueAddress, out long since) || now - since < node.Membership.DownAfter.TotalMilliseconds) continue;
+            if (!_unreachableSince.TryGetValue(member.UniqueAddress, out long since)
+                || now - since < node.Membership.DownAfter.TotalMilliseconds)
+                continue;
             _log.Warning("member {0} was unreachable for {1:F1} s: the meta shard's quorum removes it from the Akka cluster",
                 member.Address, (now - since) / 1000.0);
             cluster.Down(member.Address);

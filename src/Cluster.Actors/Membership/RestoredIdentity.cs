@@ -80,7 +80,8 @@ public sealed class RestoredIdentity(FeatureRange levels) : IRestoredIdentity
     private TopologyContent Topology(RestoredCluster cluster)
     {
         int replicas = _replicas
-            ?? (cluster.Settings.TryGetValue(ReplicasKey, out string? text) && int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out int archived) ? archived : ReplicasDefault);
+            ?? (cluster.Settings.TryGetValue(ReplicasKey, out string? text) && int.TryParse(text, NumberStyles.None,
+                CultureInfo.InvariantCulture, out int archived) ? archived : ReplicasDefault);
         var self = new NodeEntry(cluster.Node, "restored", NodeEntry.NoAddress, "", "", "");
         return TopologyContent.Initial(cluster.Cluster, cluster.ShardCount, replicas, ImmutableArray.Create(self), _level);
     }

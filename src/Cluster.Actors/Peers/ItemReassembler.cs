@@ -36,7 +36,8 @@ internal sealed class ItemReassembler
         int total = reader.I32();
         int offset = reader.I32();
         var bytes = reader.Raw(reader.Remaining);
-        if (total is <= 0 or > PeerItem.BytesMax) throw new WireFormatException($"a message of {total} bytes is above the limit of {PeerItem.BytesMax}");
+        if (total is <= 0 or > PeerItem.BytesMax)
+            throw new WireFormatException($"a message of {total} bytes is above the limit of {PeerItem.BytesMax}");
         if (offset == 0)
         {
             Drop((shard, kind));

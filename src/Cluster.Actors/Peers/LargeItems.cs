@@ -21,7 +21,8 @@ internal sealed class LargeItems
 
     /// <summary>Whether the message has to be given to <see cref="Add"/>.</summary>
     public bool Takes(int shard, IShardMessage message) =>
-        PeerItem.BytesOf(message) > PeerItem.WholeBytesMax || (_lines.Count > 0 && message is ForwardRequest && _lines.ContainsKey(new Line(shard, GoesAhead: false)));
+        PeerItem.BytesOf(message) > PeerItem.WholeBytesMax
+            || (_lines.Count > 0 && message is ForwardRequest && _lines.ContainsKey(new Line(shard, GoesAhead: false)));
 
     public void Add(int shard, IShardMessage message, int bytes)
     {

@@ -77,9 +77,11 @@ internal sealed class LinkPort(IActorRef link, long waitingBytesMax) : IThreadPo
     private ref long CounterOf(int bytes) => ref IsLarge(bytes) ? ref _largeBytes : ref _waitingBytes;
 
     private static bool IsUrgent(IShardMessage message) =>
-        message is Pull or Ack or VoteRequest or VoteReply or ArgumentsHeld or LeaderNotice or TimeoutNow or SnapshotRequest or PullAnswerMessage { Bytes: null };
+        message is Pull or Ack or VoteRequest or VoteReply or ArgumentsHeld or LeaderNotice or TimeoutNow or SnapshotRequest
+            or PullAnswerMessage { Bytes: null };
 
-    private bool TryTake(ConcurrentQueue<(int Shard, IShardMessage Message, int Bytes)> from, out int shard, out IShardMessage message, out int bytes)
+    private bool TryTake(
+        ConcurrentQueue<(int Shard, IShardMessage Message, int Bytes)> from, out int shard, out IShardMessage message, out int bytes)
     {
         if (from.TryDequeue(out var item))
         {
@@ -94,7 +96,8 @@ internal sealed class LinkPort(IActorRef link, long waitingBytesMax) : IThreadPo
 
     public void DropAll()
     {
-        while (TryTakeUrgent(out _, out var message) || TryTakeBulk(out _, out message, out _) || TryTakeSnapshot(out _, out message)) Drop(message);
+        while (TryTakeUrgent(out _, out var message) || TryTakeBulk(out _, out message, out _) || TryTakeSnapshot(out _, out message))
+            Drop(message);
     }
 
     private void Drop(IShardMessage message)

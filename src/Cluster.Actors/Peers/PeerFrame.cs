@@ -48,7 +48,8 @@ public readonly record struct PeerFrameHeader(long Stream, long SentBytes, long 
     public static PeerFrameHeader Read(ref WireReader from)
     {
         byte version = from.U8();
-        if (version is not (PeerFrame.FormatVersion or PeerFrame.SealedFormatVersion)) throw new WireFormatException($"expected peer frame format {PeerFrame.FormatVersion}, got {version}");
+        if (version is not (PeerFrame.FormatVersion or PeerFrame.SealedFormatVersion))
+            throw new WireFormatException($"expected peer frame format {PeerFrame.FormatVersion}, got {version}");
         var header = new PeerFrameHeader(from.I64(), from.I64(), from.I64(), from.I64(), from.I64(), from.I64(), from.I32());
         if (header.Items < 0 || (long)header.Items * PeerFrame.ItemHeaderBytes > from.Remaining)
             throw new WireFormatException($"a frame of {header.Items} items does not fit into {from.Remaining} bytes");

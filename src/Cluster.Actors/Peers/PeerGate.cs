@@ -113,10 +113,14 @@ public sealed class PeerGate : ReceiveActor
         if (hello.ShardCount != _settings.ShardCount && hello.ShardCount != 0 && _settings.ShardCount != 0)
             return (HelloRefusal.ShardCount, $"{_settings.NodeName} has {_settings.ShardCount} shards, not {hello.ShardCount}: "
                 + "the shard count is fixed when a cluster forms; check which cluster this data folder belongs to");
-        if ((hello.Levels ?? FeatureRange.Unsaid).RefusalOfOlder(hello.FromName, _settings.RequiredLevel()) is { } tooOld) return (HelloRefusal.Level, tooOld);
-        if (_settings.Levels.RefusalOfOlder(_settings.NodeName, hello.RequiredLevel) is { } tooOldHere) return (HelloRefusal.Level, tooOldHere);
+        if ((hello.Levels ?? FeatureRange.Unsaid).RefusalOfOlder(hello.FromName, _settings.RequiredLevel()) is { } tooOld)
+            return (HelloRefusal.Level, tooOld);
+        if (_settings.Levels.RefusalOfOlder(_settings.NodeName, hello.RequiredLevel) is { } tooOldHere)
+            return (HelloRefusal.Level, tooOldHere);
         if (hello.ToNode != _settings.Node)
             return (HelloRefusal.Node, $"this address belongs to node {_settings.Node}, not {hello.ToNode}");
-        return _links.ContainsKey(hello.FromNode) ? (null, "") : (HelloRefusal.Unknown, $"{_settings.NodeName} does not know node {hello.FromNode} (yet)");
+        return _links.ContainsKey(hello.FromNode)
+            ? (null, "")
+            : (HelloRefusal.Unknown, $"{_settings.NodeName} does not know node {hello.FromNode} (yet)");
     }
 }

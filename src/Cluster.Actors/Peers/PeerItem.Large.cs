@@ -58,7 +58,8 @@ internal static partial class PeerItem
 
     private static int BytesOf(RecordBytes? bytes) => bytes is RecordByReference reference ? reference.Head.Length : bytes?.Length ?? 0;
 
-    private static int BytesOf(ForwardRequest request) => request.Batch.EncodedCommandsBytes - (request.WithoutArguments ? request.Batch.ArgumentBytes : 0);
+    private static int BytesOf(ForwardRequest request) =>
+        request.Batch.EncodedCommandsBytes - (request.WithoutArguments ? request.Batch.ArgumentBytes : 0);
 
     private static void Write(RecordByReference record, WireWriter to)
     {

@@ -60,7 +60,8 @@ internal static partial class PeerItem
     /// <summary>The approximate encoded size; never less than the message's variable parts.</summary>
     public static int BytesOf(IShardMessage message) => FieldBytesMax + message switch
     {
-        PullAnswerMessage answer => BytesOf(answer.Bytes) + ((answer.Answer.TermStarts?.Length ?? 0) + (answer.Answer.Timeline?.Length ?? 0)) * 16,
+        PullAnswerMessage answer =>
+            BytesOf(answer.Bytes) + ((answer.Answer.TermStarts?.Length ?? 0) + (answer.Answer.Timeline?.Length ?? 0)) * 16,
         ForwardRequest request => BytesOf(request),
         ArgumentsAhead ahead => ahead.Batch?.ArgumentBytes ?? ahead.Bytes.Length,
         ForwardReply reply => reply.Batch?.EncodedRepliesBytes ?? 0,

@@ -31,7 +31,8 @@ public sealed partial class PeerLink
         _nonce = _settings.Secrets.AreNeeded ? LinkTranscript.NewNonce() : Guid.Empty;
         var hello = new Hello(
             PeerProtocolVersion.Current, _settings.Lineage.ClusterId, _settings.Lineage.Generation, _settings.Node, _settings.NodeName,
-            _settings.ProcessId, _address.Node, _attempt, _settings.ShardCount, _settings.Lineage.Recovery, _nonce, _settings.Levels, _settings.RequiredLevel());
+            _settings.ProcessId, _address.Node, _attempt, _settings.ShardCount, _settings.Lineage.Recovery, _nonce, _settings.Levels,
+            _settings.RequiredLevel());
         Context.ActorSelection($"{_address.Remote}/user/node/{PeerGate.Name}").Tell(hello, Self);
         var wait = _backOff.Next(_refusal, refused: _refusal.Length > 0);
         if (_refusal.Length == 0 && wait > UnreachableRetryMax) wait = UnreachableRetryMax;
@@ -62,7 +63,8 @@ public sealed partial class PeerLink
         }
 
         var transcript = new LinkTranscript(
-            PeerProtocolVersion.Current, _settings.Lineage, hello.FromNode, hello.ProcessId, hello.Nonce, _settings.Node, _settings.ProcessId, LinkTranscript.NewNonce());
+            PeerProtocolVersion.Current, _settings.Lineage, hello.FromNode, hello.ProcessId, hello.Nonce, _settings.Node,
+            _settings.ProcessId, LinkTranscript.NewNonce());
         if (_challenged.Count == ChallengesMax) _challenged.Dequeue();
         _challenged.Enqueue((Sender, hello.Attempt, transcript));
         Sender.Tell(new HelloChallenge(_settings.ProcessId, hello.Attempt, transcript.AnswererNonce), Self);
@@ -73,7 +75,8 @@ public sealed partial class PeerLink
         AwaitHandshake(message.Attempt);
         if (message.Attempt != _attempt || _nonce == Guid.Empty || !_settings.Secrets.AreNeeded) return;
         _asking = new LinkTranscript(
-            PeerProtocolVersion.Current, _settings.Lineage, _settings.Node, _settings.ProcessId, _nonce, _address.Node, message.ProcessId, message.Nonce);
+            PeerProtocolVersion.Current, _settings.Lineage, _settings.Node, _settings.ProcessId, _nonce, _address.Node, message.ProcessId,
+            message.Nonce);
         Sender.Tell(new HelloProof(message.Attempt, Convert.ToHexString(_settings.Secrets.Prove(_asking.For(Purpose.AskerProof)))), Self);
     }
 
@@ -96,7 +99,8 @@ public sealed partial class PeerLink
                 return;
             }
 
-            Sender.Tell(new HelloAccepted(_settings.Node, _settings.ProcessId, message.Attempt, Convert.ToHexString(SharedSecrets.Prove(secret, transcript.For(Purpose.AnswererProof))), _settings.Levels), Self);
+            Sender.Tell(new HelloAccepted(_settings.Node, _settings.ProcessId, message.Attempt,
+                Convert.ToHexString(SharedSecrets.Prove(secret, transcript.For(Purpose.AnswererProof))), _settings.Levels), Self);
             Connect(Sender, transcript.AskerProcess, new FrameSeal(secret, transcript, isAsker: false));
             return;
         }

@@ -203,7 +203,8 @@ public sealed partial class PeerLink
         _outSent += length;
         var frame = GC.AllocateUninitializedArray<byte>(length);
         _out.Written.CopyTo(frame);
-        new PeerFrameHeader(_outStream, _outSent, _inStream, _inBytes, _clocks.Hybrid.Next(), _clocks.Hybrid.MachineWall, _outItems).WriteTo(frame);
+        new PeerFrameHeader(_outStream, _outSent, _inStream, _inBytes, _clocks.Hybrid.Next(), _clocks.Hybrid.MachineWall, _outItems)
+            .WriteTo(frame);
         if (_seal is not null)
         {
             frame[0] = PeerFrame.SealedFormatVersion;

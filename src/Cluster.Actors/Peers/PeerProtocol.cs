@@ -49,7 +49,8 @@ public sealed record HelloProof(long Attempt, string Proof) : IControlMessage;
 /// <summary>Sent by the peer's link to accept the hello with this <see cref="Attempt"/>.</summary>
 /// <param name="Proof">The peer's proof in hexadecimal; empty without a shared secret.</param>
 /// <param name="Levels">The peer's feature levels. The caller checks them, because a build without levels accepts any link.</param>
-public sealed record HelloAccepted(Guid FromNode, long ProcessId, long Attempt, string Proof = "", FeatureRange? Levels = null) : IControlMessage;
+public sealed record HelloAccepted(Guid FromNode, long ProcessId, long Attempt, string Proof = "", FeatureRange? Levels = null)
+    : IControlMessage;
 
 /// <summary>Why a peer rejects a link. The values are part of the wire format.</summary>
 public enum HelloRefusal : byte

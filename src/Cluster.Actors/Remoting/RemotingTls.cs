@@ -52,13 +52,16 @@ public sealed class RemotingTls(Func<SslStreamCertificateContext> certificate) :
             : stream.AuthenticateAsServerAsync(options, cancellation);
     }
 
-    /// <summary>Checking a chain may read all roots of the machine. On a pool thread that would hold up the heartbeats to other nodes.</summary>
+    /// <summary>
+    /// Checking a chain may read all roots of the machine. On a pool thread that would hold up the heartbeats to other nodes.
+    /// </summary>
     private static async Task OnOwnThreadAsync(Socket socket, Action handshake, CancellationToken cancellation)
     {
         using var abort = cancellation.Register(socket.Dispose);
         try
         {
-            await Task.Factory.StartNew(handshake, cancellation, TaskCreationOptions.LongRunning, TaskScheduler.Default).ConfigureAwait(false);
+            await Task.Factory.StartNew(handshake, cancellation, TaskCreationOptions.LongRunning, TaskScheduler.Default)
+                .ConfigureAwait(false);
         }
         catch (Exception e) when (cancellation.IsCancellationRequested)
         {

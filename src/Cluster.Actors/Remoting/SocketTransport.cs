@@ -87,7 +87,8 @@ public sealed class SocketTransport : Transport
         {
             stream?.Dispose();
             if (e.GetBaseException() is CertificateRefusedException refused) ReportPeer(remoteAddress, refused.Message);
-            else if (e is AuthenticationException) ReportPeer(remoteAddress, "the TLS handshake failed; use cluster.tls on all nodes or none");
+            else if (e is AuthenticationException)
+                ReportPeer(remoteAddress, "the TLS handshake failed; use cluster.tls on all nodes or none");
             else if (e is InvalidDataException) ReportPeer(remoteAddress, e.Message);
             if (e is AuthenticationException)
                 await Task.Delay(RefusalPause, _stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -118,7 +119,9 @@ public sealed class SocketTransport : Transport
         catch (OperationCanceledException) when (!greetsFirst && !_stopping.IsCancellationRequested)
         {
             if (_peers.IsNew($"{remote.Host}:{remote.Port}"))
-                _log.Warning("akka.{0} accepts connections and does not greet: {1}", remote, "it hangs, expects TLS or runs a release with remoting protocol 1");
+                _log.Warning(
+                    "akka.{0} accepts connections and does not greet: {1}", remote,
+                    "it hangs, expects TLS or runs a release with remoting protocol 1");
             throw;
         }
 

@@ -18,7 +18,8 @@ internal sealed class RecordRead(int shard, ShardStore store, ReadRecords reques
         var verdict = ReadVerdict.Unavailable;
         try
         {
-            answer = new CommittedRecords(shard, ReadVerdict.Done, request.After, request.Tag) { Commit = store.CommitLsn, First = store.FirstLsn, ExpiryOffset = _expiryOffset };
+            answer = new CommittedRecords(shard, ReadVerdict.Done, request.After,
+                request.Tag) { Commit = store.CommitLsn, First = store.FirstLsn, ExpiryOffset = _expiryOffset };
             Read(answer);
             asker.Post(answer);
             return;

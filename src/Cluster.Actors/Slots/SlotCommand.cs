@@ -29,11 +29,13 @@ public readonly record struct SlotCommand(SlotCommandKind Kind, ReplicationSlotK
     /// configured one.
     /// </summary>
     public static SlotCommand Create(bool archiver, long from, long recordsMax, long bytesMax, TimeSpan idleMax) => new(
-        SlotCommandKind.Create, archiver ? ReplicationSlotKind.Archiver : ReplicationSlotKind.Consumer, new Lsn(from), new ReplicationSlotLimits(recordsMax, bytesMax, (long)idleMax.TotalMicroseconds));
+        SlotCommandKind.Create, archiver ? ReplicationSlotKind.Archiver : ReplicationSlotKind.Consumer, new Lsn(from),
+        new ReplicationSlotLimits(recordsMax, bytesMax, (long)idleMax.TotalMicroseconds));
 
     /// <param name="through">The last record no longer needed. 0 only marks the slot as active.</param>
     /// <param name="now">Commits the advance before replying. Otherwise it goes into the next slot record.</param>
-    public static SlotCommand Advance(long through, bool now) => new(now ? SlotCommandKind.AdvanceNow : SlotCommandKind.Advance, default, new Lsn(through), default);
+    public static SlotCommand Advance(long through, bool now) =>
+        new(now ? SlotCommandKind.AdvanceNow : SlotCommandKind.Advance, default, new Lsn(through), default);
 
     public static SlotCommand Drop() => new(SlotCommandKind.Drop, default, Lsn.None, default);
 
@@ -53,7 +55,9 @@ public readonly record struct SlotCommand(SlotCommandKind Kind, ReplicationSlotK
         command = default;
         if (from.Length != Bytes) return false;
         long Number(ReadOnlySpan<byte> bytes, int at) => BinaryPrimitives.ReadInt64LittleEndian(bytes[at..]);
-        command = new SlotCommand((SlotCommandKind)from[0], (ReplicationSlotKind)from[1], new Lsn(Number(from, 2)), new ReplicationSlotLimits(Number(from, 10), Number(from, 18), Number(from, 26)));
+        command = new SlotCommand(
+            (SlotCommandKind)from[0], (ReplicationSlotKind)from[1], new Lsn(Number(from, 2)),
+            new ReplicationSlotLimits(Number(from, 10), Number(from, 18), Number(from, 26)));
         var limits = command.Limits;
         return Enum.IsDefined(command.Kind) && command.Lsn >= Lsn.None && limits.Records >= 0 && limits.Bytes >= 0 && limits.IdleMicros >= 0
             && (command.Kind != SlotCommandKind.Create || command.SlotKind is ReplicationSlotKind.Archiver or ReplicationSlotKind.Consumer);

@@ -84,12 +84,20 @@ public sealed class SlotKeeper
         SlotProgress told = default;
         long seenAt = 0;
         if (slot.Kind == ReplicationSlotKind.Replica)
-            (told, seenAt) = _replicas.TryGetValue(slot.Node, out var replica) && replica.Incarnation == slot.Incarnation ? (replica.Progress, replica.SeenAt) : default;
+            (told, seenAt) = _replicas.TryGetValue(slot.Node, out var replica) && replica.Incarnation == slot.Incarnation
+                ? (replica.Progress, replica.SeenAt)
+                : default;
         else if (_heard.TryGetValue(slot.Name, out var heard) && heard.Created == slot.Created)
             (told, seenAt) = (heard.Confirmed, heard.SeenAt);
         var confirmed = new SlotProgress(
-            Lsn.Max(slot.Confirmed.Written, told.Written), Lsn.Max(slot.Confirmed.Flushed, told.Flushed), Lsn.Max(slot.Confirmed.Applied, told.Applied));
-        return slot with { Confirmed = confirmed, Restart = Lsn.Max(slot.Restart, told.Restart), LastSeen = seenAt != 0 ? seenAt : slot.LastSeen };
+            Lsn.Max(slot.Confirmed.Written, told.Written), Lsn.Max(slot.Confirmed.Flushed, told.Flushed),
+            Lsn.Max(slot.Confirmed.Applied, told.Applied));
+        return slot with
+        {
+            Confirmed = confirmed,
+            Restart = Lsn.Max(slot.Restart, told.Restart),
+            LastSeen = seenAt != 0 ? seenAt : slot.LastSeen
+        };
     }
 
     /// <summary>
@@ -103,7 +111,8 @@ public sealed class SlotKeeper
     /// <param name="operations">Receives the operations, if any.</param>
     /// <param name="news">Receives the slots that became at risk or are being invalidated.</param>
     public void Decide(
-        ReplicationSlotTable table, Configuration? members, ISlotLog log, SlotPolicy policy, long now, long time, List<SlotOperation> operations, List<SlotStatus> news)
+        ReplicationSlotTable table, Configuration? members, ISlotLog log, SlotPolicy policy, long now, long time,
+        List<SlotOperation> operations, List<SlotStatus> news)
     {
         if (members is not null)
             DecideMembers(table, members, log, policy, operations);
@@ -159,11 +168,13 @@ public sealed class SlotKeeper
     /// Gives every member a slot for its incarnation. An invalidated slot never becomes valid again. It is replaced once its replica is
     /// back within the limits, by pulling or by a resync.
     /// </summary>
-    private void DecideMembers(ReplicationSlotTable table, Configuration members, ISlotLog log, SlotPolicy policy, List<SlotOperation> operations)
+    private void DecideMembers(
+        ReplicationSlotTable table, Configuration members, ISlotLog log, SlotPolicy policy, List<SlotOperation> operations)
     {
         foreach (var slot in table.Slots)
         {
-            if (slot.Kind == ReplicationSlotKind.Replica && !(members.TryFind(slot.Node, out var member) && member.Incarnation == slot.Incarnation))
+            if (slot.Kind == ReplicationSlotKind.Replica
+                && !(members.TryFind(slot.Node, out var member) && member.Incarnation == slot.Incarnation))
                 operations.Add(SlotOperation.Drop(slot));
         }
 
@@ -221,7 +232,9 @@ public sealed class SlotKeeper
             return SlotInvalidation.None;
         }
 
-        bool hasSpoken = newest.Kind == ReplicationSlotKind.Replica ? _replicas.ContainsKey(newest.Node) : heard.Confirmed.Flushed > Lsn.None;
+        bool hasSpoken = newest.Kind == ReplicationSlotKind.Replica
+            ? _replicas.ContainsKey(newest.Node)
+            : heard.Confirmed.Flushed > Lsn.None;
         if (standing.Passed == SlotInvalidation.None || (!hasSpoken && now - _since < policy.GraceMicros))
             return SlotInvalidation.None;
         news.Add(standing with { State = SlotState.Lost });

@@ -70,7 +70,8 @@ public sealed class SlotManager : ReceivePersistentActor, IWithTimers
 
     public ITimerScheduler Timers { get; set; } = null!;
 
-    public static Props Props(Guid self, ShardDirectory directory, SlotPolicies policies, TimeProvider time) => Akka.Actor.Props.Create(() => new SlotManager(self, directory, policies, time));
+    public static Props Props(Guid self, ShardDirectory directory, SlotPolicies policies, TimeProvider time) =>
+        Akka.Actor.Props.Create(() => new SlotManager(self, directory, policies, time));
 
     protected override void OnReplaySuccess()
     {
@@ -108,7 +109,8 @@ public sealed class SlotManager : ReceivePersistentActor, IWithTimers
     private void Apply()
     {
         var limits = _state.Limits;
-        _policies.Current = _policies.Current with { Others = new ReplicationSlotLimits(limits.MaxRecords, limits.MaxBytes, limits.MaxIdleMicros) };
+        _policies.Current =
+            _policies.Current with { Others = new ReplicationSlotLimits(limits.MaxRecords, limits.MaxBytes, limits.MaxIdleMicros) };
     }
 
     private void Remember(SlotEvent happened)

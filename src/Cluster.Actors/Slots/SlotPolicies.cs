@@ -15,6 +15,8 @@ public sealed class SlotPolicies
     internal SlotPolicy For(long replicaBytes)
     {
         var current = _current;
-        return current.Replicas.Bytes == replicaBytes ? current : current with { Replicas = current.Replicas with { Bytes = replicaBytes } };
+        return current.Replicas.Bytes == replicaBytes
+            ? current
+            : current with { Replicas = current.Replicas with { Bytes = replicaBytes } };
     }
 }

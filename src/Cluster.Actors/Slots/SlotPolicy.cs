@@ -27,6 +27,7 @@ public sealed record SlotPolicy
         var general = slot.Kind == ReplicationSlotKind.Replica ? Replicas : Others;
         var own = slot.Limits;
         return new ReplicationSlotLimits(
-            own.Records > 0 ? own.Records : general.Records, own.Bytes > 0 ? own.Bytes : general.Bytes, own.IdleMicros > 0 ? own.IdleMicros : general.IdleMicros);
+            own.Records > 0 ? own.Records : general.Records, own.Bytes > 0 ? own.Bytes : general.Bytes,
+            own.IdleMicros > 0 ? own.IdleMicros : general.IdleMicros);
     }
 }

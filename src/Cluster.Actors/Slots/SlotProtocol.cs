@@ -12,14 +12,16 @@ public abstract record SlotRequest(object? Tag);
 /// Creates an archiver or consumer slot at <paramref name="Restart"/> (none: from now on), or at the oldest record that all replicas have
 /// if that is later. The reply follows the commit, so the slot survives leader changes. Idempotent for the same kind and limits.
 /// </summary>
-public sealed record CreateSlot(string Name, ReplicationSlotKind Kind, Lsn Restart, ReplicationSlotLimits Limits = default, object? Tag = null) : SlotRequest(Tag);
+public sealed record CreateSlot(string Name, ReplicationSlotKind Kind, Lsn Restart, ReplicationSlotLimits Limits = default,
+    object? Tag = null) : SlotRequest(Tag);
 
 /// <summary>
 /// Releases the records up to <paramref name="Through"/>. It may be sent at any rate and is logged periodically, so the slot may move back
 /// after a failover. With <paramref name="Record"/> it is committed before the reply.
 /// </summary>
 /// <param name="Created">The creation LSN of the intended slot. None matches any slot with the name.</param>
-public sealed record AdvanceSlot(string Name, Lsn Through, Lsn Created = default, bool Record = false, object? Tag = null) : SlotRequest(Tag);
+public sealed record AdvanceSlot(string Name, Lsn Through, Lsn Created = default, bool Record = false, object? Tag = null)
+    : SlotRequest(Tag);
 
 /// <summary>Drops a slot and replies after the commit. Dropping a missing slot succeeds.</summary>
 public sealed record DropSlot(string Name, object? Tag = null) : SlotRequest(Tag);

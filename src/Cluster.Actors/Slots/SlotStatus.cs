@@ -21,7 +21,8 @@ public enum SlotState : byte
 /// <param name="RecordsBeforeLoss">Records left until the limit; -1 without a limit.</param>
 /// <param name="BytesBeforeLoss">Bytes left until the limit; -1 without a limit.</param>
 /// <param name="IdleBeforeLoss">µs left until the limit; -1 without a limit or while the slot retains nothing.</param>
-public sealed record SlotStatus(ReplicationSlot Slot, SlotState State, long RetainedBytes, long RecordsBeforeLoss, long BytesBeforeLoss, long IdleBeforeLoss)
+public sealed record SlotStatus(
+    ReplicationSlot Slot, SlotState State, long RetainedBytes, long RecordsBeforeLoss, long BytesBeforeLoss, long IdleBeforeLoss)
 {
     /// <summary>Disables a per-slot limit, where 0 would mean the configured default.</summary>
     public const long NoLimit = long.MaxValue / 4;
@@ -43,9 +44,11 @@ public sealed record SlotStatus(ReplicationSlot Slot, SlotState State, long Reta
             : limits.Bytes > 0 && bytes > limits.Bytes ? SlotInvalidation.HorizonBytes
             : limits.IdleMicros > 0 && idle > limits.IdleMicros ? SlotInvalidation.IdleTimeout
             : SlotInvalidation.None;
-        bool atRisk = passed != SlotInvalidation.None || IsNear(records, limits.Records, policy) || IsNear(bytes, limits.Bytes, policy) || IsNear(idle, limits.IdleMicros, policy);
+        bool atRisk = passed != SlotInvalidation.None || IsNear(records, limits.Records, policy) || IsNear(bytes, limits.Bytes, policy)
+            || IsNear(idle, limits.IdleMicros, policy);
         return new SlotStatus(
-            slot, atRisk ? SlotState.AtRisk : SlotState.Reserved, bytes, Left(records, limits.Records), Left(bytes, limits.Bytes), holds ? Left(idle, limits.IdleMicros) : -1)
+            slot, atRisk ? SlotState.AtRisk : SlotState.Reserved, bytes, Left(records, limits.Records), Left(bytes, limits.Bytes),
+            holds ? Left(idle, limits.IdleMicros) : -1)
         {
             Passed = passed,
         };

@@ -33,11 +33,13 @@ internal sealed class SlotSweep(Guid self)
                 var slot = standing.Slot;
                 slots[slot.Name] = new Seen(slot.Created, standing.State, slot.Kind, slot.Restart.Value);
                 if (isKnown && What(before, standing) is { } kind)
-                    events.Add(new SlotEvent(time, shard, slot.Name, kind, slot.Restart.Value, standing.RetainedBytes, SlotLabels.Of(slot.Invalidation)));
+                    events.Add(new SlotEvent(time, shard, slot.Name, kind, slot.Restart.Value, standing.RetainedBytes,
+                        SlotLabels.Of(slot.Invalidation)));
             }
 
             foreach (var (name, gone) in before)
-                if (!slots.ContainsKey(name) && gone.Kind != ReplicationSlotKind.Replica) events.Add(new SlotEvent(time, shard, name, SlotEventKind.Dropped, gone.Restart, 0, ""));
+                if (!slots.ContainsKey(name) && gone.Kind != ReplicationSlotKind.Replica)
+                    events.Add(new SlotEvent(time, shard, name, SlotEventKind.Dropped, gone.Restart, 0, ""));
             _shards[shard] = (cell.Leadership.Term, slots);
         }
 
@@ -48,7 +50,8 @@ internal sealed class SlotSweep(Guid self)
     {
         var slot = standing.Slot;
         bool isReplica = slot.Kind == ReplicationSlotKind.Replica;
-        if (!before.TryGetValue(slot.Name, out var seen) || (seen.Created != slot.Created && !isReplica)) return isReplica ? null : SlotEventKind.Created;
+        if (!before.TryGetValue(slot.Name, out var seen) || (seen.Created != slot.Created && !isReplica))
+            return isReplica ? null : SlotEventKind.Created;
         if (seen.State == standing.State) return null;
         return standing.State switch
         {

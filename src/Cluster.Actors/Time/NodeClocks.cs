@@ -169,7 +169,8 @@ public sealed class NodeClocks(HybridClock hybrid, long process)
             hybrid.ObserveBirth(reading.NewestBirth);
             if (!_agreed) Decide();
             else if (reading.IsAgreed && reading.Leaps.IsNewerThan(hybrid.Leaps)) Follow(reading.Leaps);
-            if (Planted == PlantedBug.ClockFollowsOnePeer && reading.Wall > hybrid.Now) hybrid.Set(reading.Wall - hybrid.Steady, hybrid.Leaps);
+            if (Planted == PlantedBug.ClockFollowsOnePeer && reading.Wall > hybrid.Now)
+                hybrid.Set(reading.Wall - hybrid.Steady, hybrid.Leaps);
         }
     }
 

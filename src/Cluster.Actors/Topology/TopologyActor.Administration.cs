@@ -73,7 +73,8 @@ public sealed partial class TopologyActor
             {
                 given.SentAt = now;
                 if (_node.LeadsMeta) OnAdminRequest(given.Order);
-                else if (_node.Members[ShardId.Meta].Leader is { } leader && _content.Find(leader) is { } node) At(node).Tell(given.Order, Self);
+                else if (_node.Members[ShardId.Meta].Leader is { } leader && _content.Find(leader) is { } node)
+                    At(node).Tell(given.Order, Self);
                 else given.SentAt = now - AdminRetryMicros;
             }
         }
@@ -89,8 +90,13 @@ public sealed partial class TopologyActor
     {
         var asker = _orders.ContainsKey(order.Number) && ReferenceEquals(_orders[order.Number].Order, order) ? Self : Sender;
         Edit(
-            content => order.Verb == AdminOperation.RaiseLevel ? LevelRules.Begin(content, LevelsOf) : AdminRules.Apply(content, order, node => _sweep.IsHere(_node.Members, node, _clock.Now), _node.Members),
-            error => asker.Tell(new AdminReply(order.Number, error.Length == 0 && order.Verb == AdminOperation.RaiseLevel && _content.IsBeingRaised ? LevelRules.WaitingText(_content, LevelsOf) : error), Self));
+            content => order.Verb == AdminOperation.RaiseLevel
+                ? LevelRules.Begin(content, LevelsOf)
+                : AdminRules.Apply(content, order, node => _sweep.IsHere(_node.Members, node, _clock.Now), _node.Members),
+            error => asker.Tell(
+                new AdminReply(order.Number, error.Length == 0 && order.Verb == AdminOperation.RaiseLevel && _content.IsBeingRaised
+                    ? LevelRules.WaitingText(_content, LevelsOf)
+                    : error), Self));
     }
 
     private void OnAdminReply(AdminReply done)

@@ -28,7 +28,8 @@ public sealed partial class TopologyActor
             if (node.Id != _node.Contact.Self.Id) At(node).Tell(report, Self);
     }
 
-    private NodeReport Report(long after, ImmutableArray<LedShard> shards) => new(_node.Contact.Self.Id, _node.Contact.ProcessId, _content.Epoch, after, _led.Version, shards, _node.Contact.Levels, _storedLevel);
+    private NodeReport Report(long after, ImmutableArray<LedShard> shards) => new(
+        _node.Contact.Self.Id, _node.Contact.ProcessId, _content.Epoch, after, _led.Version, shards, _node.Contact.Levels, _storedLevel);
 
     private void OnReport(NodeReport report)
     {

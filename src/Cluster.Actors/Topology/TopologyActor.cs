@@ -158,7 +158,9 @@ public sealed partial class TopologyActor : ReceiveActor, IWithTimers
     private void OnAnnounce(Announce message)
     {
         var asker = Sender;
-        Edit(content => (message.Levels ?? FeatureRange.Unsaid).Refusal(message.Node.Name, content.RequiredLevel) is { } otherLevel ? (otherLevel, null) : ("", content.WithAnnounced(message.Node)), error =>
+        Edit(content => (message.Levels ?? FeatureRange.Unsaid).Refusal(message.Node.Name, content.RequiredLevel) is { } otherLevel
+            ? (otherLevel, null)
+            : ("", content.WithAnnounced(message.Node)), error =>
         {
             // Without an answer the node announces itself again.
             if (error.Length == 0) asker.Tell(new TopologyCommitted(_content), Self);
@@ -176,7 +178,9 @@ public sealed partial class TopologyActor : ReceiveActor, IWithTimers
     {
         var statuses = Statuses();
         var levels = Levels();
-        if (_published is { } last && ReferenceEquals(last.Content, _content) && last.Statuses.AsSpan().SequenceEqual(statuses.AsSpan()) && last.Levels.AsSpan().SequenceEqual(levels.AsSpan())) return;
+        if (_published is { } last && ReferenceEquals(last.Content, _content) && last.Statuses.AsSpan().SequenceEqual(statuses.AsSpan())
+            && last.Levels.AsSpan().SequenceEqual(levels.AsSpan()))
+            return;
         var snapshot = new TopologySnapshot(++_version, _content, statuses) { Levels = levels };
         _node.Topology = _published = snapshot;
         Context.System.EventStream.Publish(snapshot);

@@ -47,7 +47,9 @@ public sealed partial record TopologyContent
     }
 
     public TopologyContent? WithMark(NodeMark mark) =>
-        MarkOf(mark.Node) == mark || Find(mark.Node) is null ? null : this with { Epoch = Epoch + 1, Life = (Life ?? MembershipHistory.Begin(this)).With(mark) };
+        MarkOf(mark.Node) == mark || Find(mark.Node) is null
+            ? null
+            : this with { Epoch = Epoch + 1, Life = (Life ?? MembershipHistory.Begin(this)).With(mark) };
 
     public TopologyContent? WithMoves(ImmutableArray<PlacementMove> moves)
     {
@@ -60,13 +62,22 @@ public sealed partial record TopologyContent
             else placements[move.Shard] = move.Desired;
         }
 
-        return this with { Epoch = Epoch + 1, MetaVoters = meta, Placements = placements.MoveToImmutable(), Life = Life ?? MembershipHistory.Begin(this) };
+        return this with
+        {
+            Epoch = Epoch + 1,
+            MetaVoters = meta,
+            Placements = placements.MoveToImmutable(),
+            Life = Life ?? MembershipHistory.Begin(this)
+        };
     }
 
     public TopologyContent? WithPinned(ImmutableArray<int> pinned) =>
-        (Life?.Pinned ?? []).SequenceEqual(pinned) ? null : this with { Epoch = Epoch + 1, Life = (Life ?? MembershipHistory.Begin(this)) with { Pinned = pinned } };
+        (Life?.Pinned ?? []).SequenceEqual(pinned)
+            ? null
+            : this with { Epoch = Epoch + 1, Life = (Life ?? MembershipHistory.Begin(this)) with { Pinned = pinned } };
 
-    public TopologyContent? WithReplicas(int replicas) => replicas == Replicas ? null : this with { Epoch = Epoch + 1, Replicas = replicas };
+    public TopologyContent? WithReplicas(int replicas) =>
+        replicas == Replicas ? null : this with { Epoch = Epoch + 1, Replicas = replicas };
 
     /// <summary>Permanently removes a node. The caller has checked that it holds no replicas.</summary>
     public TopologyContent? WithoutNode(Guid node)

@@ -58,13 +58,15 @@ public sealed partial record TopologyContent(
     /// them from a topology. Such a copy never replaces one with levels (I4), and is replaced by the same epoch with levels.
     /// </summary>
     public bool IsNewerThan(TopologyContent other) =>
-        Lineage == other.Lineage && RequiredLevel >= other.RequiredLevel && (Epoch > other.Epoch || (Epoch == other.Epoch && RequiredLevel > other.RequiredLevel));
+        Lineage == other.Lineage && RequiredLevel >= other.RequiredLevel
+            && (Epoch > other.Epoch || (Epoch == other.Epoch && RequiredLevel > other.RequiredLevel));
 
     /// <summary>
     /// Creates a cluster's first topology, spreading replicas and preferred leaders evenly over the nodes in id order. The shard count is
     /// permanent. All nodes must support <paramref name="level"/>.
     /// </summary>
-    public static TopologyContent Initial(Guid clusterId, int shards, int replicas, IEnumerable<NodeEntry> nodes, int level = FeatureLevels.First)
+    public static TopologyContent Initial(
+        Guid clusterId, int shards, int replicas, IEnumerable<NodeEntry> nodes, int level = FeatureLevels.First)
     {
         var ordered = nodes.OrderBy(n => n.Id).ToImmutableArray();
         int copies = Math.Min(replicas, ordered.Length);
@@ -77,7 +79,9 @@ public sealed partial record TopologyContent(
         }
 
         int meta = ordered.Length >= 5 ? 5 : ordered.Length >= 3 ? 3 : 1;
-        return new TopologyContent(clusterId, 1, replicas, ordered, [.. ordered.Take(meta).Select(n => n.Id)], placements.MoveToImmutable(), Level: level, RequiredLevel: level);
+        return new TopologyContent(
+            clusterId, 1, replicas, ordered, [.. ordered.Take(meta).Select(n => n.Id)], placements.MoveToImmutable(), Level: level,
+            RequiredLevel: level);
     }
 
     public NodeEntry? Find(Guid node)
@@ -104,7 +108,9 @@ public sealed partial record TopologyContent(
 
     internal void Write(WireWriter to)
     {
-        byte format = RequiredLevel >= FeatureLevels.NamedInTopology ? LevelFormat : Life is not null ? LifeFormat : RecoveryGeneration == 0 ? FirstFormat : RecoveredFormat;
+        byte format = RequiredLevel >= FeatureLevels.NamedInTopology ? LevelFormat : Life is not null ? LifeFormat : RecoveryGeneration == 0
+            ? FirstFormat
+            : RecoveredFormat;
         to.U8(format);
         to.Guid(ClusterId);
         to.I64(Epoch);
@@ -130,7 +136,9 @@ public sealed partial record TopologyContent(
     internal static TopologyContent Read(ref WireReader from)
     {
         byte version = from.U8();
-        if (version is 0 or > LevelFormat) throw new WireFormatException($"expected topology format {FirstFormat} to {LevelFormat}, got {version}") { IsOfNewerBuild = version != 0 };
+        if (version is 0 or > LevelFormat)
+            throw new WireFormatException(
+                $"expected topology format {FirstFormat} to {LevelFormat}, got {version}") { IsOfNewerBuild = version != 0 };
         var clusterId = from.Guid();
         long epoch = from.I64();
         int replicas = from.I32();
@@ -142,12 +150,14 @@ public sealed partial record TopologyContent(
         var content = new TopologyContent(clusterId, epoch, replicas, nodes.MoveToImmutable(), meta, placements.MoveToImmutable());
         if (version == FirstFormat) return content;
         content = content with { RecoveryGeneration = from.I64(), Recovery = from.Guid() };
-        if (content.RecoveryGeneration <= 0 && version == RecoveredFormat) throw new WireFormatException($"a recovered topology of generation {content.RecoveryGeneration}");
+        if (content.RecoveryGeneration <= 0 && version == RecoveredFormat)
+            throw new WireFormatException($"a recovered topology of generation {content.RecoveryGeneration}");
         bool hasLife = version == LifeFormat;
         if (version == LevelFormat)
         {
             content = content with { Level = from.I32(), RequiredLevel = from.I32() };
-            if (content.Level < FeatureLevels.First || content.RequiredLevel < content.Level) throw new WireFormatException($"a topology of level {content.Level} that requires {content.RequiredLevel}");
+            if (content.Level < FeatureLevels.First || content.RequiredLevel < content.Level)
+                throw new WireFormatException($"a topology of level {content.Level} that requires {content.RequiredLevel}");
             hasLife = from.Bool();
         }
 

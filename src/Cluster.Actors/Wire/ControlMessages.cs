@@ -38,7 +38,8 @@ public static class ControlMessages
         ("nodes-moved", typeof(NodesMoved)),
     ];
 
-    private static readonly FrozenDictionary<string, RecordShape> ByName = Table.ToFrozenDictionary(x => x.Name, x => RecordShape.Of(x.Type));
+    private static readonly FrozenDictionary<string, RecordShape> ByName =
+        Table.ToFrozenDictionary(x => x.Name, x => RecordShape.Of(x.Type));
     private static readonly FrozenDictionary<Type, string> ByType = Table.ToFrozenDictionary(x => x.Type, x => x.Name);
 
     public static IEnumerable<Type> Types => ByType.Keys;

@@ -59,7 +59,8 @@ public sealed class ControlSerializer : SerializerWithStringManifest
             throw new SerializationException($"cannot write a {obj.GetType().Name}: {e.Message}", e);
         }
 
-        if (bytes.Length > BytesMax - SharedSecrets.ProofBytes) throw new SerializationException($"a {obj.GetType().Name} of {bytes.Length} bytes exceeds {BytesMax}");
+        if (bytes.Length > BytesMax - SharedSecrets.ProofBytes)
+            throw new SerializationException($"a {obj.GetType().Name} of {bytes.Length} bytes exceeds {BytesMax}");
         return IsProven(obj) ? [.. bytes, .. _secrets.Prove(Proven(name, bytes))] : bytes;
     }
 
@@ -68,12 +69,14 @@ public sealed class ControlSerializer : SerializerWithStringManifest
         bool proven = manifest.EndsWith(ProvenMark);
         if (proven) manifest = manifest[..^1];
         if (bytes.Length > BytesMax) throw new WireFormatException($"a '{manifest}' of {bytes.Length} bytes exceeds {BytesMax}");
-        if (!proven && _secrets.AreNeeded && ControlMessages.ShapeOf(manifest) != SecretRefusedShape) return new UnauthenticatedMessage(SecretProblem.SenderHasNone);
+        if (!proven && _secrets.AreNeeded && ControlMessages.ShapeOf(manifest) != SecretRefusedShape)
+            return new UnauthenticatedMessage(SecretProblem.SenderHasNone);
         if (proven)
         {
             if (!_secrets.AreNeeded) return new UnauthenticatedMessage(SecretProblem.ReceiverHasNone);
             int length = bytes.Length - SharedSecrets.ProofBytes;
-            if (length < 0 || _secrets.Verify(Proven(manifest, bytes.AsSpan(0, length)), bytes.AsSpan(length)) is null) return new UnauthenticatedMessage(SecretProblem.TheyDiffer);
+            if (length < 0 || _secrets.Verify(Proven(manifest, bytes.AsSpan(0, length)), bytes.AsSpan(length)) is null)
+                return new UnauthenticatedMessage(SecretProblem.TheyDiffer);
             bytes = bytes[..length];
         }
 
@@ -98,7 +101,8 @@ public sealed class ControlSerializer : SerializerWithStringManifest
     private static RecordShape SecretRefusedShape { get; } = RecordShape.Of(typeof(SecretRefused));
 
     private static string NameOf(object message) =>
-        ControlMessages.NameOf(message.GetType()) ?? throw new ArgumentException($"{message.GetType()} is not a control message of this version");
+        ControlMessages.NameOf(message.GetType())
+            ?? throw new ArgumentException($"{message.GetType()} is not a control message of this version");
 
     /// <summary>A rejection is unsigned, because its receiver could not verify it.</summary>
     private bool IsProven(object message) => _secrets.AreNeeded && message is not SecretRefused;

@@ -24,7 +24,8 @@ internal abstract class FieldValue
     /// <exception cref="SerializationException">It is not a value of this type.</exception>
     public abstract object Read(object value);
 
-    protected static SerializationException Unexpected(Type expected, object value) => new($"expected a {expected.Name}, got a {value.GetType().Name}");
+    protected static SerializationException Unexpected(Type expected, object value) =>
+        new($"expected a {expected.Name}, got a {value.GetType().Name}");
 
     private sealed class PlainValue(Type type) : FieldValue
     {
@@ -59,7 +60,8 @@ internal abstract class FieldValue
     {
         public override object Write(object value) => ((ImmutableArray<Guid>)value).ToArray();
 
-        public override object Read(object value) => value is Guid[] guids ? ImmutableArray.Create(guids) : throw Unexpected(typeof(Guid[]), value);
+        public override object Read(object value) =>
+            value is Guid[] guids ? ImmutableArray.Create(guids) : throw Unexpected(typeof(Guid[]), value);
     }
 
     private sealed class ListValue<T> : FieldValue where T : notnull
@@ -87,6 +89,7 @@ internal abstract class FieldValue
     {
         public override object Write(object value) => shape.Write(value);
 
-        public override object Read(object value) => value is ControlFields fields ? shape.Read(fields) : throw Unexpected(typeof(ControlFields), value);
+        public override object Read(object value) =>
+            value is ControlFields fields ? shape.Read(fields) : throw Unexpected(typeof(ControlFields), value);
     }
 }

@@ -33,7 +33,9 @@ public static class LargeArrays
         {
             int best = -1;
             for (int i = 0; i < Free.Count; i++)
-                if (Free[i].Array.Length >= bytes && Free[i].Array.Length / 4 <= bytes && (best < 0 || Free[i].Array.Length < Free[best].Array.Length)) best = i;
+                if (Free[i].Array.Length >= bytes && Free[i].Array.Length / 4 <= bytes
+                    && (best < 0 || Free[i].Array.Length < Free[best].Array.Length))
+                    best = i;
             if (best >= 0)
             {
                 byte[] kept = Free[best].Array;

@@ -19,7 +19,8 @@ public sealed class NoSerializer : Serializer
     public override bool IncludeManifest => false;
 
     public override byte[] ToBinary(object obj) =>
-        throw new SerializationException($"{obj.GetType()} cannot leave the process: bind it to a serializer of its own (akka.actor.serialization-bindings)");
+        throw new SerializationException(
+            $"{obj.GetType()} cannot leave the process: bind it to a serializer of its own (akka.actor.serialization-bindings)");
 
     public override object FromBinary(byte[] bytes, Type type) => throw new SerializationException(
         "deserialization by type name is disabled");

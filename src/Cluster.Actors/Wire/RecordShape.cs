@@ -23,7 +23,9 @@ internal sealed class RecordShape
     private RecordShape(Type type)
     {
         _type = type;
-        var constructor = type.GetConstructors() is [var only] ? only : throw new NotSupportedException($"{type} needs exactly one public constructor");
+        var constructor = type.GetConstructors() is [var only]
+            ? only
+            : throw new NotSupportedException($"{type} needs exactly one public constructor");
         var nullability = new NullabilityInfoContext();
         _construct = ConstructorInvoker.Create(constructor);
         _fields = Array.ConvertAll(constructor.GetParameters(), parameter => new Field(

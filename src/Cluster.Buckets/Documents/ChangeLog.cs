@@ -30,7 +30,8 @@ internal sealed class ChangeLog(TreeWriter trees, long retainedBytes, DateTimeOf
             var entry = cursor.Value;
             var time = DateTimeOffset.FromUnixTimeMilliseconds(BinaryPrimitives.ReadInt64LittleEndian(entry[2..]));
             var document = RawBson.Decode(entry[HeaderSize..].ToArray());
-            changes.Add(new BucketChange(sequence, (BucketChangeKind)entry[0], document[RawBson.IdName], time, entry[1] != 0 ? document : null));
+            changes.Add(
+                new BucketChange(sequence, (BucketChangeKind)entry[0], document[RawBson.IdName], time, entry[1] != 0 ? document : null));
         }
 
         return changes;

@@ -142,7 +142,9 @@ internal sealed class DocumentWriter
                 if (_oldKeys.BinarySearch(key, KeyOrder.Ascending) < 0) AddEntry(index, key, record);
         }
 
-        var (kind, growth) = before.IsEmpty ? (BucketChangeKind.Insert, 1) : after.IsEmpty ? (BucketChangeKind.Delete, -1) : (BucketChangeKind.Update, 0);
+        var (kind, growth) = before.IsEmpty ? (BucketChangeKind.Insert, 1) : after.IsEmpty
+            ? (BucketChangeKind.Delete, -1)
+            : (BucketChangeKind.Update, 0);
         _counters.Documents += growth;
         _changes.Append(ref _counters, kind, after.IsEmpty ? before : after);
     }

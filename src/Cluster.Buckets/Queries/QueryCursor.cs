@@ -113,7 +113,8 @@ internal sealed class QueryCursor : IDisposable
             if (first.Count - _query.Offset < _query.Limit) first.Enqueue(key, key);
             else bytes -= BytesPerSortEntry + first.EnqueueDequeue(key, key).Length;
             if (bytes > _query.SortBytesMax)
-                throw BucketException.Invalid($"the sort needs more than {_query.SortBytesMax >> 20} MiB; add an index, a filter or a limit");
+                throw BucketException.Invalid(
+                    $"the sort needs more than {_query.SortBytesMax >> 20} MiB; add an index, a filter or a limit");
         }
 
         foreach (var (key, _) in first.UnorderedItems.OrderBy(item => item.Priority, KeyOrder.Ascending))

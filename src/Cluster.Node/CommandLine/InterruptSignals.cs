@@ -12,7 +12,8 @@ internal sealed class InterruptSignals : IDisposable
     public InterruptSignals(CancellationToken other)
     {
         _source = CancellationTokenSource.CreateLinkedTokenSource(other);
-        _registrations = [PosixSignalRegistration.Create(PosixSignal.SIGINT, Handle), PosixSignalRegistration.Create(PosixSignal.SIGTERM, Handle)];
+        _registrations =
+            [PosixSignalRegistration.Create(PosixSignal.SIGINT, Handle), PosixSignalRegistration.Create(PosixSignal.SIGTERM, Handle)];
     }
 
     public CancellationToken Token => _source.Token;

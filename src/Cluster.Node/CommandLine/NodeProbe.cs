@@ -10,7 +10,8 @@ internal static class NodeProbe
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
 
     /// <summary>Probes all nodes concurrently and returns the first reachable address of each.</summary>
-    public static async Task<IReadOnlyList<(NodeEntry Node, string Address)>> FindAsync(IEnumerable<NodeEntry> nodes, CancellationToken cancellation)
+    public static async Task<IReadOnlyList<(NodeEntry Node, string Address)>> FindAsync(
+        IEnumerable<NodeEntry> nodes, CancellationToken cancellation)
     {
         var answers = await Task.WhenAll(nodes.Select(node => FindAsync(node, cancellation))).ConfigureAwait(false);
         return [.. answers.Where(static answer => answer.Address.Length > 0)];

@@ -35,7 +35,8 @@ public sealed record ArchiveTarget
     public required IReadOnlyList<AgeIdentity> TestRestoreIdentities { get; init; }
 
     public IObjectStore OpenForReading(RetryPolicy retries) => Address.Bucket is { } bucket && AccessKey is not null
-        ? new RetryingObjectStore(S3ObjectStore.OpenForReading(bucket with { AccessKey = AccessKey, SecretKey = SecretKey, Retries = retries }), retries)
+        ? new RetryingObjectStore(
+            S3ObjectStore.OpenForReading(bucket with { AccessKey = AccessKey, SecretKey = SecretKey, Retries = retries }), retries)
         : Address.OpenForReading(retries);
 
     /// <summary>Opens the store for an archiver.</summary>
@@ -136,6 +137,8 @@ public sealed record ArchiveTarget
         const string key = "cluster.archive.heartbeat-url";
         string text = reader.Text(key);
         if (text.Length == 0) return null;
-        return Uri.TryCreate(text, UriKind.Absolute, out var url) && url.Scheme is "http" or "https" ? url : throw reader.Wrong(key, "an address, https://HOST/PATH");
+        return Uri.TryCreate(text, UriKind.Absolute, out var url) && url.Scheme is "http" or "https"
+            ? url
+            : throw reader.Wrong(key, "an address, https://HOST/PATH");
     }
 }

@@ -171,7 +171,8 @@ public static class SettingsLoader
     }
 
     private static TlsFiles Tls(SettingsReader reader) =>
-        new(PathOf(reader.Text("cluster.tls.certificate")), PathOf(reader.Text("cluster.tls.key")), reader.Text(TlsPasswordKey), reader.Switch("cluster.tls.verify"));
+        new(PathOf(reader.Text("cluster.tls.certificate")), PathOf(reader.Text("cluster.tls.key")), reader.Text(TlsPasswordKey),
+            reader.Switch("cluster.tls.verify"));
 
     private static string PathOf(string file) => file.Length == 0 ? "" : Path.GetFullPath(file);
 
@@ -206,7 +207,9 @@ public static class SettingsLoader
     private static WritePolicy CommitPolicyOf(SettingsReader reader)
     {
         const string key = "cluster.commit-policy";
-        return WritePolicy.TryParse(reader.Text(key), out var policy) ? policy : throw reader.Wrong(key, "local, ack-n N, quorum, all or regions N");
+        return WritePolicy.TryParse(reader.Text(key), out var policy)
+            ? policy
+            : throw reader.Wrong(key, "local, ack-n N, quorum, all or regions N");
     }
 
     private static int BootstrapExpect(SettingsReader reader, int seeds) =>
@@ -216,7 +219,8 @@ public static class SettingsLoader
     /// `auto` is one shard per founding node: more shards split the clients into smaller, less efficient quorum rounds. The minimum is
     /// three, because a single node may grow to three and the shard count is fixed.
     /// </summary>
-    private static int ShardsOf(SettingsReader reader, int founders) => AutoOrInteger(reader, "cluster.shards", Math.Max(3, founders), 1, 1024);
+    private static int ShardsOf(SettingsReader reader, int founders) =>
+        AutoOrInteger(reader, "cluster.shards", Math.Max(3, founders), 1, 1024);
 
     private static int AutoOrInteger(SettingsReader reader, string key, int auto, int min, int max)
     {
@@ -252,5 +256,6 @@ public static class SettingsLoader
     }
 
     private static readonly Lazy<SortedSet<string>> Known = new(() =>
-        new SortedSet<string>(KeyPaths.Of(Reference).Where(path => path.StartsWith("cluster.", StringComparison.Ordinal)), StringComparer.Ordinal));
+        new SortedSet<string>(KeyPaths.Of(Reference).Where(path => path.StartsWith("cluster.", StringComparison.Ordinal)),
+            StringComparer.Ordinal));
 }

@@ -33,7 +33,8 @@ internal sealed class SettingsReader(Config merged, IReadOnlyList<ConfigLayer> l
     public int Integer(string key, int min, int max)
     {
         string text = Text(key);
-        if (int.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out int value) && value >= min && value <= max) return value;
+        if (int.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out int value) && value >= min && value <= max)
+            return value;
         throw Wrong(key, $"a whole number from {min} to {max}");
     }
 
@@ -86,7 +87,8 @@ internal sealed class SettingsReader(Config merged, IReadOnlyList<ConfigLayer> l
     public SettingsException Wrong(string key, string expected)
     {
         string shown = "nothing";
-        if (merged.HasPath(key) && merged.GetValue(key) is { } value) shown = value.IsString() ? value.GetString() is { } text ? $"'{text}'" : "null" : value.IsObject() ? "an object" : "a list";
+        if (merged.HasPath(key) && merged.GetValue(key) is { } value)
+            shown = value.IsString() ? value.GetString() is { } text ? $"'{text}'" : "null" : value.IsObject() ? "an object" : "a list";
         string? line = layers.FirstOrDefault(layer => layer.Config.HasPath(key))?.LineOf(key);
         shown = shown.Replace("\t", @"\t").Replace("\n", @"\n").Replace("\r", @"\r");
         return new SettingsException($"{Origin(key)}{key}: expected {expected}, got {shown}{line}");
@@ -101,5 +103,7 @@ internal sealed class SettingsReader(Config merged, IReadOnlyList<ConfigLayer> l
     }
 
     private static string Show(TimeSpan time) =>
-        time.TotalSeconds >= 1 ? $"{time.TotalSeconds.ToString(CultureInfo.InvariantCulture)}s" : $"{time.TotalMilliseconds.ToString(CultureInfo.InvariantCulture)}ms";
+        time.TotalSeconds >= 1
+            ? $"{time.TotalSeconds.ToString(CultureInfo.InvariantCulture)}s"
+            : $"{time.TotalMilliseconds.ToString(CultureInfo.InvariantCulture)}ms";
 }

@@ -10,8 +10,12 @@ internal static partial class SettingsRules
 {
     public static void Check(ClusterSettings settings, List<string> warnings)
     {
-        Require(NamePattern().IsMatch(settings.Name), $"cluster.name: expected letters, digits and '-', beginning with a letter or digit, got '{settings.Name}'");
-        Require(NodeNamePattern().IsMatch(settings.NodeName), $"cluster.node-name: expected letters, digits, '.', '_' and '-', got '{settings.NodeName}'");
+        Require(
+            NamePattern().IsMatch(settings.Name),
+            $"cluster.name: expected letters, digits and '-', beginning with a letter or digit, got '{settings.Name}'");
+        Require(
+            NodeNamePattern().IsMatch(settings.NodeName),
+            $"cluster.node-name: expected letters, digits, '.', '_' and '-', got '{settings.NodeName}'");
         Require(!settings.Region.Any(char.IsWhiteSpace), $"cluster.region: expected a name without spaces, got '{settings.Region}'");
         Require(settings.WriteTimeout > settings.ElectionTimeout,
             $"cluster.write-timeout: expected more than cluster.election-timeout ({settings.ElectionTimeout.TotalMilliseconds}ms), got {settings.WriteTimeout.TotalMilliseconds}ms");
@@ -51,7 +55,8 @@ internal static partial class SettingsRules
     private static void CheckPorts(ClusterSettings settings)
     {
         (string Key, Endpoint Endpoint)[] all =
-            [("cluster.resp.port", settings.Resp), ("cluster.http.port", settings.Http), ("akka.remote.dot-netty.tcp.port", settings.Remoting)];
+            [("cluster.resp.port", settings.Resp), ("cluster.http.port", settings.Http),
+                ("akka.remote.dot-netty.tcp.port", settings.Remoting)];
         for (int i = 0; i < all.Length; i++)
             for (int j = i + 1; j < all.Length; j++)
                 Require(all[i].Endpoint.Port == 0 || all[i].Endpoint.Port != all[j].Endpoint.Port,
@@ -64,7 +69,8 @@ internal static partial class SettingsRules
     /// <summary>Without a shared secret callers are unauthenticated, so remoting and HTTP must stay on loopback.</summary>
     private static void CheckExposure(ClusterSettings settings, List<string> warnings)
     {
-        (string Key, string Host)[] guarded = [("akka.remote.dot-netty.tcp.hostname", settings.Remoting.Host), ("cluster.http.host", settings.Http.Host)];
+        (string Key, string Host)[] guarded =
+            [("akka.remote.dot-netty.tcp.hostname", settings.Remoting.Host), ("cluster.http.host", settings.Http.Host)];
         foreach (var (key, host) in guarded)
         {
             if (IsLoopback(host)) continue;
@@ -82,9 +88,11 @@ internal static partial class SettingsRules
                 + "set cluster.resp.password to require a password");
     }
 
-    public static bool IsLoopback(string host) => host == "localhost" || (IPAddress.TryParse(host, out var address) && IPAddress.IsLoopback(address));
+    public static bool IsLoopback(string host) =>
+        host == "localhost" || (IPAddress.TryParse(host, out var address) && IPAddress.IsLoopback(address));
 
-    private static bool IsAny(string host) => IPAddress.TryParse(host, out var address) && (address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any));
+    private static bool IsAny(string host) =>
+        IPAddress.TryParse(host, out var address) && (address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any));
 
     private static void Require(bool holds, string message)
     {

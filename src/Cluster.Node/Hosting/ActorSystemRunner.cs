@@ -15,7 +15,8 @@ namespace Cluster.Node.Hosting;
 /// is built in the same process, with backoff. Storage stays open.
 /// </summary>
 /// <param name="certificate">The cluster.tls certificate, or null.</param>
-internal sealed class ActorSystemRunner(ClusterSettings settings, Config config, NodeCertificate? certificate, ILoggerFactory logs, Action<ActorSystem> populate)
+internal sealed class ActorSystemRunner(
+    ClusterSettings settings, Config config, NodeCertificate? certificate, ILoggerFactory logs, Action<ActorSystem> populate)
 {
     private static readonly TimeSpan ShortestPause = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(30);
@@ -106,7 +107,8 @@ internal sealed class ActorSystemRunner(ClusterSettings settings, Config config,
     private static Task TerminateWithoutLeave(ActorSystem system) => system.WhenTerminated.IsCompleted
         ? Task.CompletedTask
         : Task.WhenAll(
-            CoordinatedShutdown.Get(system).Run(CoordinatedShutdown.ClusterDowningReason.Instance, CoordinatedShutdown.PhaseBeforeActorSystemTerminate),
+            CoordinatedShutdown.Get(system)
+                .Run(CoordinatedShutdown.ClusterDowningReason.Instance, CoordinatedShutdown.PhaseBeforeActorSystemTerminate),
             system.WhenTerminated);
 
     private bool TryCreate(out ActorSystem? system)
@@ -135,7 +137,8 @@ internal sealed class ActorSystemRunner(ClusterSettings settings, Config config,
 
     private ActorSystem Create()
     {
-        var setup = ActorSystemSetup.Create(BootstrapSetup.Create().WithConfig(_config), new NodeLogSetup(logs), new SharedSecretsSetup(settings.Secret));
+        var setup = ActorSystemSetup.Create(
+            BootstrapSetup.Create().WithConfig(_config), new NodeLogSetup(logs), new SharedSecretsSetup(settings.Secret));
         if (_remotingCertificate is not null) setup = setup.WithSetup(_remotingCertificate.Tls);
         try
         {
@@ -149,11 +152,13 @@ internal sealed class ActorSystemRunner(ClusterSettings settings, Config config,
         }
         catch (Exception e) when (SocketErrorOf(e) is SocketError.AddressAlreadyInUse)
         {
-            throw new SettingsException($"akka.remote.dot-netty.tcp.port: {settings.Remoting.Host}:{settings.Remoting.Port} is in use by another program", e);
+            throw new SettingsException(
+                $"akka.remote.dot-netty.tcp.port: {settings.Remoting.Host}:{settings.Remoting.Port} is in use by another program", e);
         }
         catch (Exception e) when (SocketErrorOf(e) is { } error)
         {
-            throw new SettingsException($"akka.remote.dot-netty.tcp: cannot listen on {settings.Remoting.Host}:{settings.Remoting.Port}: {error}", e);
+            throw new SettingsException(
+                $"akka.remote.dot-netty.tcp: cannot listen on {settings.Remoting.Host}:{settings.Remoting.Port}: {error}", e);
         }
         catch (Exception e) when (e is not SettingsException)
         {
@@ -174,12 +179,14 @@ internal sealed class ActorSystemRunner(ClusterSettings settings, Config config,
     private void KeepPort(ActorSystem system)
     {
         if (((ExtendedActorSystem)system).Provider.DefaultAddress.Port is { } port)
-            _config = ConfigurationFactory.ParseString(string.Create(System.Globalization.CultureInfo.InvariantCulture, $"akka.remote.dot-netty.tcp.port = {port}")).WithFallback(_config);
+            _config = ConfigurationFactory.ParseString(string.Create(System.Globalization.CultureInfo.InvariantCulture,
+                $"akka.remote.dot-netty.tcp.port = {port}")).WithFallback(_config);
     }
 
     private static SocketError? SocketErrorOf(Exception? e)
     {
-        for (; e is not null; e = e is AggregateException { InnerExceptions.Count: > 0 } several ? several.InnerExceptions[0] : e.InnerException)
+        for (; e is not null;
+            e = e is AggregateException { InnerExceptions.Count: > 0 } several ? several.InnerExceptions[0] : e.InnerException)
             if (e is SocketException socket) return socket.SocketErrorCode;
         return null;
     }

@@ -16,7 +16,8 @@ internal static class ArchiveHosting
     /// <summary>Inside the data folder. Emptied at every start.</summary>
     public const string SpoolFolder = "archive-spool";
 
-    public static ArchiveContext Create(ArchiveTarget target, NodeStorage storage, ClusterSettings settings, ClusterLineage lineage, int shards, TimeProvider time)
+    public static ArchiveContext Create(
+        ArchiveTarget target, NodeStorage storage, ClusterSettings settings, ClusterLineage lineage, int shards, TimeProvider time)
     {
         var root = RootOf(target, lineage);
 
@@ -38,10 +39,12 @@ internal static class ArchiveHosting
         return new ArchiveContext(archiver, target.Settings);
     }
 
-    public static ArchiveRoot RootOf(ArchiveTarget target, ClusterLineage lineage) => new(target.Address.Prefix, lineage.ClusterId, lineage.Generation);
+    public static ArchiveRoot RootOf(ArchiveTarget target, ClusterLineage lineage) =>
+        new(target.Address.Prefix, lineage.ClusterId, lineage.Generation);
 
     public static IReadOnlyList<ArchivedHashSlots> HashSlotsOf(int shards) =>
-        [.. Enumerable.Range(0, shards).Select(shard => new ArchivedHashSlots(HashSlot.FirstOf(shard, shards), HashSlot.FirstOf(shard + 1, shards) - 1, shard))];
+        [.. Enumerable.Range(0, shards).Select(shard =>
+            new ArchivedHashSlots(HashSlot.FirstOf(shard, shards), HashSlot.FirstOf(shard + 1, shards) - 1, shard))];
 
     private static ArchiveInfo Describe(ArchiveRoot root, ClusterSettings settings, int shards) => new()
     {

@@ -55,7 +55,9 @@ internal sealed class ClockService : IAsyncDisposable
     {
         const string Offsets = "/proc/self/timens_offsets";
         if (boot == Guid.Empty || BootClock.Instance is null) return Guid.Empty;
-        return File.Exists(Offsets) ? new Guid(SHA256.HashData([.. boot.ToByteArray(), .. File.ReadAllBytes(Offsets)]).AsSpan(0, 16)) : boot;
+        return File.Exists(Offsets)
+            ? new Guid(SHA256.HashData([.. boot.ToByteArray(), .. File.ReadAllBytes(Offsets)]).AsSpan(0, 16))
+            : boot;
     }
 
     private async Task RunAsync()

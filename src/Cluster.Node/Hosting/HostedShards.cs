@@ -43,7 +43,8 @@ internal sealed class HostedShards : NodeShards
     /// </summary>
     private readonly HashSet<int> _vacated;
 
-    public HostedShards(NodeStorage storage, ClusterSettings settings, ClusterLineage lineage, int shards, NodeClocks clocks, TimeProvider time)
+    public HostedShards(
+        NodeStorage storage, ClusterSettings settings, ClusterLineage lineage, int shards, NodeClocks clocks, TimeProvider time)
     {
         _storage = storage;
         _settings = settings;
@@ -64,11 +65,14 @@ internal sealed class HostedShards : NodeShards
         };
         _transfers = new NodeTransfers(TimeProvider.System, bytesPerSecond: settings.CopyBytesPerSecond);
         SlotPolicies.Current = SlotPolicies.Current with { Others = settings.SlotLimits };
-        Archive = settings.Archive is { } target ? ArchiveHosting.Create(target, storage, settings, lineage, shards, clocks.Hybrid.TimeOfDay) : null;
+        Archive = settings.Archive is { } target
+            ? ArchiveHosting.Create(target, storage, settings, lineage, shards, clocks.Hybrid.TimeOfDay)
+            : null;
         Directory = new ShardDirectory(shards);
         Router = new ShardRouter(shards, _shardSettings, time);
         _ticker = new ShardTicker(time, _shardSettings.TickInterval, storage.Environment.Space);
-        _vacated = [.. storage.State.Shards.Where(shard => storage.State.Find(shard) is { Incarnation: <= 0 } && !storage.Environment.Files.FolderExists(FolderOf(shard)))];
+        _vacated = [.. storage.State.Shards.Where(shard =>
+            storage.State.Find(shard) is { Incarnation: <= 0 } && !storage.Environment.Files.FolderExists(FolderOf(shard)))];
     }
 
     public override ShardDirectory Directory { get; }
@@ -77,7 +81,8 @@ internal sealed class HostedShards : NodeShards
 
     public override ArchiveContext? Archive { get; }
 
-    public override ShardStore? StoreOf(int shard) => _local.TryGetValue(shard, out var local) && local is { IsOpening: false, Failure: null } ? local.Store : null;
+    public override ShardStore? StoreOf(int shard) =>
+        _local.TryGetValue(shard, out var local) && local is { IsOpening: false, Failure: null } ? local.Store : null;
 
     /// <summary>Replicas of this node whose files are still being read.</summary>
     public int Opening => _local.Values.Count(static shard => shard.IsOpening);

@@ -24,7 +24,8 @@ internal sealed class LiveTopology : ITopologyView
         {
             long now = TimeProvider.System.GetTimestamp();
             var snapshot = _node?.Topology;
-            if (_cached is { } cached && ReferenceEquals(cached.Of, snapshot) && TimeProvider.System.GetElapsedTime(cached.At, now) < Fresh) return cached.View;
+            if (_cached is { } cached && ReferenceEquals(cached.Of, snapshot) && TimeProvider.System.GetElapsedTime(cached.At, now) < Fresh)
+                return cached.View;
             var view = Build(snapshot);
             _cached = new Cached(view, snapshot, now);
             return view;
@@ -41,7 +42,8 @@ internal sealed class LiveTopology : ITopologyView
         for (int i = 0; i < topology.Content.Nodes.Length; i++)
         {
             var entry = topology.Content.Nodes[i];
-            nodes.Add(new NodeView(entry.Id, entry.Name, entry.Remote, entry.Resp, entry.Http, entry.Region, topology.Statuses[i]) { Levels = topology.Levels[i] });
+            nodes.Add(new NodeView(entry.Id, entry.Name, entry.Remote, entry.Resp, entry.Http, entry.Region,
+                topology.Statuses[i]) { Levels = topology.Levels[i] });
         }
 
         var shards = ImmutableArray.CreateBuilder<ShardView>(directory.Shards);
@@ -52,7 +54,8 @@ internal sealed class LiveTopology : ITopologyView
             var leadership = cell.Leadership;
             // Clients ask for the leaders while this node's replicas still open.
             if (leadership.Leader is null && availability.LeaderOf(cell) is { } leader) leadership = new(node.Members[shard].Term, leader);
-            shards.Add(new ShardView(shard, leadership.Term, leadership.Leader, cell.CommitLsn, cell.HasLocalReplica ? [.. cell.Replicas] : ReportedReplicas(node.Members[shard])));
+            shards.Add(new ShardView(shard, leadership.Term, leadership.Leader, cell.CommitLsn,
+                cell.HasLocalReplica ? [.. cell.Replicas] : ReportedReplicas(node.Members[shard])));
         }
 
         return new TopologyView(topology.Epoch, nodes.MoveToImmutable(), shards.MoveToImmutable())
@@ -66,7 +69,8 @@ internal sealed class LiveTopology : ITopologyView
     /// <summary>A node without a replica knows only which nodes have one.</summary>
     private static ImmutableArray<ReplicaStatus> ReportedReplicas(ShardMembers members) =>
     [
-        .. members.Voters.Select(node => new ReplicaStatus(node, node == members.Leader ? ShardRole.Leader : ShardRole.Follower, node == members.Leader ? ShardState.Leading : ShardState.Replicating, 0, 0)),
+        .. members.Voters.Select(node => new ReplicaStatus(node, node == members.Leader ? ShardRole.Leader : ShardRole.Follower,
+        node == members.Leader ? ShardState.Leading : ShardState.Replicating, 0, 0)),
         .. members.Learners.Select(node => new ReplicaStatus(node, ShardRole.Learner, ShardState.CatchingUp, 0, 0)),
     ];
 

@@ -106,7 +106,8 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         _health.Space = _storage.Environment.Space;
         _health.Clocks = _clocks;
         _clockKeeper = new ClockService(_clocks, _storage, _logs.CreateLogger("clock"));
-        _resp = new RespServices(_storage.State.NodeId, _settings.NodeName, VersionVerb.Version, _settings.Routing, _topology, new RespMetrics())
+        _resp = new RespServices(
+            _storage.State.NodeId, _settings.NodeName, VersionVerb.Version, _settings.Routing, _topology, new RespMetrics())
         {
             Sessions = new SessionIssuer(_clocks.Hybrid),
             DefaultPolicy = _settings.CommitPolicy,
@@ -177,11 +178,14 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
     void INodeHost.Started(TopologyContent topology)
     {
         _topology.Attach(_node!);
-        _log.LogInformation("in cluster {Cluster}: {Nodes} nodes, {Shards} shards, topology {Epoch}", topology.ClusterId, topology.Nodes.Length, topology.ShardCount, topology.Epoch);
+        _log.LogInformation(
+            "in cluster {Cluster}: {Nodes} nodes, {Shards} shards, topology {Epoch}", topology.ClusterId, topology.Nodes.Length,
+            topology.ShardCount, topology.Epoch);
         if (Interlocked.Exchange(ref _started, 1) == 1) return; // only the ActorSystem was replaced
         var prepared = topology.Nodes.Length == 1
             ? Task.CompletedTask // it leads at once
-            : Task.Factory.StartNew(FirstLeadership.Prepare, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+            : Task.Factory.StartNew(FirstLeadership.Prepare, CancellationToken.None, TaskCreationOptions.LongRunning,
+                TaskScheduler.Default);
         _becomingReady = BecomeReadyAsync(_node!.Shards!, HostAndPort(_node.Contact.Self.Remote), prepared);
     }
 
@@ -204,7 +208,8 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         {
             Contact = new DiscoverySettings
             {
-                Self = new NodeEntry(state.NodeId, _settings.NodeName, address.ToString(), RespAddress, AnnouncedHttpAddress, _settings.Region),
+                Self = new NodeEntry(
+                    state.NodeId, _settings.NodeName, address.ToString(), RespAddress, AnnouncedHttpAddress, _settings.Region),
                 DataFolder = _storage.Folder,
                 ProcessId = Random.Shared.NextInt64(1, long.MaxValue),
                 StartedAt = _clocks.Hybrid.Next(),
@@ -238,7 +243,9 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         if (_settings.Archive is { } archive)
         {
             var root = ArchiveHosting.RootOf(archive, topology.Lineage);
-            _health.Restore = new RestoreEndpoint(archive, root, TestRestore.Start(archive, root, _storage.Folder, () => _node!.LeadsMeta, _logs.CreateLogger("test-restore")));
+            _health.Restore = new RestoreEndpoint(
+                archive, root,
+                TestRestore.Start(archive, root, _storage.Folder, () => _node!.LeadsMeta, _logs.CreateLogger("test-restore")));
         }
 
         var shards = new HostedShards(_storage, _settings, topology.Lineage, topology.ShardCount, _clocks, _time);
@@ -317,7 +324,8 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         _health.Sqlite?.Start(_node!, _logs);
         _resp!.Backend = new RespBackend(shards.Router, shards.Directory)
         {
-            Links = _node!.Links, Archive = shards.Archive, Changes = new ChangeFeed(_node, new SlotClient(shards.Router)), Slots = new SlotManagerClient(_node),
+            Links = _node!.Links, Archive = shards.Archive, Changes = new ChangeFeed(_node, new SlotClient(shards.Router)),
+                Slots = new SlotManagerClient(_node),
         };
         _admission.TrySetResult();
         // Commands are now forwarded to other nodes' replicas. This node is ready once its own are open.
@@ -337,7 +345,8 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
             _log.LogWarning("started, but /health/ready answers 503: {Problem}. `cluster placement` lists unreachable nodes", problem);
         _health.NotReadyBecause = null;
         _ready.SetResult(_node.Contact.Self);
-        await _output.WriteLineAsync($"ready name={_settings.NodeName} resp={RespAddress} http={HttpAddress} remoting={remoting}").ConfigureAwait(false);
+        await _output.WriteLineAsync($"ready name={_settings.NodeName} resp={RespAddress} http={HttpAddress} remoting={remoting}")
+            .ConfigureAwait(false);
         await _output.FlushAsync().ConfigureAwait(false);
     }
 

@@ -22,7 +22,8 @@ internal sealed class NodeStorage : IDisposable
     /// </summary>
     private readonly WriterPool _votes;
 
-    private NodeStorage(string folder, DataFolderLock @lock, WriterPool writers, WriterPool votes, StorageEnvironment environment, NodeStateFile state)
+    private NodeStorage(
+        string folder, DataFolderLock @lock, WriterPool writers, WriterPool votes, StorageEnvironment environment, NodeStateFile state)
     {
         Folder = folder;
         _lock = @lock;
@@ -49,7 +50,12 @@ internal sealed class NodeStorage : IDisposable
         {
             CheckIdentity(settings.DataDir);
             var environment = StorageEnvironment.ForProcess(writers, new StorageLog(logs.CreateLogger("storage"), TimeProvider.System));
-            var limits = new SpaceLimits { LowBytes = settings.FreeBytesLow, HighBytes = settings.FreeBytesHigh, ReserveBytes = settings.ReserveBytes };
+            var limits = new SpaceLimits
+            {
+                LowBytes = settings.FreeBytesLow,
+                HighBytes = settings.FreeBytesHigh,
+                ReserveBytes = settings.ReserveBytes
+            };
             environment = environment with { Space = SpaceGuard.Open(settings.DataDir, limits, environment) };
             var state = NodeStateFile.Open(settings.DataDir, environment with { Scheduler = votes }, Guid.NewGuid());
             return new NodeStorage(settings.DataDir, folderLock, writers, votes, environment, state);
@@ -92,7 +98,8 @@ internal sealed class NodeStorage : IDisposable
     {
         if (State.ClusterId == cluster) return;
         if (State.ClusterId is { } other)
-            throw new NodeRefusedException($"the data folder {Folder} belongs to cluster {other}, not to {cluster}: check seed-nodes and data-dir");
+            throw new NodeRefusedException(
+                $"the data folder {Folder} belongs to cluster {other}, not to {cluster}: check seed-nodes and data-dir");
         var saved = new TaskCompletionSource();
         State.SaveClusterId(cluster, error =>
         {

@@ -13,13 +13,16 @@ internal static class ShardFolders
 
     /// <summary>The full paths of the shard folders, sorted. Folders that were set aside are excluded.</summary>
     public static IReadOnlyList<string> In(string dataFolder) =>
-        [.. Directory.EnumerateDirectories(dataFolder, Prefix + "*").Where(static path => TryParse(Path.GetFileName(path), out _)).Order(StringComparer.Ordinal)];
+        [.. Directory.EnumerateDirectories(dataFolder,
+            Prefix + "*").Where(static path => TryParse(Path.GetFileName(path), out _)).Order(StringComparer.Ordinal)];
 
     public static bool IsName(string name) => TryParse(name, out _);
 
     private static bool TryParse(string name, out int shard)
     {
         shard = ShardId.Meta;
-        return name == Meta || (name.StartsWith(Prefix, StringComparison.Ordinal) && int.TryParse(name.AsSpan(Prefix.Length), NumberStyles.None, CultureInfo.InvariantCulture, out shard) && NameOf(shard) == name);
+        return name == Meta || (name.StartsWith(Prefix, StringComparison.Ordinal)
+            && int.TryParse(name.AsSpan(Prefix.Length), NumberStyles.None, CultureInfo.InvariantCulture, out shard)
+            && NameOf(shard) == name);
     }
 }

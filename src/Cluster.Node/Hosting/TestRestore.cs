@@ -76,7 +76,9 @@ internal sealed class TestRestore : IAsyncDisposable
             while (await timer.WaitForNextTickAsync(_ending.Token).ConfigureAwait(false))
             {
                 if (TimeProvider.System.GetTimestamp() < due || !_isOurs()) continue;
-                var next = await TryAsync(_ending.Token).ConfigureAwait(false) || _target.TestRestoreInterval < RetryAfter ? _target.TestRestoreInterval : RetryAfter;
+                var next = await TryAsync(_ending.Token).ConfigureAwait(false) || _target.TestRestoreInterval < RetryAfter
+                    ? _target.TestRestoreInterval
+                    : RetryAfter;
                 due = TimeProvider.System.GetTimestamp() + (long)(next.TotalSeconds * TimeProvider.System.TimestampFrequency);
             }
         }
@@ -103,7 +105,9 @@ internal sealed class TestRestore : IAsyncDisposable
         catch (Exception e) when (e is StorageException or IOException or UnauthorizedAccessException)
         {
             Interlocked.Increment(ref _failures);
-            _log.LogError("the test restore has failed: {Cause}; find out more with `cluster archive verify --from {Url}`", e.Message, _target.Address.Text);
+            _log.LogError(
+                "the test restore has failed: {Cause}; find out more with `cluster archive verify --from {Url}`", e.Message,
+                _target.Address.Text);
             return false;
         }
     }
@@ -116,15 +120,19 @@ internal sealed class TestRestore : IAsyncDisposable
         {
             if (_target.Recipients.Count > 0 && _target.TestRestoreIdentities.Count == 0)
             {
-                var found = await ArchiveVerifier.VerifyAsync(store, _root, new ArchiveVerifyOptions { Retries = retries, Parallel = 1 }, cancellation).ConfigureAwait(false);
-                return found.IsSound ? $"hashes only, {found.Objects} objects are intact" : throw new TestRestoreException(found.Findings.First(static finding => !finding.IsNotice).ToString());
+                var found = await ArchiveVerifier.VerifyAsync(store, _root, new ArchiveVerifyOptions { Retries = retries, Parallel = 1 },
+                    cancellation).ConfigureAwait(false);
+                return found.IsSound
+                    ? $"hashes only, {found.Objects} objects are intact"
+                    : throw new TestRestoreException(found.Findings.First(static finding => !finding.IsNotice).ToString());
             }
 
             using var writers = new WriterPool(threads: 1);
             var report = await ArchiveRestore.RunAsync(
                 new RestoreOptions
                 {
-                    Store = store, Root = _root, Folder = _folder, Identity = new RestoredIdentity(FeatureRange.OfThisProcess()), FolderOf = ShardFolders.NameOf, Environment = StorageEnvironment.ForProcess(writers),
+                    Store = store, Root = _root, Folder = _folder, Identity = new RestoredIdentity(FeatureRange.OfThisProcess()),
+                        FolderOf = ShardFolders.NameOf, Environment = StorageEnvironment.ForProcess(writers),
                     Identities = _target.TestRestoreIdentities, Retries = retries, ShardsAtOnce = 1,
                 },
                 RestoreRequest.Latest,

@@ -8,7 +8,8 @@ using Microsoft.AspNetCore.Http;
 namespace Cluster.Node.Http;
 
 /// <summary>Routes HTTP requests. Actions use POST, replication slots have their own methods, and the rest is GET or HEAD.</summary>
-internal sealed class HttpEndpoints(RespServices resp, NodeHealth health, TopologyGatherer topology, SlotsEndpoint slots, ArchiveGatherer archive, HttpGuard guard)
+internal sealed class HttpEndpoints(
+    RespServices resp, NodeHealth health, TopologyGatherer topology, SlotsEndpoint slots, ArchiveGatherer archive, HttpGuard guard)
 {
     private static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(30);
 
@@ -56,7 +57,9 @@ internal sealed class HttpEndpoints(RespServices resp, NodeHealth health, Topolo
         }
 
         bool isOrder = path.Value == ArchiveGatherer.SnapshotPath;
-        bool isAllowed = isOrder ? HttpMethods.IsPost(context.Request.Method) : HttpMethods.IsGet(context.Request.Method) || HttpMethods.IsHead(context.Request.Method);
+        bool isAllowed = isOrder
+            ? HttpMethods.IsPost(context.Request.Method)
+            : HttpMethods.IsGet(context.Request.Method) || HttpMethods.IsHead(context.Request.Method);
         if (!isAllowed)
         {
             context.Response.Headers.Allow = isOrder ? "POST" : "GET, HEAD";
@@ -133,7 +136,8 @@ internal sealed class HttpEndpoints(RespServices resp, NodeHealth health, Topolo
         var wait = LongestWait;
         if (context.Request.Query["wait"] is [{ } seconds])
         {
-            if (!int.TryParse(seconds, NumberStyles.None, CultureInfo.InvariantCulture, out int given) || given > LongestWait.TotalSeconds) return false;
+            if (!int.TryParse(seconds, NumberStyles.None, CultureInfo.InvariantCulture, out int given) || given > LongestWait.TotalSeconds)
+                return false;
             wait = TimeSpan.FromSeconds(given);
         }
 

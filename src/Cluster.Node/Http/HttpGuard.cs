@@ -12,7 +12,8 @@ namespace Cluster.Node.Http;
 internal sealed class HttpGuard(SharedSecrets secrets, bool isExposed, BrowserGuard browsers)
 {
     public bool Admits(HttpRequest request) =>
-        !isExposed || !secrets.AreNeeded || request.Path.StartsWithSegments("/health", StringComparison.Ordinal) || HasSecret(request.Headers.Authorization.ToString());
+        !isExposed || !secrets.AreNeeded || request.Path.StartsWithSegments("/health", StringComparison.Ordinal)
+            || HasSecret(request.Headers.Authorization.ToString());
 
     /// <summary>Why a possible cross-site request is rejected, with or without the secret; null if it is allowed.</summary>
     public string? Forbids(HttpRequest request) =>
@@ -31,7 +32,8 @@ internal sealed class HttpGuard(SharedSecrets secrets, bool isExposed, BrowserGu
     {
         // Split by hand: a secret may contain commas and quotes, which the header's grammar forbids.
         if (authorization.Split(' ', 2, StringSplitOptions.TrimEntries) is not [var scheme, { Length: > 0 } shown]) return false;
-        if (scheme.Equals("Bearer", StringComparison.OrdinalIgnoreCase)) return secrets.Contain(Encoding.UTF8.GetBytes(shown)) || IsToken(shown);
+        if (scheme.Equals("Bearer", StringComparison.OrdinalIgnoreCase))
+            return secrets.Contain(Encoding.UTF8.GetBytes(shown)) || IsToken(shown);
         if (!scheme.Equals("Basic", StringComparison.OrdinalIgnoreCase)) return false;
         var bytes = new byte[shown.Length];
         if (!Convert.TryFromBase64String(shown, bytes, out int length)) return false;
@@ -42,6 +44,7 @@ internal sealed class HttpGuard(SharedSecrets secrets, bool isExposed, BrowserGu
     private bool IsToken(string shown)
     {
         var proof = new byte[SharedSecrets.ProofBytes];
-        return shown.Length == 2 * proof.Length && Convert.FromHexString(shown, proof, out _, out _) == System.Buffers.OperationStatus.Done && secrets.Verify("http"u8, proof) is not null;
+        return shown.Length == 2 * proof.Length && Convert.FromHexString(shown, proof, out _, out _) == System.Buffers.OperationStatus.Done
+            && secrets.Verify("http"u8, proof) is not null;
     }
 }

@@ -44,7 +44,8 @@ internal sealed record LocalPlan(ImmutableArray<LocalNode> Nodes)
         return new LocalPlan(all.MoveToImmutable());
     }
 
-    private static void Define(ImmutableArray<string>.Builder arguments, string key, string value) => arguments.AddRange("-D", $"{key}={value}");
+    private static void Define(ImmutableArray<string>.Builder arguments, string key, string value) =>
+        arguments.AddRange("-D", $"{key}={value}");
 
     private static string Port(int first, int index) => (first == 0 ? 0 : first + index).ToString(CultureInfo.InvariantCulture);
 
@@ -60,7 +61,8 @@ internal sealed record LocalPlan(ImmutableArray<LocalNode> Nodes)
     private static void CheckPorts(ClusterSettings settings, int nodes)
     {
         (string Key, int First)[] ranges =
-            [("cluster.resp.port", settings.Resp.Port), ("cluster.http.port", settings.Http.Port), ("akka.remote.dot-netty.tcp.port", settings.Remoting.Port)];
+            [("cluster.resp.port", settings.Resp.Port), ("cluster.http.port", settings.Http.Port),
+                ("akka.remote.dot-netty.tcp.port", settings.Remoting.Port)];
         foreach (var (key, first) in ranges)
             if (first + nodes - 1 > 65535)
                 throw new SettingsException($"{key}: {nodes} nodes need the ports {first} to {first + nodes - 1}");

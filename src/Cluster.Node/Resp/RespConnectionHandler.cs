@@ -19,7 +19,8 @@ internal sealed class RespConnectionHandler(RespServices services, ILoggerFactor
         services.Clients.Add(session);
         try
         {
-            var stopping = connection.Features.Get<IConnectionLifetimeNotificationFeature>()?.ConnectionClosedRequested ?? CancellationToken.None;
+            var stopping = connection.Features.Get<IConnectionLifetimeNotificationFeature>()?.ConnectionClosedRequested
+                ?? CancellationToken.None;
             await services.Admission.WaitAsync(AdmissionWaitMax, stopping)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             var client = new RespConnection(services, session, connection.Transport);

@@ -142,7 +142,8 @@ internal sealed partial class PersistenceLog : ILogListener
         {
             ThrowIfFailed();
             if (_index.Find(persistenceId) is not { } history) return found;
-            for (int i = history.FirstFrom(from); i < history.Entries.Count && history.Entries[i].SequenceNr <= to && found.Count < max; i++)
+            for (int i = history.FirstFrom(from); i < history.Entries.Count && history.Entries[i].SequenceNr <= to && found.Count < max;
+                i++)
                 found.Add(history.Entries[i]);
         }
 

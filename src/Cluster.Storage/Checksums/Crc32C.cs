@@ -54,7 +54,8 @@ public static class Crc32C
     }
 
     private static uint PastStretch(uint register) =>
-        ZeroStretch[(byte)register] ^ ZeroStretch[256 + (byte)(register >> 8)] ^ ZeroStretch[512 + (byte)(register >> 16)] ^ ZeroStretch[768 + (register >> 24)];
+        ZeroStretch[(byte)register] ^ ZeroStretch[256 + (byte)(register >> 8)] ^ ZeroStretch[512 + (byte)(register >> 16)] ^ ZeroStretch[768
+            + (register >> 24)];
 
     private static uint[] MakeZeroStretch()
     {

@@ -96,7 +96,8 @@ public static class LogRepair
         environment.CrashPoints.Reached("repair.manifest-lowered");
     }
 
-    private static void Truncate(StorageEnvironment environment, string folder, ShardStateFile state, LogVerification before, LogDamage damage)
+    private static void Truncate(
+        StorageEnvironment environment, string folder, ShardStateFile state, LogVerification before, LogDamage damage)
     {
         // Damage inside a segment ends that one; a damaged header or a gap leaves the segment before as it is.
         var last = before.Segments[^1];

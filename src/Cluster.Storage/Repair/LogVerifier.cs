@@ -191,7 +191,8 @@ public sealed class LogVerifier
             return null;
         }
 
-        return header.Shard != _identity!.Value.Shard || header.ClusterId != _identity.Value.ClusterId ? "the segment belongs to another shard"
+        return header.Shard != _identity!.Value.Shard
+            || header.ClusterId != _identity.Value.ClusterId ? "the segment belongs to another shard"
             : header.DigestBefore != _digest || header.TermBefore != _term ? "the segment does not continue the previous one"
             : null;
     }

@@ -74,7 +74,8 @@ public ref struct SlotOperationReader
             && operation.Kind switch
             {
                 SlotOperationKind.Create => Enum.IsDefined(operation.SlotKind) && operation.Incarnation >= 0 && operation.Limits.AreValid
-                    && (operation.SlotKind == ReplicationSlotKind.Replica) == (operation.Name == ReplicationSlotName.OfReplica(operation.Node)),
+                    && (operation.SlotKind == ReplicationSlotKind.Replica) == (operation.Name == ReplicationSlotName.OfReplica(
+                    operation.Node)),
                 SlotOperationKind.Invalidate =>
                     operation.Created >= Lsn.First && Enum.IsDefined(operation.Reason) && operation.Reason != SlotInvalidation.None,
                 _ => operation.Created >= Lsn.First,

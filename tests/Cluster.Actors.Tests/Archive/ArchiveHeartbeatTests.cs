@@ -11,7 +11,8 @@ public sealed class ArchiveHeartbeatTests
 {
     private static readonly ShardArchiveStatus Well = new()
     {
-        Shard = 0, State = ShardArchiveState.Archiving, Archived = new Lsn(8), ArchivedTime = 1, Committed = new Lsn(9), Segments = Lsn.None, GapRecords = 1, GapBytes = 1, GapAge = TimeSpan.FromSeconds(1), HeldBytes = 1, NewestSnapshot = 1,
+        Shard = 0, State = ShardArchiveState.Archiving, Archived = new Lsn(8), ArchivedTime = 1, Committed = new Lsn(9),
+            Segments = Lsn.None, GapRecords = 1, GapBytes = 1, GapAge = TimeSpan.FromSeconds(1), HeldBytes = 1, NewestSnapshot = 1,
     };
 
     [Fact]
@@ -36,7 +37,9 @@ public sealed class ArchiveHeartbeatTests
         }
 
         // An unreachable monitor is reported as a failure, since it will alert the operator anyway.
-        Assert.Contains("heartbeat-url", (await Assert.ThrowsAsync<ObjectStoreException>(() => heartbeat.BeatAsync(CancellationToken.None))).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "heartbeat-url", (await Assert.ThrowsAsync<ObjectStoreException>(() => heartbeat.BeatAsync(CancellationToken.None))).Message,
+            StringComparison.Ordinal);
     }
 
     [Fact]

@@ -58,7 +58,8 @@ public sealed class ArchiverRulesTests
     {
         var directory = new ShardDirectory(1);
         var watch = new ArchiveBacklogMonitor(new ArchiveSettings { BehindBytesMax = 1000 }, directory, NoLogger.Instance);
-        (long Held, bool Stopped)[] story = [(0, false), (600, false), (999, false), (1000, true), (900, true), (751, true), (750, false), (999, false), (1500, true), (0, false)];
+        (long Held, bool Stopped)[] story = [(0, false), (600, false), (999, false), (1000, true), (900, true), (751, true), (750, false),
+            (999, false), (1500, true), (0, false)];
         foreach (var (held, stopped) in story)
         {
             Assert.Empty(watch.Look([Status(held)]));
@@ -70,7 +71,8 @@ public sealed class ArchiverRulesTests
     public void In_gap_mode_the_backlog_limit_causes_a_gap_and_writes_continue()
     {
         var directory = new ShardDirectory(1);
-        var watch = new ArchiveBacklogMonitor(new ArchiveSettings { BehindBytesMax = 1000, WhenBehind = WhenBehind.Gap }, directory, NoLogger.Instance);
+        var watch = new ArchiveBacklogMonitor(
+            new ArchiveSettings { BehindBytesMax = 1000, WhenBehind = WhenBehind.Gap }, directory, NoLogger.Instance);
         Assert.Empty(watch.Look([Status(999)]));
         Assert.Equal([0], watch.Look([Status(1000)]));
         Assert.False(directory[0].WritesStopped);
@@ -200,6 +202,7 @@ public sealed class ArchiverRulesTests
 
     private static ShardArchiveStatus Status(long held) => new()
     {
-        Shard = 0, State = ShardArchiveState.Archiving, Archived = new Lsn(5), ArchivedTime = 0, Committed = new Lsn(9), Segments = Lsn.None, GapRecords = 4, GapBytes = held, GapAge = TimeSpan.Zero, HeldBytes = held, NewestSnapshot = 0,
+        Shard = 0, State = ShardArchiveState.Archiving, Archived = new Lsn(5), ArchivedTime = 0, Committed = new Lsn(9),
+            Segments = Lsn.None, GapRecords = 4, GapBytes = held, GapAge = TimeSpan.Zero, HeldBytes = held, NewestSnapshot = 0,
     };
 }

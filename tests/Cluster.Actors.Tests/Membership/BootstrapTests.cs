@@ -86,7 +86,8 @@ public sealed class BootstrapTests
             foreach (var node in run.Nodes) node.Up = true;
             run.Settle(120);
             run.CheckOneCluster();
-            Assert.All(run.Nodes, n => Assert.True(n.Core.Committed is not null, $"seed {seed}: {n.Entry.Name} has no cluster: {n.Core.Waiting}"));
+            Assert.All(
+                run.Nodes, n => Assert.True(n.Core.Committed is not null, $"seed {seed}: {n.Entry.Name} has no cluster: {n.Core.Waiting}"));
         }
     }
 
@@ -328,7 +329,8 @@ public sealed class BootstrapTests
                 {
                     if (other == node) continue;
                     _wire.Add((node.Entry.Remote, other.Entry.Remote, new ContactInfo(
-                        false, node.Entry, 1, 1, node.Core.Committed is not null, node.Core.Committed?.ClusterId ?? Guid.Empty, _expect, node.Core.Sees(_now), "", [], 0, Levels: LevelsOf(node.Entry.Name))));
+                        false, node.Entry, 1, 1, node.Core.Committed is not null, node.Core.Committed?.ClusterId ?? Guid.Empty, _expect,
+                        node.Core.Sees(_now), "", [], 0, Levels: LevelsOf(node.Entry.Name))));
                 }
 
                 node.Core.Tick(_now, _silentSeed);
@@ -375,7 +377,8 @@ public sealed class BootstrapTests
                 case Announce m:
                     Announced.Add(m);
                     if (Admits && node.Core.Committed?.WithAnnounced(m.Node) is { } grown) node.Core.Keep(grown);
-                    if (node.Core.Committed?.Find(m.Node.Id) is not null) _wire.Add((node.Entry.Remote, m.Node.Remote, new TopologyCommitted(node.Core.Committed)));
+                    if (node.Core.Committed?.Find(m.Node.Id) is not null)
+                        _wire.Add((node.Entry.Remote, m.Node.Remote, new TopologyCommitted(node.Core.Committed)));
                     break;
             }
         }

@@ -44,8 +44,10 @@ public sealed class ClusterLineageTests
         Assert.Null(state.Refusal("data", content.ClusterId, FeatureRange.OfThisBuild));
         Assert.Null(BootstrapState.Empty.Refusal("data", ownCluster: null, FeatureRange.OfThisBuild));
         Assert.Contains("is missing", BootstrapState.Empty.Refusal("data", content.ClusterId, FeatureRange.OfThisBuild));
-        Assert.Contains("given up", Stored(state with { SupersededBy = content.Lineage.Recovered(Guid.NewGuid()) }).Refusal("data", content.ClusterId, FeatureRange.OfThisBuild));
-        Assert.Contains("was interrupted", Stored(state with { Recovering = content }).Refusal("data", content.ClusterId, FeatureRange.OfThisBuild));
+        Assert.Contains("given up", Stored(state with { SupersededBy = content.Lineage.Recovered(Guid.NewGuid()) }).Refusal("data",
+            content.ClusterId, FeatureRange.OfThisBuild));
+        Assert.Contains(
+            "was interrupted", Stored(state with { Recovering = content }).Refusal("data", content.ClusterId, FeatureRange.OfThisBuild));
     }
 
     private static BootstrapState Stored(BootstrapState state) => BootstrapState.Decode(state.Encode(), state.Format);

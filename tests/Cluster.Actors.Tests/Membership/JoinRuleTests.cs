@@ -10,7 +10,8 @@ public sealed class JoinRuleTests
     private const long Second = 1_000_000;
 
     private static readonly NodeEntry[] Nodes =
-        [.. Enumerable.Range(1, 3).Select(i => new NodeEntry(new Guid(i, 0, 0, new byte[8]), $"node-{i}", $"akka.tcp://cluster@127.0.0.1:{4052 + i}", "", "", ""))];
+        [.. Enumerable.Range(1, 3).Select(i =>
+            new NodeEntry(new Guid(i, 0, 0, new byte[8]), $"node-{i}", $"akka.tcp://cluster@127.0.0.1:{4052 + i}", "", "", ""))];
 
     private static readonly TopologyContent Topology = TopologyContent.Initial(Guid.NewGuid(), 4, 3, Nodes);
 
@@ -96,7 +97,8 @@ public sealed class JoinRuleTests
     [InlineData(4)]
     public void A_moved_or_new_node_does_not_rebuild_before_the_topology_lists_it(int id)
     {
-        var core = new JoinCore(new NodeEntry(new Guid(id, 0, 0, new byte[8]), $"node-{id}", "akka.tcp://cluster@127.0.0.1:5000", "", "", ""));
+        var core =
+            new JoinCore(new NodeEntry(new Guid(id, 0, 0, new byte[8]), $"node-{id}", "akka.tcp://cluster@127.0.0.1:5000", "", "", ""));
         ImmutableArray<Guid> joined = [new Guid(id, 0, 0, new byte[8]), Nodes[1].Id, Nodes[2].Id];
         for (long now = 0; now <= 20 * Second; now += Second)
         {
@@ -112,11 +114,14 @@ public sealed class JoinRuleTests
         for (int seed = 0; seed < 2_000; seed++)
         {
             var random = new Random(seed);
-            NodeEntry[] nodes = [.. Enumerable.Range(1, random.Next(2, 8)).Select(i => new NodeEntry(new Guid(i, 0, 0, new byte[8]), $"node-{i}", $"akka.tcp://cluster@127.0.0.1:{4052 + i}", "", "", ""))];
+            NodeEntry[] nodes = [.. Enumerable.Range(1, random.Next(2, 8)).Select(i =>
+                new NodeEntry(new Guid(i, 0, 0, new byte[8]), $"node-{i}", $"akka.tcp://cluster@127.0.0.1:{4052 + i}", "", "", ""))];
             int[] clusters = [.. nodes.Select(_ => random.Next(4))];
             // What a cluster lists beyond its members, all from clusters of a higher number: were it mutual, the two would be one.
             var listed = nodes.Select((node, i) => (node.Id, Cluster: clusters[i], AlsoIn: random.Next(4))).ToArray();
-            var members = clusters.Select(cluster => listed.Where(node => node.Cluster == cluster || (node.Cluster > cluster && node.AlsoIn == cluster)).Select(node => node.Id).ToImmutableArray()).ToArray();
+            var members = clusters.Select(cluster =>
+                listed.Where(node => node.Cluster == cluster || (node.Cluster > cluster && node.AlsoIn == cluster)).Select(node =>
+                    node.Id).ToImmutableArray()).ToArray();
 
             var steps = AfterTenSeconds(nodes, members);
             int[] kept = [.. clusters.Where((_, i) => steps[i] == JoinStep.Wait).Distinct()];
@@ -150,7 +155,8 @@ public sealed class JoinRuleTests
             for (long now = 0; now <= 10 * Second; now += Second)
             {
                 for (int j = 0; j < nodes.Length; j++)
-                    core.Heard(new ContactInfo(true, nodes[j], 1, 1, true, Topology.ClusterId, nodes.Length, [], nodes[j].Remote, members[j], topology.Epoch), now);
+                    core.Heard(new ContactInfo(true, nodes[j], 1, 1, true, Topology.ClusterId, nodes.Length, [], nodes[j].Remote,
+                        members[j], topology.Epoch), now);
                 steps[i] = core.Decide(topology, members[i], false, now).Step;
             }
         }
@@ -159,5 +165,6 @@ public sealed class JoinRuleTests
     }
 
     private static ContactInfo Info(int node, bool formed = false) => new(
-        true, Nodes[node], 1, 1, true, Topology.ClusterId, 3, [], formed ? Nodes[node].Remote : "", formed ? [Nodes[1].Id, Nodes[2].Id] : [], 1);
+        true, Nodes[node], 1, 1, true, Topology.ClusterId, 3, [], formed ? Nodes[node].Remote : "",
+        formed ? [Nodes[1].Id, Nodes[2].Id] : [], 1);
 }

@@ -37,7 +37,8 @@ public sealed class RecoveryPlanTests
         var required = Topology with { Epoch = Topology.Epoch + 1, RequiredLevel = 2 };
         var plan = RecoveryPlan.Make([Report(0), Report(1) with { Topology = required }], givenUp);
         Assert.Equal((1, 2), (plan.Content.Level, plan.Content.RequiredLevel));
-        Assert.Equal((1, 2), (TopologyContent.Decode(plan.Content.Encode()).Level, TopologyContent.Decode(plan.Content.Encode()).RequiredLevel));
+        Assert.Equal(
+            (1, 2), (TopologyContent.Decode(plan.Content.Encode()).Level, TopologyContent.Decode(plan.Content.Encode()).RequiredLevel));
     }
 
     [Fact]
@@ -110,7 +111,8 @@ public sealed class RecoveryPlanTests
 
     [Fact]
     public void Recovery_is_rejected_if_every_shard_has_a_quorum() =>
-        Assert.Contains("the survivors have a majority of every shard's replicas", Refusal([Report(0), Report(1), Report(2), Report(3)], ["node-5"]));
+        Assert.Contains(
+            "the survivors have a majority of every shard's replicas", Refusal([Report(0), Report(1), Report(2), Report(3)], ["node-5"]));
 
     [Fact]
     public void Reports_of_different_generations_are_rejected()
@@ -144,5 +146,6 @@ public sealed class RecoveryPlanTests
     private static Guid Id(int node) => Topology.Nodes[node].Id;
 
     private static NodeEntry Node(int number) =>
-        new(new Guid(number, 0, 0, new byte[8]), $"node-{number}", $"akka.tcp://c@127.0.0.1:{4052 + number}", $"127.0.0.1:{7378 + number}", "", "");
+        new(new Guid(number, 0, 0, new byte[8]), $"node-{number}", $"akka.tcp://c@127.0.0.1:{4052 + number}", $"127.0.0.1:{7378 + number}",
+            "", "");
 }

@@ -32,17 +32,21 @@ public sealed class PeerItemTests
                     Assert.Equal((a.IsDiskFull, a.IsClockWrong), (b.IsDiskFull, b.IsClockWrong));
                     break;
                 case (SnapshotRequest a, SnapshotRequest b):
-                    Assert.Equal((a.Stream, a.Snapshot, a.Position, a.ReceivedBytes, a.Commit), (b.Stream, b.Snapshot, b.Position, b.ReceivedBytes, b.Commit));
+                    Assert.Equal(
+                        (a.Stream, a.Snapshot, a.Position, a.ReceivedBytes, a.Commit),
+                        (b.Stream, b.Snapshot, b.Position, b.ReceivedBytes, b.Commit));
                     break;
                 case (SnapshotAnswer a, SnapshotAnswer b):
                     Assert.Equal((a.Stream, a.Outcome, a.Chunk?.Length), (b.Stream, b.Outcome, b.Chunk?.Length));
                     break;
-                case (NotAMemberMessage a, NotAMemberMessage b): Assert.Equal((a.ConfigurationLsn, a.LastIncarnation), (b.ConfigurationLsn, b.LastIncarnation)); break;
+                case (NotAMemberMessage a, NotAMemberMessage b): Assert.Equal((a.ConfigurationLsn, a.LastIncarnation),
+                    (b.ConfigurationLsn, b.LastIncarnation)); break;
                 case (LeaderNotice a, LeaderNotice b): Assert.Equal(a, b); break;
                 case (PullAnswerMessage a, PullAnswerMessage b):
                     Assert.Equal(a.Answer.TermStarts, b.Answer.TermStarts);
                     Assert.Equal(a.Answer.Timeline, b.Answer.Timeline);
-                    Assert.Equal(a.Answer with { TermStarts = null, Timeline = null }, b.Answer with { TermStarts = null, Timeline = null });
+                    Assert.Equal(
+                        a.Answer with { TermStarts = null, Timeline = null }, b.Answer with { TermStarts = null, Timeline = null });
                     if (a.Bytes is RecordByReference from && b.Bytes is RecordByReference to)
                     {
                         Assert.Equal((from.Stamp, from.Offset, from.ValueLength), (to.Stamp, to.Offset, to.ValueLength));
@@ -80,21 +84,34 @@ public sealed class PeerItemTests
         random.NextBytes(records);
         yield return new Pull
         {
-            Number = Number(), Term = Epoch(), Incarnation = Number(), After = Position(), AfterTerm = Epoch(), MaxBytes = random.Next(), WaitMicros = Number(),
-            Applied = Position(), Durable = Position(), DurableTerm = Epoch(), Echo = Number(), PartOffset = random.Next(), PartTerm = Epoch(),
+            Number = Number(), Term = Epoch(), Incarnation = Number(), After = Position(), AfterTerm = Epoch(), MaxBytes = random.Next(),
+                WaitMicros = Number(),
+            Applied = Position(), Durable = Position(), DurableTerm = Epoch(), Echo = Number(), PartOffset = random.Next(),
+            PartTerm = Epoch(),
         };
         yield return new PullAnswerMessage(
             new PullAnswer
             {
-                Number = Number(), Term = Epoch(), Outcome = PullOutcome.Diverged, After = Position(), Last = Position(), TermStarts = starts, Commit = Position(),
-                Oldest = Position(), SentAt = Number(), PartOffset = random.Next(), PartLength = random.Next(), PartTotal = random.Next(), PartTerm = Epoch(),
+                Number = Number(), Term = Epoch(), Outcome = PullOutcome.Diverged, After = Position(), Last = Position(),
+                    TermStarts = starts, Commit = Position(),
+                Oldest = Position(), SentAt = Number(), PartOffset = random.Next(), PartLength = random.Next(), PartTotal = random.Next(),
+                PartTerm = Epoch(),
                 Timeline = starts, Head = Position(), LeaderHint = Guid.NewGuid(), DigestLsn = Position(), Digest = (ulong)Number(),
             },
             new ReceivedBytes(records));
-        yield return new Ack { Term = Epoch(), Incarnation = Number(), Durable = Position(), DurableTerm = Epoch(), Applied = Position(), Echo = Number() };
+        yield return new Ack
+        {
+            Term = Epoch(),
+            Incarnation = Number(),
+            Durable = Position(),
+            DurableTerm = Epoch(),
+            Applied = Position(),
+            Echo = Number()
+        };
         yield return new VoteRequest
         {
-            PreVote = true, Term = Epoch(), Incarnation = Number(), LastLsn = Position(), LastTerm = Epoch(), Round = Number(), TransferFrom = Epoch(),
+            PreVote = true, Term = Epoch(), Incarnation = Number(), LastLsn = Position(), LastTerm = Epoch(), Round = Number(),
+                TransferFrom = Epoch(),
         };
         yield return new VoteReply { PreVote = true, Term = Epoch(), Incarnation = Number(), Round = Number(), Granted = true };
         yield return new LeaderNotice { Term = Epoch(), SentAt = Number(), Resigned = true };
@@ -102,7 +119,8 @@ public sealed class PeerItemTests
         yield return new NotAMemberMessage(Number(), Number());
         yield return new ReplicaStatusMessage(ShardState.Leading, Number(), Number(), Number(), Number()) { IsDiskFull = true };
         yield return new ReplicaStatusMessage(ShardState.Fenced, Number(), Number(), Number(), Number()) { IsClockWrong = true };
-        yield return new SnapshotRequest(Number(), Guid.NewGuid(), new Cluster.Storage.Snapshots.SnapshotPosition(random.Next(), Number()), Number(), Number());
+        yield return new SnapshotRequest(
+            Number(), Guid.NewGuid(), new Cluster.Storage.Snapshots.SnapshotPosition(random.Next(), Number()), Number(), Number());
         yield return new SnapshotAnswer(Number(), SnapshotOutcome.Chunk, new ReceivedBytes(records));
         yield return new SnapshotAnswer(Number(), SnapshotOutcome.Gone);
         var stamp = new SessionStamp(Guid.NewGuid(), Number());
@@ -111,7 +129,8 @@ public sealed class PeerItemTests
         var named = Commands();
         named.Stamp = stamp;
         yield return new ForwardRequest(Number(), Number(), Number(), named, withoutArguments: true);
-        yield return new PullAnswerMessage(new PullAnswer { Number = Number(), Term = Epoch() }, new RecordByReference(new byte[40], stamp, 5, 100));
+        yield return new PullAnswerMessage(
+            new PullAnswer { Number = Number(), Term = Epoch() }, new RecordByReference(new byte[40], stamp, 5, 100));
         yield return new ForwardReply(Number(), Number(), ForwardOutcome.Answered, Number(), Guid.NewGuid(), null, records);
     }
 

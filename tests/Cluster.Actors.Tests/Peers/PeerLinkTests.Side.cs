@@ -133,7 +133,8 @@ public sealed partial class PeerLinkTests
     {
         public Parent(PeerSettings settings, NodePeers peers)
         {
-            var gate = Context.ActorOf(PeerGate.Props(settings, peers, new NodeClocks(new HybridClock(TimeProvider.System), process: 1)), PeerGate.Name);
+            var gate = Context.ActorOf(
+                PeerGate.Props(settings, peers, new NodeClocks(new HybridClock(TimeProvider.System), process: 1)), PeerGate.Name);
             Receive<Props>(replacement => Context.Stop(Context.WatchWith(gate, Tuple.Create(replacement))));
             Receive<Tuple<Props>>(replacement => Context.ActorOf(replacement.Item1, PeerGate.Name));
             ReceiveAny(m => gate.Forward(m));

@@ -72,7 +72,9 @@ public sealed partial class PeerLinkTests : IAsyncLifetime
             message.Release();
         }
 
-        Assert.True(order.IndexOf("ack 1") < order.IndexOf("ack 2") && order.IndexOf("ack 2") < order.IndexOf("request 2"), string.Join(", ", order));
+        Assert.True(
+            order.IndexOf("ack 1") < order.IndexOf("ack 2") && order.IndexOf("ack 2") < order.IndexOf("request 2"),
+            string.Join(", ", order));
         Assert.True(order.IndexOf("request 1") < order.IndexOf("request 2"));
     }
 
@@ -271,7 +273,9 @@ public sealed partial class PeerLinkTests : IAsyncLifetime
         var refusal = b.Warning("rejected the link");
         a.Know(b);
         b.Know(a);
-        Assert.Contains("supports feature levels 1 to 1, but the cluster is at level 2, which cannot be lowered: start ", await refusal.WaitAsync(Limit));
+        Assert.Contains(
+            "supports feature levels 1 to 1, but the cluster is at level 2, which cannot be lowered: start ",
+            await refusal.WaitAsync(Limit));
         a.Peers.Send(b.Node, 7, Ack(1));
         b.Peers.Send(a.Node, 7, Ack(1));
         Assert.False(a.Events.Reader.TryRead(out _));
@@ -342,10 +346,13 @@ public sealed partial class PeerLinkTests : IAsyncLifetime
         return (a, b);
     }
 
-    private Side Start(Guid node, int port, Guid cluster, int shards = 0, string secrets = "", FeatureRange? levels = null, int requiredLevel = 1) =>
+    private Side Start(
+        Guid node, int port, Guid cluster, int shards = 0, string secrets = "", FeatureRange? levels = null, int requiredLevel = 1) =>
         Start(node, port, new ClusterLineage(cluster, 0, Guid.Empty), shards, secrets, levels, requiredLevel);
 
-    private Side Start(Guid node, int port, ClusterLineage lineage, int shards = 0, string secrets = "", FeatureRange? levels = null, int requiredLevel = 1)
+    private Side Start(
+        Guid node, int port, ClusterLineage lineage, int shards = 0, string secrets = "", FeatureRange? levels = null,
+        int requiredLevel = 1)
     {
         var side = new Side(node, port, lineage, shards, new SharedSecrets(secrets), levels ?? FeatureRange.OfThisBuild, requiredLevel);
         _sides.Add(side);

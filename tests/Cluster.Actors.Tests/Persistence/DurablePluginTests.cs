@@ -44,7 +44,8 @@ public sealed class DurablePluginTests : IDisposable
             var rejected = Assert.IsType<WriteMessageRejected>(Write(kit, 1, new string('x', 1000)));
             Assert.Equal(1000, Assert.IsType<PayloadTooLargeException>(rejected.Cause).BytesMax);
             Assert.IsType<WriteMessageSuccess>(Write(kit, 2, "small"));
-            Store(kit).Tell(new SaveSnapshot(new SnapshotMetadata("p", 2, DateTime.MinValue), new TextEvent(new string('x', 1000))), kit.TestActor);
+            Store(kit).Tell(
+                new SaveSnapshot(new SnapshotMetadata("p", 2, DateTime.MinValue), new TextEvent(new string('x', 1000))), kit.TestActor);
             Assert.IsType<PayloadTooLargeException>(kit.ExpectMsg<SaveSnapshotFailure>().Cause);
         });
     }
@@ -63,8 +64,10 @@ public sealed class DurablePluginTests : IDisposable
         InSystem("", kit =>
         {
             Journal(kit).Tell(new ReplayMessages(1, long.MaxValue, long.MaxValue, "p", kit.TestActor), kit.TestActor);
-            Assert.Contains(file, Assert.IsType<WalCorruptException>(kit.ExpectMsg<ReplayMessagesFailure>().Cause).Message, StringComparison.Ordinal);
-            Journal(kit).Tell(new WriteMessages([new AtomicWrite(new Persistent(new TextEvent("new"), 6, "p"))], kit.TestActor, 1), kit.TestActor);
+            Assert.Contains(
+                file, Assert.IsType<WalCorruptException>(kit.ExpectMsg<ReplayMessagesFailure>().Cause).Message, StringComparison.Ordinal);
+            Journal(kit)
+                .Tell(new WriteMessages([new AtomicWrite(new Persistent(new TextEvent("new"), 6, "p"))], kit.TestActor, 1), kit.TestActor);
             Assert.IsType<WalCorruptException>(kit.ExpectMsg<WriteMessagesFailed>().Cause);
             Assert.IsType<WalCorruptException>(kit.ExpectMsg<WriteMessageFailure>().Cause);
         });
@@ -77,7 +80,8 @@ public sealed class DurablePluginTests : IDisposable
         InSystem("", first =>
         {
             Assert.IsType<WriteMessageSuccess>(Write(first, 1, "one"));
-            InSystem("", second => Assert.IsType<DataFolderInUseException>(Assert.IsType<WriteMessageFailure>(Write(second, 2, "two", failure: true)).Cause));
+            InSystem("", second =>
+                Assert.IsType<DataFolderInUseException>(Assert.IsType<WriteMessageFailure>(Write(second, 2, "two", failure: true)).Cause));
             Assert.IsType<WriteMessageSuccess>(Write(first, 2, "two"));
         });
     }
@@ -85,7 +89,8 @@ public sealed class DurablePluginTests : IDisposable
     [Fact]
     public void A_plugin_without_a_folder_does_not_start()
     {
-        using var kit = new TestKit(ConfigurationFactory.ParseString("cluster.persistence.journal.folder = \"\"\n").WithFallback(Config("")));
+        using var kit =
+            new TestKit(ConfigurationFactory.ParseString("cluster.persistence.journal.folder = \"\"\n").WithFallback(Config("")));
         kit.EventFilter.Exception<ActorInitializationException>().ExpectOne(() => Journal(kit));
     }
 
@@ -95,7 +100,9 @@ public sealed class DurablePluginTests : IDisposable
 
     private static object Write(TestKit kit, long number, string text, bool failure = false)
     {
-        Journal(kit).Tell(new WriteMessages([new AtomicWrite(new Persistent(new TextEvent(text), number, "p", writerGuid: "w"))], kit.TestActor, 1), kit.TestActor);
+        Journal(kit).Tell(
+            new WriteMessages([new AtomicWrite(new Persistent(new TextEvent(text), number, "p", writerGuid: "w"))], kit.TestActor, 1),
+            kit.TestActor);
         if (failure) kit.ExpectMsg<WriteMessagesFailed>();
         else kit.ExpectMsg<WriteMessagesSuccessful>();
         return kit.ExpectMsg<IJournalResponse>();
@@ -108,7 +115,8 @@ public sealed class DurablePluginTests : IDisposable
     }
 
     private Config Config(string lines) => ConfigurationFactory.ParseString(
-        "akka.test { single-expect-default = 30s, filter-leeway = 30s }\n" + _folder.SettingsWith(lines) + ConformanceSerializer.SettingsHere);
+        "akka.test { single-expect-default = 30s, filter-leeway = 30s }\n" + _folder.SettingsWith(lines)
+            + ConformanceSerializer.SettingsHere);
 
     private void InSystem(string lines, Action<TestKit> test)
     {

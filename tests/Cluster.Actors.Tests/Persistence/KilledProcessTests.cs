@@ -79,7 +79,9 @@ public sealed class KilledProcessTests : IDisposable
         switch (line[0])
         {
             case "A":
-                Assert.False(promises.Stored.TryGetValue(number, out string? other), $"{line[1]}: number {number} of writer {other} was given again, by {line[3]}");
+                Assert.False(
+                    promises.Stored.TryGetValue(number, out string? other),
+                    $"{line[1]}: number {number} of writer {other} was given again, by {line[3]}");
                 promises.Stored.Add(number, line[3]);
                 break;
             case "d":
@@ -108,7 +110,8 @@ public sealed class KilledProcessTests : IDisposable
         foreach (var (id, promises) in _promises)
         {
             var (events, highest) = Replay(kit, id);
-            Dictionary<long, string> found = events.ToDictionary(persistent => persistent.SequenceNr, persistent => ((TextEvent)persistent.Payload).Text);
+            Dictionary<long, string> found =
+                events.ToDictionary(persistent => persistent.SequenceNr, persistent => ((TextEvent)persistent.Payload).Text);
             foreach (var (number, writer) in promises.Stored)
             {
                 if (number <= promises.DeletedTo) Assert.False(found.ContainsKey(number), $"{id}: {number} was deleted, and is there");
@@ -117,7 +120,8 @@ public sealed class KilledProcessTests : IDisposable
                 Assert.StartsWith(writer, text, StringComparison.Ordinal);
             }
 
-            if (promises.Stored.Count > 0) Assert.True(highest >= promises.Stored.Keys.Max(), $"{id}: the highest number went back to {highest}");
+            if (promises.Stored.Count > 0)
+                Assert.True(highest >= promises.Stored.Keys.Max(), $"{id}: the highest number went back to {highest}");
             foreach (var (_, text) in found) CheckBatch(id, text, found, promises.WantedDeletedTo);
             CheckSnapshot(kit, id, promises.SnapshotAt);
         }
@@ -129,7 +133,9 @@ public sealed class KilledProcessTests : IDisposable
         long first = long.Parse(words[1], CultureInfo.InvariantCulture);
         int count = int.Parse(words[2], CultureInfo.InvariantCulture);
         for (long number = Math.Max(first, deletedTo + 1); number < first + count; number++)
-            Assert.True(found.TryGetValue(number, out string? other) && other == text, $"{id}: of the batch {first} to {first + count - 1}, {number} is missing");
+            Assert.True(
+                found.TryGetValue(number, out string? other) && other == text,
+                $"{id}: of the batch {first} to {first + count - 1}, {number} is missing");
     }
 
     private static (List<IPersistentRepresentation> Events, long Highest) Replay(Akka.TestKit.Xunit2.TestKit kit, string id)

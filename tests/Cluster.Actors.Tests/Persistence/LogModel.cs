@@ -3,7 +3,8 @@ namespace Cluster.Actors.Tests.Persistence;
 /// <summary>What a persistence log should hold, in the simplest way.</summary>
 internal sealed class LogModel
 {
-    private readonly SortedDictionary<string, (long Highest, List<(long SequenceNr, string Text)> Entries)> _histories = new(StringComparer.Ordinal);
+    private readonly SortedDictionary<string, (long Highest, List<(long SequenceNr, string Text)> Entries)> _histories =
+        new(StringComparer.Ordinal);
 
     public long HighestOf(string id) => _histories.TryGetValue(id, out var history) ? history.Highest : 0;
 

@@ -23,7 +23,14 @@ public class PersistenceLogFaultTests
         {
             Kind = -2,
             Folder = "/data/log",
-            Environment = new StorageEnvironment { Files = _files, Scheduler = _scheduler, Time = _time, RandomId = static () => 7, BootId = Guid.NewGuid() },
+            Environment = new StorageEnvironment
+            {
+                Files = _files,
+                Scheduler = _scheduler,
+                Time = _time,
+                RandomId = static () => 7,
+                BootId = Guid.NewGuid()
+            },
             TryRunBlocking = static _ => true,
         });
     }
@@ -44,7 +51,8 @@ public class PersistenceLogFaultTests
     public void A_failed_sync_fails_the_write_names_the_file_and_nothing_is_served_any_more()
     {
         Settle(_log.Write([Batch(1)]));
-        _files.Fault = static operation => operation.Name == "sync" ? new StorageFailedException(StorageFailure.Io, "sync", operation.Path, 5) : null;
+        _files.Fault = static operation =>
+            operation.Name == "sync" ? new StorageFailedException(StorageFailure.Io, "sync", operation.Path, 5) : null;
         Task write = _log.Write([Batch(2)]);
         _scheduler.RunAll();
         var failure = Assert.IsType<StorageFailedException>(Assert.Single(write.Exception!.InnerExceptions));
@@ -59,7 +67,8 @@ public class PersistenceLogFaultTests
     public void A_full_disk_refuses_new_writes_and_finishes_the_one_on_its_way_when_there_is_room_again()
     {
         Settle(_log.Write([Batch(1)]));
-        _files.Fault = static operation => operation.Name == "write" ? new StorageFailedException(StorageFailure.NoSpace, "write", operation.Path, 28) : null;
+        _files.Fault = static operation =>
+            operation.Name == "write" ? new StorageFailedException(StorageFailure.NoSpace, "write", operation.Path, 28) : null;
         Task write = _log.Write([Batch(2)]);
         _scheduler.RunRound();
         Assert.False(write.IsCompleted);
@@ -75,7 +84,8 @@ public class PersistenceLogFaultTests
     [Fact]
     public void Closing_a_log_on_a_full_disk_completes_and_fails_the_pending_write()
     {
-        _files.Fault = static operation => operation.Name == "write" ? new StorageFailedException(StorageFailure.NoSpace, "write", operation.Path, 28) : null;
+        _files.Fault = static operation =>
+            operation.Name == "write" ? new StorageFailedException(StorageFailure.NoSpace, "write", operation.Path, 28) : null;
         Task write = _log.Write([Batch(1)]);
         _scheduler.RunRound();
         Task closed = _log.Close();
@@ -94,7 +104,8 @@ public class PersistenceLogFaultTests
     }
 
     /// <summary>Asserts a synchronous exception, not a faulted task.</summary>
-    private static void Refuses<T>(Func<Task> operation) where T : Exception => Assert.IsType<T>(Record.Exception(() => { _ = operation(); }));
+    private static void Refuses<T>(Func<Task> operation) where T : Exception =>
+        Assert.IsType<T>(Record.Exception(() => { _ = operation(); }));
 
     private static EntryBatch Batch(long number) =>
         new("p", [new EntryContent(number, 7, 1, "w", "", "m", "text"u8.ToArray())]);

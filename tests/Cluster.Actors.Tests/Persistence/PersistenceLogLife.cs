@@ -133,9 +133,14 @@ internal sealed class PersistenceLogLife
         long number = _random.Next(12) == 0 ? Math.Max(1, _now.HighestOf(id) - 1) : _now.HighestOf(id) + 1;
         List<(long SequenceNr, string Text)> batch = [];
         for (int i = _random.Next(1, 5); i > 0; i--)
-            batch.Add((number++, Convert.ToHexString(BitConverter.GetBytes(_random.NextInt64())) + new string('x', _random.Next(_random.Next(8) == 0 ? 2500 : 150))));
+            batch.Add(
+                (number++, Convert.ToHexString(BitConverter.GetBytes(_random.NextInt64())) + new string('x',
+                    _random.Next(_random.Next(8) == 0 ? 2500 : 150))));
         Apply(
-            log => log.Write([new EntryBatch(id, [.. batch.Select(entry => new EntryContent(entry.SequenceNr, 7, 1, "w", "", "m", Encoding.UTF8.GetBytes(entry.Text)))])]),
+            log => log.Write(
+                [new EntryBatch(id,
+                    [.. batch.Select(entry =>
+                        new EntryContent(entry.SequenceNr, 7, 1, "w", "", "m", Encoding.UTF8.GetBytes(entry.Text)))])]),
             model => model.Write(id, batch));
     }
 
@@ -144,7 +149,8 @@ internal sealed class PersistenceLogLife
         if (IsPoisoned()) return;
         string id = Ids[_random.Next(Ids.Length)];
         long to = _random.Next(3) == 0 ? long.MaxValue : _now.HighestOf(id) - _random.Next(6);
-        if (_random.Next(5) == 0) Apply(log => log.Remove(id, (number, _) => number == to), model => model.Delete(id, number => number == to));
+        if (_random.Next(5) == 0)
+            Apply(log => log.Remove(id, (number, _) => number == to), model => model.Delete(id, number => number == to));
         else Apply(log => log.DeleteTo(id, to), model => model.Delete(id, number => number <= to));
     }
 
@@ -289,7 +295,9 @@ internal sealed class PersistenceLogLife
     private static string Show(PersistenceLog log) => string.Join('\n', Ids.Select(id => LogModel.Line(
         id,
         log.Highest(id),
-        log.Find(id, 0, long.MaxValue, long.MaxValue).Select(entry => log.Read(entry)!).Select(content => (content.SequenceNr, Encoding.UTF8.GetString(content.Payload.Span))))));
+        log.Find(id, 0, long.MaxValue, long.MaxValue)
+            .Select(entry => log.Read(entry)!)
+            .Select(content => (content.SequenceNr, Encoding.UTF8.GetString(content.Payload.Span))))));
 
     private Guid NewGuid()
     {

@@ -18,7 +18,8 @@ internal static class PersistingProcess
 
     public static string IdOf(int actor) => "p-" + actor.ToString(CultureInfo.InvariantCulture);
 
-    public static string Settings(string folder) => PluginFolder.SettingsAt(folder, "segment-bytes = 64KiB") + ConformanceSerializer.SettingsHere;
+    public static string Settings(string folder) =>
+        PluginFolder.SettingsAt(folder, "segment-bytes = 64KiB") + ConformanceSerializer.SettingsHere;
 
     public static async Task<int> Run(string folder)
     {

@@ -16,7 +16,8 @@ public sealed class SlotKeeperTests
     private readonly SlotKeeper _keeper = new();
     private readonly TableLog _log = new();
     private readonly List<SlotStatus> _news = [];
-    private readonly SlotPolicy _policy = new() { Replicas = new ReplicationSlotLimits(0, 1000, 0), Others = new ReplicationSlotLimits(0, 5000, 60 * Second) };
+    private readonly SlotPolicy _policy =
+        new() { Replicas = new ReplicationSlotLimits(0, 1000, 0), Others = new ReplicationSlotLimits(0, 5000, 60 * Second) };
     private Configuration _configuration = new(Lsn.None, [.. Members], []);
     private ReplicationSlotTable _table = ReplicationSlotTable.Empty;
     private long _now = 100 * Second;
@@ -163,7 +164,8 @@ public sealed class SlotKeeperTests
         Assert.Equal(_policy.Others.IdleMicros + Second, _now - spokeAt);
     }
 
-    private void Hear(int member, long lsn) => _keeper.ReplicaAt(Members[member], new SlotProgress(new Lsn(lsn), new Lsn(lsn), new Lsn(lsn)), _now);
+    private void Hear(int member, long lsn) =>
+        _keeper.ReplicaAt(Members[member], new SlotProgress(new Lsn(lsn), new Lsn(lsn), new Lsn(lsn)), _now);
 
     private int Decide(long after = 0)
     {

@@ -63,14 +63,16 @@ public sealed class SlotManagerTests : IDisposable
     {
         var slot = new ReplicationSlot
         {
-            Name = "archive", Kind = ReplicationSlotKind.Archiver, Created = new Lsn(40), Restart = new Lsn(40), Confirmed = default, LastSeen = 1,
+            Name = "archive", Kind = ReplicationSlotKind.Archiver, Created = new Lsn(40), Restart = new Lsn(40), Confirmed = default,
+                LastSeen = 1,
             Invalidation = state == SlotState.Lost ? SlotInvalidation.HorizonBytes : SlotInvalidation.None,
         };
         _directory[1].Leadership = new ShardLeadership(3, Self);
         _directory[1].Slots = new SlotReport(Leads: true, [new SlotStatus(slot, state, 100, -1, 10, -1)]);
     }
 
-    private IActorRef Manager(TestKit kit, SlotPolicies policies) => kit.Sys.ActorOf(SlotManager.Props(Self, _directory, policies, TimeProvider.System));
+    private IActorRef Manager(TestKit kit, SlotPolicies policies) =>
+        kit.Sys.ActorOf(SlotManager.Props(Self, _directory, policies, TimeProvider.System));
 
     private static SlotSettings Ask(TestKit kit, IActorRef manager, object request)
     {

@@ -32,7 +32,8 @@ public sealed class SlotSerializerTests(ControlFixture control) : IClassFixture<
     public void Version_2_has_the_documented_bytes()
     {
         (ISlotPayload, string, string)[] samples =
-            [(Event, "slot-event-2", EventHex), (new SlotLimitsChanged(Limits), "slot-limits-2", LimitsHex), (State, "slot-manager-2", StateHex)];
+            [(Event, "slot-event-2", EventHex), (new SlotLimitsChanged(Limits), "slot-limits-2", LimitsHex),
+                (State, "slot-manager-2", StateHex)];
         foreach (var (payload, manifest, hex) in samples)
         {
             Assert.Equal((manifest, hex), (_serializer.Manifest(payload), Convert.ToHexString(_serializer.ToBinary(payload))));

@@ -8,7 +8,8 @@ namespace Cluster.Actors.Tests.Wire;
 
 public sealed class ControlFixture : IDisposable
 {
-    private readonly ActorSystem _system = ActorSystem.Create("control", ConfigurationFactory.ParseString("akka { loglevel = OFF, stdout-loglevel = OFF }"));
+    private readonly ActorSystem _system =
+        ActorSystem.Create("control", ConfigurationFactory.ParseString("akka { loglevel = OFF, stdout-loglevel = OFF }"));
 
     public ControlFixture()
     {

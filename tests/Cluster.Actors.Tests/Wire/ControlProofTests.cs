@@ -64,7 +64,8 @@ public sealed class ControlProofTests : IDisposable
         foreach (var system in _systems) system.Dispose();
     }
 
-    private static object Pass(ControlSerializer from, ControlSerializer to, object message) => to.FromBinary(from.ToBinary(message), from.Manifest(message));
+    private static object Pass(ControlSerializer from, ControlSerializer to, object message) =>
+        to.FromBinary(from.ToBinary(message), from.Manifest(message));
 
     private ControlSerializer Serializer(string secret)
     {

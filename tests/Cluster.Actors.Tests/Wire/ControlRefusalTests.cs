@@ -71,7 +71,10 @@ public sealed class ControlRefusalTests(ControlFixture fixture) : IClassFixture<
     [Fact]
     public void A_false_length_causes_only_bounded_allocation()
     {
-        var sound = Within(new object?[] { "term", "a", true, Guid.NewGuid(), new[] { Guid.NewGuid() }, new string('x', 300), new ControlFields(["Term"], [1L]) });
+        var sound = Within(new object?[]
+        {
+            "term", "a", true, Guid.NewGuid(), new[] { Guid.NewGuid() }, new string('x', 300), new ControlFields(["Term"], [1L])
+        });
         for (int at = 0; at + 4 <= sound.Length; at++)
         {
             foreach (int length in (int[])[int.MaxValue, 1 << 28, 1 << 20])
@@ -100,7 +103,8 @@ public sealed class ControlRefusalTests(ControlFixture fixture) : IClassFixture<
 
     private byte[] Within(object value) => fixture.Unfiltered.ToBinary(new ControlFields(["Candidate", "ProcessId"], [value, 1L]));
 
-    private void Refuse(byte[] bytes) => Assert.ThrowsAny<SerializationException>(() => fixture.Serializer.FromBinary(bytes, "grant-request"));
+    private void Refuse(byte[] bytes) =>
+        Assert.ThrowsAny<SerializationException>(() => fixture.Serializer.FromBinary(bytes, "grant-request"));
 
     public sealed class SleeperA
     {

@@ -8,9 +8,11 @@ namespace Cluster.Actors.Tests.Wire;
 /// <summary>One of each control message.</summary>
 internal static class ControlSamples
 {
-    public static readonly NodeEntry Node = new(Guid.NewGuid(), "node-ä", "akka.tcp://cluster@127.0.0.1:4053", "127.0.0.1:7379", "127.0.0.1:8379", "north");
+    public static readonly NodeEntry Node =
+        new(Guid.NewGuid(), "node-ä", "akka.tcp://cluster@127.0.0.1:4053", "127.0.0.1:7379", "127.0.0.1:8379", "north");
 
-    public static readonly TopologyContent Content = TopologyContent.Initial(Guid.NewGuid(), 4, 3, [Node, Node with { Id = Guid.NewGuid(), Name = "b" }]);
+    public static readonly TopologyContent Content =
+        TopologyContent.Initial(Guid.NewGuid(), 4, 3, [Node, Node with { Id = Guid.NewGuid(), Name = "b" }]);
 
     public static readonly Proposal Proposal = new(Guid.NewGuid(), Node.Id, Content);
 
@@ -20,7 +22,8 @@ internal static class ControlSamples
         new HelloAccepted(Guid.NewGuid(), 1, 2, Levels: new FeatureRange(1, 2)),
         new HelloRefused(HelloRefusal.Cluster, "no", 3),
         new NodesMoved(["akka.tcp://c@h:1", "akka.tcp://c@h:2"]),
-        new ContactInfo(true, Node, 1, 2, true, Guid.NewGuid(), 3, [Guid.NewGuid()], "akka.tcp://c@h:1", [Guid.NewGuid(), Guid.NewGuid()], 9),
+        new ContactInfo(
+            true, Node, 1, 2, true, Guid.NewGuid(), 3, [Guid.NewGuid()], "akka.tcp://c@h:1", [Guid.NewGuid(), Guid.NewGuid()], 9),
         new Propose(Proposal, [Guid.NewGuid()]),
         new ProposalConfirmed(Guid.NewGuid(), Guid.NewGuid()),
         new ProposalConflict(Guid.NewGuid(), Guid.NewGuid(), Proposal),

@@ -9,7 +9,9 @@ namespace Cluster.Actors.Tests.Wire;
 /// </summary>
 internal static class Damage
 {
-    private static readonly int Inputs = int.TryParse(Environment.GetEnvironmentVariable("CLUSTER_FUZZ_INPUTS"), out int inputs) ? inputs : 20_000;
+    private static readonly int Inputs = int.TryParse(Environment.GetEnvironmentVariable("CLUSTER_FUZZ_INPUTS"), out int inputs)
+        ? inputs
+        : 20_000;
 
     private static readonly int[] Extremes = [0, 1, -1, int.MaxValue, int.MinValue, 1 << 20, 1 << 28];
 
@@ -29,8 +31,10 @@ internal static class Damage
             var error = Record.Exception(() => read(sample, bytes));
             long taken = GC.GetAllocatedBytesForCurrentThread() - before;
             // The messages are expensive, so they are built only on failure.
-            if (error is not null && !isExpected(error)) Assert.Fail($"round {round}, sample {sample}, {Convert.ToHexString(bytes)}: {error}");
-            if (taken > 512 * 1024 + bytesPerByte * bytes.Length) Assert.Fail($"round {round}, sample {sample}: {taken} bytes for {Convert.ToHexString(bytes)}");
+            if (error is not null && !isExpected(error))
+                Assert.Fail($"round {round}, sample {sample}, {Convert.ToHexString(bytes)}: {error}");
+            if (taken > 512 * 1024 + bytesPerByte * bytes.Length)
+                Assert.Fail($"round {round}, sample {sample}: {taken} bytes for {Convert.ToHexString(bytes)}");
         }
     }
 

@@ -48,7 +48,8 @@ public sealed class DamageTests(ControlFixture fixture) : IClassFixture<ControlF
     public void A_damaged_bootstrap_state_causes_a_typed_error_and_bounded_allocation() => Damage.Inflict(
         [
             new BootstrapState(ControlSamples.Proposal, [Guid.NewGuid()], ControlSamples.Content).Encode(),
-            new BootstrapState(null, [], ControlSamples.Content, ControlSamples.Content.Lineage, ControlSamples.Content with { RecoveryGeneration = 3 }).Encode(),
+            new BootstrapState(null, [], ControlSamples.Content, ControlSamples.Content.Lineage,
+                ControlSamples.Content with { RecoveryGeneration = 3 }).Encode(),
             BootstrapState.Empty.Encode(),
         ],
         (sample, bytes) => BootstrapState.Decode(bytes, sample == 1 ? (ushort)2 : (ushort)1),

@@ -25,7 +25,9 @@ public class ArchiveFindTests
 
     [Fact]
     public void The_moment_before_the_last_change_of_a_key_keeps_its_earlier_changes() =>
-        Assert.Equal(1_999, ArchiveFindVerb.MomentBefore([new ArchivedChange(0, new Lsn(1), 1_000, ArchivedChangeKind.Set, 1, 0), new ArchivedChange(0, new Lsn(2), 2_000, ArchivedChangeKind.Delete, 0, 0)]));
+        Assert.Equal(1_999,
+            ArchiveFindVerb.MomentBefore([new ArchivedChange(0, new Lsn(1), 1_000, ArchivedChangeKind.Set, 1, 0),
+                new ArchivedChange(0, new Lsn(2), 2_000, ArchivedChangeKind.Delete, 0, 0)]));
 
     private static ArchivedChange Flush(int shard, long time) => new(shard, new Lsn(time), time, ArchivedChangeKind.FlushAll, 0, 0);
 }

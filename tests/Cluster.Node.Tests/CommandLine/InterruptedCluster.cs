@@ -42,7 +42,8 @@ internal sealed class InterruptedCluster : ILogListener
     /// <summary>The machine's boot id. A power loss changes it.</summary>
     public Guid Boot { get; private set; } = new(1, 0, 0, new byte[8]);
 
-    public static TopologyContent Topology { get; } = TopologyContent.Initial(new Guid(77, 0, 0, new byte[8]), Shards, 3, Enumerable.Range(1, 5).Select(Node));
+    public static TopologyContent Topology { get; } =
+        TopologyContent.Initial(new Guid(77, 0, 0, new byte[8]), Shards, 3, Enumerable.Range(1, 5).Select(Node));
 
     private static string[] Reports => ["/node-1.report", "/node-2.report"];
 
@@ -89,8 +90,12 @@ internal sealed class InterruptedCluster : ILogListener
         bool diverged = DivergenceMark.Read(copy.Files, folder) is not null;
         using var store = copy.Open(state, folder, shard, environment, FsyncMode.Always);
         string voters = store.LastConfiguration is not { } record ? ""
-            : string.Join(' ', ConfigurationCodec.Read(record.Lsn, record.Payload.Span).Voters.Select(static voter => $"{voter.Node:N}/{voter.Incarnation}"));
-        var look = new ShardLook(promised, store.LastLsn, store.LastTerm.Value, store.CountWithPending(), store.Terms.Count, voters, store.Recovery.MayHaveLostAcknowledged, diverged);
+            : string.Join(' ',
+                ConfigurationCodec.Read(record.Lsn, record.Payload.Span).Voters.Select(
+                    static voter => $"{voter.Node:N}/{voter.Incarnation}"));
+        var look = new ShardLook(
+            promised, store.LastLsn, store.LastTerm.Value, store.CountWithPending(), store.Terms.Count, voters,
+            store.Recovery.MayHaveLostAcknowledged, diverged);
         store.Close(static _ => { });
         return look;
     }
@@ -133,7 +138,9 @@ internal sealed class InterruptedCluster : ILogListener
             bool doubtful = node == 2 && shard == Doubtful;
             using var store = Open(state, path, shard, environment, doubtful ? FsyncMode.Os : FsyncMode.Always);
             store.AppendNoOp(new Term(1), 1_000);
-            for (int i = 1; i < Records; i++) store.AppendPut(new Term(i < Records / 2 ? 1 : 2), 1_000 + i, session: default, Encoding.ASCII.GetBytes($"key{i}"), "value"u8);
+            for (int i = 1; i < Records; i++)
+                store.AppendPut(
+                    new Term(i < Records / 2 ? 1 : 2), 1_000 + i, session: default, Encoding.ASCII.GetBytes($"key{i}"), "value"u8);
             if (learns) AddLearner(store, IdOf(node));
             store.AdvanceCommit(new Lsn(Records - 3));
             store.RequestFlush();
@@ -152,14 +159,25 @@ internal sealed class InterruptedCluster : ILogListener
         store.AppendConfiguration(new Term(2), 2_000, payload);
     }
 
-    private ShardStore Open(NodeStateFile state, string folder, int shard, StorageEnvironment environment, FsyncMode fsync) => ShardStore.Open(new ShardStoreOptions
+    private ShardStore Open(NodeStateFile state, string folder, int shard, StorageEnvironment environment, FsyncMode fsync) =>
+        ShardStore.Open(new ShardStoreOptions
     {
-        Log = new ShardLogOptions { Folder = folder, Shard = shard, ClusterId = Topology.ClusterId, Environment = environment, Listener = this, NodeState = state, Fsync = fsync },
+        Log = new ShardLogOptions
+        {
+            Folder = folder,
+            Shard = shard,
+            ClusterId = Topology.ClusterId,
+            Environment = environment,
+            Listener = this,
+            NodeState = state,
+            Fsync = fsync
+        },
         Merge = new MergeOptions { Enabled = false },
     });
 
     /// <summary>Port 0 is never probed.</summary>
-    private static NodeEntry Node(int number) => new(IdOf(number), $"node-{number}", "akka.tcp://cluster@127.0.0.1:0", "127.0.0.1:0", "127.0.0.1:0", "");
+    private static NodeEntry Node(int number) =>
+        new(IdOf(number), $"node-{number}", "akka.tcp://cluster@127.0.0.1:0", "127.0.0.1:0", "127.0.0.1:0", "");
 }
 
 /// <param name="Promised">The term, vote and incarnation.</param>
@@ -170,4 +188,5 @@ internal sealed class InterruptedCluster : ILogListener
 /// <param name="Voters">The voters of the last configuration record, or empty.</param>
 /// <param name="MayLack">It may lack acknowledged records.</param>
 /// <param name="Diverged">It is marked as diverged.</param>
-internal sealed record ShardLook(ShardReplicaState? Promised, Lsn? Last, long LastTerm, long Keys, int Terms, string Voters, bool MayLack, bool Diverged);
+internal sealed record ShardLook(
+    ShardReplicaState? Promised, Lsn? Last, long LastTerm, long Keys, int Terms, string Voters, bool MayLack, bool Diverged);

@@ -49,7 +49,8 @@ public sealed class RepairVerbTests : IDisposable, ILogListener, IRecordReplay
         Assert.Contains("kept up to LSN ", text);
         Assert.Contains(" to 3000\n", text);
         Assert.Contains("cannot vote", text);
-        Assert.True(File.Exists(Path.Combine(Directory.GetDirectories(_folder.Path, "shard-0003.damaged-*").Single(), Path.GetFileName(first))));
+        Assert.True(
+            File.Exists(Path.Combine(Directory.GetDirectories(_folder.Path, "shard-0003.damaged-*").Single(), Path.GetFileName(first))));
         (code, text) = await Run("verify", "--data", _folder.Path, "--shard", "3");
         Assert.Equal(0, code);
         Assert.Contains("cannot vote", text);

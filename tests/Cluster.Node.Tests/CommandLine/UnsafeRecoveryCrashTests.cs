@@ -15,7 +15,8 @@ public sealed class UnsafeRecoveryCrashTests
     private static readonly InterruptedCluster Before = InterruptedCluster.Create();
 
     private static readonly Dictionary<(int Node, int Shard), ShardLook> LooksBefore = (
-        from node in Enumerable.Range(1, 2) from shard in Enumerable.Range(ShardId.Meta, InterruptedCluster.Shards + 1) select (node, shard)).ToDictionary(static at => at, static at => Before.Look(at.node, at.shard));
+        from node in Enumerable.Range(1, 2) from shard in Enumerable.Range(ShardId.Meta, InterruptedCluster.Shards + 1) select (node,
+            shard)).ToDictionary(static at => at, static at => Before.Look(at.node, at.shard));
 
     [Theory]
     [InlineData(1)]
@@ -97,7 +98,8 @@ public sealed class UnsafeRecoveryCrashTests
             }
 
             var state = cluster.State(node);
-            if (state.Refusal(InterruptedCluster.FolderOf(node), InterruptedCluster.Topology.ClusterId, FeatureRange.OfThisProcess()) is not null)
+            if (state.Refusal(InterruptedCluster.FolderOf(node), InterruptedCluster.Topology.ClusterId,
+                FeatureRange.OfThisProcess()) is not null)
             {
                 Assert.NotNull(state.Recovering);
                 interrupted = 1;
@@ -114,7 +116,9 @@ public sealed class UnsafeRecoveryCrashTests
         }
 
         CheckComplete(cluster, node);
-        Assert.Contains("An unsafe recovery has already completed here", Assert.ThrowsAny<Exception>(() => cluster.Repeat(node)).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "An unsafe recovery has already completed here", Assert.ThrowsAny<Exception>(() => cluster.Repeat(node)).Message,
+            StringComparison.Ordinal);
         return interrupted;
     }
 

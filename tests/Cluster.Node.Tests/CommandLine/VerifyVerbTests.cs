@@ -200,7 +200,15 @@ public sealed class VerifyVerbTests : IDisposable, ILogListener, IRecordReplay
         string folder = Path.Combine(_folder.Path, name);
         Directory.CreateDirectory(Path.GetDirectoryName(folder)!);
         var log = ShardLog.Open(
-            new ShardLogOptions { Folder = folder, Shard = shard, ClusterId = cluster, Environment = StorageEnvironment.ForProcess(_pool), Listener = this, SegmentBytes = 64 << 10 },
+            new ShardLogOptions
+            {
+                Folder = folder,
+                Shard = shard,
+                ClusterId = cluster,
+                Environment = StorageEnvironment.ForProcess(_pool),
+                Listener = this,
+                SegmentBytes = 64 << 10
+            },
             this);
         for (int i = 0; i < 300; i++)
         {

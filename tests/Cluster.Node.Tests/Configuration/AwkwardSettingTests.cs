@@ -127,7 +127,8 @@ public class AwkwardSettingTests
     public async Task A_setting_that_only_Akka_finds_wrong_ends_the_start_without_a_stack_trace()
     {
         using var folder = new TemporaryFolder();
-        using var node = NodeProcess.StartNode(folder.Path, "akka.actor.serializers.mine=Akka.Serialization.SerializerWithStringManifest, Akka");
+        using var node =
+            NodeProcess.StartNode(folder.Path, "akka.actor.serializers.mine=Akka.Serialization.SerializerWithStringManifest, Akka");
         Assert.Equal(2, await node.ExitCodeAsync());
         Assert.Contains("check the akka.* settings", node.Errors);
         Assert.DoesNotContain("   at ", node.Errors);

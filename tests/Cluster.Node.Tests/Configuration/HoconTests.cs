@@ -70,7 +70,8 @@ public class HoconTests
     [Fact]
     public void The_shipped_files_mean_the_same_to_Akka()
     {
-        foreach (string text in Directory.GetFiles(Repository.Path("hocon"), "*.conf", SearchOption.AllDirectories).Select(File.ReadAllText))
+        foreach (string text in Directory.GetFiles(Repository.Path("hocon"), "*.conf",
+            SearchOption.AllDirectories).Select(File.ReadAllText))
             Assert.Equal(Show(ConfigurationFactory.ParseString(text).Root), Show(HoconParser.Parse(text).Root));
     }
 

@@ -19,7 +19,21 @@ public class ReferenceConfTests
     public void Every_setting_has_a_key()
     {
         // Settings that are read from keys of another name.
-        var renamed = new Dictionary<string, string> { ["RespAnnounced"] = "resp.announce-host", ["Remoting"] = "", ["SeedNodes"] = "", ["Resp"] = "resp.host", ["Http"] = "http.host", ["Archive"] = "archive.url", ["Merge"] = "merge.garbage-percent", ["RespPassword"] = "resp.password", ["RespTls"] = "resp.tls", ["Tls"] = "tls.certificate", ["EnableSsl"] = "", ["SlotLimits"] = "slots.max-bytes" };
+        var renamed = new Dictionary<string, string>
+        {
+            ["RespAnnounced"] = "resp.announce-host",
+            ["Remoting"] = "",
+            ["SeedNodes"] = "",
+            ["Resp"] = "resp.host",
+            ["Http"] = "http.host",
+            ["Archive"] = "archive.url",
+            ["Merge"] = "merge.garbage-percent",
+            ["RespPassword"] = "resp.password",
+            ["RespTls"] = "resp.tls",
+            ["Tls"] = "tls.certificate",
+            ["EnableSsl"] = "",
+            ["SlotLimits"] = "slots.max-bytes"
+        };
         renamed["HttpAllowedHosts"] = "http.allowed-hosts";
         renamed["Sqlite"] = "sqlite.databases";
         renamed["ClientLimits"] = "resp.max-clients";
@@ -46,9 +60,11 @@ public class ReferenceConfTests
     [Fact]
     public void Every_Akka_key_of_the_reference_is_one_of_Akka()
     {
-        var unknown = KeyPaths.Of(SettingsLoader.Reference).Where(key => key.StartsWith("akka.", StringComparison.Ordinal) && !AkkaKeys.IsKnown(key));
+        var unknown = KeyPaths.Of(SettingsLoader.Reference)
+            .Where(key => key.StartsWith("akka.", StringComparison.Ordinal) && !AkkaKeys.IsKnown(key));
         Assert.Empty(unknown);
     }
 
-    private static string Kebab(string name) => string.Concat(name.Select((c, i) => char.IsUpper(c) ? (i > 0 ? "-" : "") + char.ToLowerInvariant(c) : c.ToString()));
+    private static string Kebab(string name) =>
+        string.Concat(name.Select((c, i) => char.IsUpper(c) ? (i > 0 ? "-" : "") + char.ToLowerInvariant(c) : c.ToString()));
 }

@@ -41,7 +41,8 @@ public class SettingsTests
         using var folder = new TemporaryFolder();
         string first = folder.File("a.conf", "cluster { node-name = a, region = r1, replicas = 1 }\ncluster.data-dir = x");
         string second = folder.File("b.conf", "cluster.node-name = b\ncluster.replicas = 2");
-        var settings = SettingsLoader.Load([first, second], ["cluster.replicas=4", "cluster.replicas=5", "cluster.data-dir=y"], "/z").Settings;
+        var settings =
+            SettingsLoader.Load([first, second], ["cluster.replicas=4", "cluster.replicas=5", "cluster.data-dir=y"], "/z").Settings;
         Assert.Equal("b", settings.NodeName);
         Assert.Equal("r1", settings.Region);
         Assert.Equal(5, settings.Replicas);
@@ -100,17 +101,20 @@ public class SettingsTests
     {
         using var folder = new TemporaryFolder();
         string file = folder.File("a.conf", "cluster.shards = many");
-        Assert.StartsWith($"{file}: cluster.shards: ", Assert.Throws<SettingsException>(() => SettingsLoader.Load([file], [], null)).Message);
+        Assert.StartsWith(
+            $"{file}: cluster.shards: ", Assert.Throws<SettingsException>(() => SettingsLoader.Load([file], [], null)).Message);
         string broken = folder.File("b.conf", "cluster { shards = [1\n");
         Assert.StartsWith($"{broken}: ", Assert.Throws<SettingsException>(() => SettingsLoader.Load([broken], [], null)).Message);
         string absent = Path.Combine(folder.Path, "c.conf");
-        Assert.StartsWith($"{absent}: cannot be read", Assert.Throws<SettingsException>(() => SettingsLoader.Load([absent], [], null)).Message);
+        Assert.StartsWith(
+            $"{absent}: cannot be read", Assert.Throws<SettingsException>(() => SettingsLoader.Load([absent], [], null)).Message);
     }
 
     [Fact]
     public void An_unknown_Akka_key_is_only_a_warning_and_a_known_one_is_none()
     {
-        Assert.Empty(Load("akka.remote.backoff-interval=1s", "akka.cluster.failure-detector.threshold=9", "akka.actor.ask-timeout=1s", "akka.loglevel=DEBUG").Warnings);
+        Assert.Empty(Load("akka.remote.backoff-interval=1s", "akka.cluster.failure-detector.threshold=9", "akka.actor.ask-timeout=1s",
+            "akka.loglevel=DEBUG").Warnings);
         var warning = Assert.Single(Load("akka.remote.dot-netty.tcp.hostnam=x").Warnings);
         Assert.Contains("akka.remote.dot-netty.tcp.hostnam is not a known key; the nearest is akka.remote.dot-netty.tcp.hostname", warning);
     }
@@ -139,10 +143,13 @@ public class SettingsTests
         Refused("there is no secret in", $"cluster.secret-file={file}");
         Refused("cluster.secret-file: ", $"cluster.secret-file={file}.not");
 
-        Refused("begin with akka.ssl.tcp", "cluster.tls.certificate=node.pem", "akka.cluster.seed-nodes=[\"akka.tcp://cluster@127.0.0.1:4053\"]");
+        Refused(
+            "begin with akka.ssl.tcp", "cluster.tls.certificate=node.pem",
+            "akka.cluster.seed-nodes=[\"akka.tcp://cluster@127.0.0.1:4053\"]");
         Refused("begin with akka.tcp", "akka.cluster.seed-nodes=[\"akka.ssl.tcp://cluster@127.0.0.1:4053\"]");
 
-        static void Refused(string why, params string[] definitions) => Assert.Contains(why, Assert.Throws<SettingsException>(() => Load(definitions)).Message);
+        static void Refused(string why, params string[] definitions) =>
+            Assert.Contains(why, Assert.Throws<SettingsException>(() => Load(definitions)).Message);
     }
 
     [Fact]
@@ -154,10 +161,13 @@ public class SettingsTests
             var loaded = SettingsLoader.Load([Repository.Path("hocon", "three-nodes", $"node-{i}.conf")], [], null);
             Assert.Empty(loaded.Warnings);
             Assert.Equal($"node-{i}", loaded.Settings.NodeName);
-            Assert.Equal((7378 + i, 8378 + i, 4052 + i), (loaded.Settings.Resp.Port, loaded.Settings.Http.Port, loaded.Settings.Remoting.Port));
+            Assert.Equal(
+                (7378 + i, 8378 + i, 4052 + i), (loaded.Settings.Resp.Port, loaded.Settings.Http.Port, loaded.Settings.Remoting.Port));
             Assert.Equal(3, loaded.Settings.BootstrapExpect);
             Assert.Contains($"akka.tcp://cluster@127.0.0.1:{4052 + i}", loaded.Settings.SeedNodes);
-            var encrypted = SettingsLoader.Load([Repository.Path("hocon", "three-nodes-tls", $"node-{i}.conf")], ["cluster.secret-file=", "cluster.secret=0123456789abcdef"], null);
+            var encrypted = SettingsLoader.Load(
+                [Repository.Path("hocon", "three-nodes-tls", $"node-{i}.conf")],
+                ["cluster.secret-file=", "cluster.secret=0123456789abcdef"], null);
             Assert.Empty(encrypted.Warnings);
             Assert.True(encrypted.Settings.EnableSsl);
             Assert.Equal((loaded.Settings.NodeName, loaded.Settings.Remoting), (encrypted.Settings.NodeName, encrypted.Settings.Remoting));

@@ -40,7 +40,8 @@ public class CertificateChainTests
             using var socket = new TcpClient();
             await socket.ConnectAsync(IPEndPoint.Parse(ready[Array.IndexOf(ready, port) + 1]));
             await using var stream = new SslStream(socket.GetStream());
-            var policy = new X509ChainPolicy { TrustMode = X509ChainTrustMode.CustomRootTrust, RevocationMode = X509RevocationMode.NoCheck };
+            var policy =
+                new X509ChainPolicy { TrustMode = X509ChainTrustMode.CustomRootTrust, RevocationMode = X509RevocationMode.NoCheck };
             policy.CustomTrustStore.Add(root);
             await stream.AuthenticateAsClientAsync(
                 new SslClientAuthenticationOptions { TargetHost = "cluster.internal", CertificateChainPolicy = policy });

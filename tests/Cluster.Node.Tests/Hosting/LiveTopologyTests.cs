@@ -17,10 +17,12 @@ public sealed class LiveTopologyTests
 
     public LiveTopologyTests()
     {
-        _content = TopologyContent.Initial(Guid.NewGuid(), 1, 3, _ids.Select((id, i) => new NodeEntry(id, $"n{i}", $"akka.tcp://c@h:{i + 1}", "", "", "")));
+        _content = TopologyContent.Initial(
+            Guid.NewGuid(), 1, 3, _ids.Select((id, i) => new NodeEntry(id, $"n{i}", $"akka.tcp://c@h:{i + 1}", "", "", "")));
         _node = new NodeContext
         {
-            Contact = null!, BootstrapStore = null!, Clocks = null!, Host = null!, OpenShards = null!, Time = TimeProvider.System, Membership = new MembershipSettings(), Shards = new OneShard(),
+            Contact = null!, BootstrapStore = null!, Clocks = null!, Host = null!, OpenShards = null!, Time = TimeProvider.System,
+                Membership = new MembershipSettings(), Shards = new OneShard(),
         };
         _node.Members.SetCount(1);
         _live.Attach(_node);
@@ -42,7 +44,8 @@ public sealed class LiveTopologyTests
     [Fact]
     public void A_dead_node_is_shown_as_unreachable_and_leading_nothing_even_without_a_majority()
     {
-        _node.Members.Take(new NodeReport(_ids[1], 1, 1, 0, 5, [new LedShard(ShardId.Meta, 1, true, [.. _ids], []), new LedShard(0, 1, true, [.. _ids], [])]), 1, (_, _) => { });
+        _node.Members.Take(new NodeReport(_ids[1], 1, 1, 0, 5,
+            [new LedShard(ShardId.Meta, 1, true, [.. _ids], []), new LedShard(0, 1, true, [.. _ids], [])]), 1, (_, _) => { });
         Hear(_ids);
         var placement = _live.Current.Placement;
         Assert.Equal((0, 1, true), (placement.Leaderless, placement.Nodes[1].Leaders, placement.Nodes[1].IsHeard));

@@ -17,7 +17,8 @@ public class NodeCertificateTests
     {
         using var folder = new TemporaryFolder();
         var (certificate, key, _) = Issue();
-        string[] definitions = [$"cluster.tls.certificate={folder.File("node.pem", certificate)}", $"cluster.tls.key={folder.File("node.key", key)}"];
+        string[] definitions =
+            [$"cluster.tls.certificate={folder.File("node.pem", certificate)}", $"cluster.tls.key={folder.File("node.key", key)}"];
         var log = new ErrorSignal();
         using var shown = new NodeCertificate(SettingsLoader.Load([], definitions, null).Settings.Tls, log);
         var renewed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -31,7 +32,8 @@ public class NodeCertificateTests
         await renewed.Task.WaitAsync(Patience);
         Assert.Equal(thumbprint, shown.Current.Thumbprint);
 
-        void Replace(string name, string content) => File.Move(folder.File(name + ".new", content), Path.Combine(folder.Path, name), overwrite: true);
+        void Replace(string name, string content) =>
+            File.Move(folder.File(name + ".new", content), Path.Combine(folder.Path, name), overwrite: true);
     }
 
     [Fact]
@@ -53,7 +55,8 @@ public class NodeCertificateTests
     private static (string Certificate, string Key, string Thumbprint) Issue()
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-        using var certificate = new CertificateRequest("CN=cluster.internal", key, HashAlgorithmName.SHA256).CreateSelfSigned(DateTimeOffset.UtcNow.AddDays(-1), DateTimeOffset.UtcNow.AddDays(30));
+        using var certificate = new CertificateRequest("CN=cluster.internal", key, HashAlgorithmName.SHA256)
+            .CreateSelfSigned(DateTimeOffset.UtcNow.AddDays(-1), DateTimeOffset.UtcNow.AddDays(30));
         return (certificate.ExportCertificatePem(), key.ExportPkcs8PrivateKeyPem(), certificate.Thumbprint);
     }
 
@@ -71,7 +74,8 @@ public class NodeCertificateTests
 
         public bool IsEnabled(LogLevel logLevel) => true;
 
-        public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
+        public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception,
+            Func<TState, Exception?, string> formatter)
         {
             if (logLevel == LogLevel.Error) _reported.TrySetResult();
             if (logLevel == LogLevel.Warning) _warned.TrySetResult();

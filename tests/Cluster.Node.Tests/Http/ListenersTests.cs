@@ -20,7 +20,8 @@ namespace Cluster.Node.Tests.Http;
 public class ListenersTests
 {
     private readonly NodeHealth _health = new();
-    private readonly RespServices _services = new(Guid.NewGuid(), "node-1", "1.2.3", Routing.Forward, new FixedTopology(), new RespMetrics());
+    private readonly RespServices _services =
+        new(Guid.NewGuid(), "node-1", "1.2.3", Routing.Forward, new FixedTopology(), new RespMetrics());
 
     [Fact]
     public async Task Both_ports_answer_and_readiness_says_why_it_is_missing()
@@ -52,7 +53,8 @@ public class ListenersTests
     public async Task An_exposed_HTTP_port_requires_the_secret_except_for_health()
     {
         const string Secret = "#0123456789,\"abcdef";
-        await using var listeners = await StartAsync("cluster.resp.port=0", "cluster.http.port=0", "cluster.http.host=0.0.0.0", $"cluster.secret={Secret}");
+        await using var listeners =
+            await StartAsync("cluster.resp.port=0", "cluster.http.port=0", "cluster.http.host=0.0.0.0", $"cluster.secret={Secret}");
         using var client = new HttpClient { BaseAddress = new Uri($"http://127.0.0.1:{listeners.HttpPort}") };
         var refused = await client.GetAsync("/metrics");
         Assert.Equal(HttpStatusCode.Unauthorized, refused.StatusCode);
@@ -64,7 +66,8 @@ public class ListenersTests
         Assert.Equal(HttpStatusCode.OK, await StatusAsync("Basic", Convert.ToBase64String(Encoding.ASCII.GetBytes("anybody:" + Secret))));
         Assert.Equal(HttpStatusCode.OK, await StatusAsync("Bearer", HttpGuard.TokenOf(new SharedSecrets(Secret))!.Parameter!));
         Assert.Equal(HttpStatusCode.Unauthorized, await StatusAsync("Bearer", Secret + "0"));
-        Assert.Equal(HttpStatusCode.Unauthorized, await StatusAsync("Bearer", HttpGuard.TokenOf(new SharedSecrets(Secret + "0"))!.Parameter!));
+        Assert.Equal(
+            HttpStatusCode.Unauthorized, await StatusAsync("Bearer", HttpGuard.TokenOf(new SharedSecrets(Secret + "0"))!.Parameter!));
         Assert.Equal(HttpStatusCode.Unauthorized, await StatusAsync("Basic", "no*base64"));
         Assert.Equal(HttpStatusCode.Unauthorized, await StatusAsync("Basic", Convert.ToBase64String(Encoding.ASCII.GetBytes(Secret))));
 
@@ -80,11 +83,15 @@ public class ListenersTests
     [Fact]
     public async Task Commands_are_rejected_until_the_client_authenticates()
     {
-        var services = new RespServices(Guid.NewGuid(), "node-1", "1.2.3", Routing.Forward, new FixedTopology(), new RespMetrics()) { Passwords = SharedSecrets.OfPasswords(["next", "former"]) };
-        await using var listeners = await Listeners.StartAsync(SettingsLoader.Load([], ["cluster.resp.port=0", "cluster.http.port=0"], null).Settings, services, _health, NullLoggerFactory.Instance);
+        var services = new RespServices(Guid.NewGuid(), "node-1", "1.2.3", Routing.Forward, new FixedTopology(),
+            new RespMetrics()) { Passwords = SharedSecrets.OfPasswords(["next", "former"]) };
+        await using var listeners = await Listeners.StartAsync(
+            SettingsLoader.Load([], ["cluster.resp.port=0", "cluster.http.port=0"], null).Settings, services, _health,
+            NullLoggerFactory.Instance);
         (string Command, string Reply)[] talk =
         [
-            ("PING", "-NOAUTH "), ("GET key", "-NOAUTH "), ("MULTI", "-NOAUTH "), ("HELLO 2", "-NOAUTH HELLO"), ("AUTH forme", "-WRONGPASS "), ("AUTH somebody former", "-WRONGPASS "), ("HELLO 3 AUTH default x", "-WRONGPASS "),
+            ("PING", "-NOAUTH "), ("GET key", "-NOAUTH "), ("MULTI", "-NOAUTH "), ("HELLO 2", "-NOAUTH HELLO"),
+            ("AUTH forme", "-WRONGPASS "), ("AUTH somebody former", "-WRONGPASS "), ("HELLO 3 AUTH default x", "-WRONGPASS "),
             ("AUTH former", "+OK"), ("PING", "-LOADING "), ("AUTH x", "-WRONGPASS "), ("PING", "-LOADING "), ("AUTH default next", "+OK"),
         ];
         using var socket = new TcpClient();
@@ -103,12 +110,19 @@ public class ListenersTests
     [InlineData("GET ", "and a line without an end ")]
     public async Task An_oversized_command_before_authentication_closes_the_connection(string begin, string more = "")
     {
-        var services = new RespServices(Guid.NewGuid(), "node-1", "1.2.3", Routing.Forward, new FixedTopology(), new RespMetrics()) { Passwords = SharedSecrets.OfPasswords(["secret"]) };
-        await using var listeners = await Listeners.StartAsync(SettingsLoader.Load([], ["cluster.resp.port=0", "cluster.http.port=0"], null).Settings, services, _health, NullLoggerFactory.Instance);
+        var services = new RespServices(Guid.NewGuid(), "node-1", "1.2.3", Routing.Forward, new FixedTopology(),
+            new RespMetrics()) { Passwords = SharedSecrets.OfPasswords(["secret"]) };
+        await using var listeners = await Listeners.StartAsync(
+            SettingsLoader.Load([], ["cluster.resp.port=0", "cluster.http.port=0"], null).Settings, services, _health,
+            NullLoggerFactory.Instance);
         using var socket = new TcpClient();
         await socket.ConnectAsync(IPAddress.Loopback, listeners.RespPort);
         using var reader = new StreamReader(socket.GetStream(), Encoding.ASCII);
-        await socket.GetStream().WriteAsync(Encoding.ASCII.GetBytes(begin + string.Concat(Enumerable.Repeat(more, more.Length == 0 ? 0 : RespLimits.UnknownCommandBytesMax / more.Length + 1))));
+        await socket.GetStream()
+            .WriteAsync(
+            Encoding.ASCII.GetBytes(
+                begin + string.Concat(
+                    Enumerable.Repeat(more, more.Length == 0 ? 0 : RespLimits.UnknownCommandBytesMax / more.Length + 1))));
         Assert.Equal("-ERR Protocol error: unauthenticated bulk length", await reader.ReadLineAsync().WaitAsync(TimeSpan.FromSeconds(60)));
         Assert.Null(await reader.ReadLineAsync().WaitAsync(TimeSpan.FromSeconds(60)));
     }
@@ -132,7 +146,8 @@ public class ListenersTests
         Assert.Equal(second, await ShownAsync());
 
         // The command line uses TLS too, and rejects an untrusted certificate.
-        var refusal = await Assert.ThrowsAsync<NodeRefusedException>(() => NodeClient.ConnectAsync($"tls://127.0.0.1:{listeners.RespPort}", CancellationToken.None));
+        var refusal = await Assert.ThrowsAsync<NodeRefusedException>(() =>
+            NodeClient.ConnectAsync($"tls://127.0.0.1:{listeners.RespPort}", CancellationToken.None));
         Assert.Contains("SSL_CERT_FILE", refusal.Message, StringComparison.Ordinal);
 
         async Task<string> ShownAsync()
@@ -151,7 +166,8 @@ public class ListenersTests
     private static string Issue(string file)
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-        using var certificate = new CertificateRequest("CN=cluster.internal", key, HashAlgorithmName.SHA256).CreateSelfSigned(DateTimeOffset.UtcNow.AddDays(-1), DateTimeOffset.UtcNow.AddDays(30));
+        using var certificate = new CertificateRequest("CN=cluster.internal", key, HashAlgorithmName.SHA256)
+            .CreateSelfSigned(DateTimeOffset.UtcNow.AddDays(-1), DateTimeOffset.UtcNow.AddDays(30));
         File.WriteAllBytes(file + ".new", certificate.Export(X509ContentType.Pkcs12));
         File.Move(file + ".new", file, overwrite: true);
         return certificate.GetCertHashString();
@@ -190,7 +206,9 @@ public class ListenersTests
         var shards = new FakeShards(2);
         _services.Backend = new RespBackend(shards.Router, shards.Directory);
         string shard = """{"shard":#,"term":0,"leader":null,"view":"none","parked":false,"headLsn":0,"commitLsn":0,"safeReplayLsn":0,"commitHeldBy":null,"waitingBatches":0,"sessions":0,"elections":0,"leaderChanges":0,"transfers":0,"transfersFailed":0,"recordsCut":0,"replicas":[]}""";
-        Assert.Equal($$"""{"node":"node-1","links":[],"shards":[{{shard.Replace("#", "0")}},{{shard.Replace("#", "1")}}]}""", await client.GetStringAsync("/api/replication"));
+        Assert.Equal(
+            $$"""{"node":"node-1","links":[],"shards":[{{shard.Replace("#", "0")}},{{shard.Replace("#", "1")}}]}""",
+            await client.GetStringAsync("/api/replication"));
     }
 
     [Theory]

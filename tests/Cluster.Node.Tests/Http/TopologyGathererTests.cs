@@ -17,13 +17,17 @@ public class TopologyGathererTests
     [Fact]
     public void Each_replica_state_comes_from_its_own_node_and_the_newest_term_wins()
     {
-        var own = View(new ShardView(0, 1, Three, 5, [Replica(One, ShardState.Replicating, 5), Replica(Two, ShardState.Replicating, 0), Replica(Three, ShardState.Leading, 0)]));
-        var two = View(new ShardView(0, 2, Two, 9, [Replica(One, ShardState.Replicating, 4), Replica(Two, ShardState.Leading, 9), Replica(Three, ShardState.Replicating, 3)]));
+        var own = View(new ShardView(0, 1, Three, 5,
+            [Replica(One, ShardState.Replicating, 5), Replica(Two, ShardState.Replicating, 0), Replica(Three, ShardState.Leading, 0)]));
+        var two = View(new ShardView(0, 2, Two, 9,
+            [Replica(One, ShardState.Replicating, 4), Replica(Two, ShardState.Leading, 9), Replica(Three, ShardState.Replicating, 3)]));
 
         var shard = TopologyGatherer.Merge(own, new Dictionary<Guid, TopologyView> { [One] = own, [Two] = two }).Shards[0];
 
         Assert.Equal((2, Two, 9), (shard.Term, shard.Leader, shard.CommitLsn));
-        Assert.Equal([Replica(One, ShardState.Replicating, 5), Replica(Two, ShardState.Leading, 9), Replica(Three, ShardState.Recovering, 3)], shard.Replicas.AsEnumerable());
+        Assert.Equal(
+            [Replica(One, ShardState.Replicating, 5), Replica(Two, ShardState.Leading, 9), Replica(Three, ShardState.Recovering, 3)],
+            shard.Replicas.AsEnumerable());
     }
 
     [Fact]
@@ -38,7 +42,8 @@ public class TopologyGathererTests
         Assert.Equal(bytes.WrittenSpan.ToArray(), again.WrittenSpan.ToArray());
     }
 
-    private static TopologyView View(params ImmutableArray<ShardView> shards) => new(3, [Node(One, "a"), Node(Two, "b"), Node(Three, "c")], shards);
+    private static TopologyView View(params ImmutableArray<ShardView> shards) =>
+        new(3, [Node(One, "a"), Node(Two, "b"), Node(Three, "c")], shards);
 
     private static NodeView Node(Guid id, string name) => new(id, name, "akka.tcp://cluster@h:1", "h:2", "h:3", "", NodeStatus.Up);
 

@@ -17,17 +17,23 @@ public class TopologyJsonTests
         var topology = new TopologyView(
             7,
             [
-                new NodeView(one, "node-1", "akka.tcp://cluster@127.0.0.1:4053", "127.0.0.1:7379", "127.0.0.1:8379", "eu", NodeStatus.Up) { Levels = new FeatureRange(1, 3) },
-                new NodeView(two, "node-2", "akka.tcp://cluster@127.0.0.1:4054", "127.0.0.1:7380", "127.0.0.1:8380", "", NodeStatus.Unreachable),
+                new NodeView(one, "node-1", "akka.tcp://cluster@127.0.0.1:4053", "127.0.0.1:7379", "127.0.0.1:8379", "eu",
+                    NodeStatus.Up) { Levels = new FeatureRange(1, 3) },
+                new NodeView(
+                    two, "node-2", "akka.tcp://cluster@127.0.0.1:4054", "127.0.0.1:7380", "127.0.0.1:8380", "", NodeStatus.Unreachable),
             ],
             [
-                new ShardView(0, 3, one, 41, [new(one, ShardRole.Leader, ShardState.Leading, 41, 42), new(two, ShardRole.Follower, ShardState.CatchingUp, 7, 9)]),
+                new ShardView(
+                    0, 3, one, 41,
+                    [new(one, ShardRole.Leader, ShardState.Leading, 41, 42), new(two, ShardRole.Follower, ShardState.CatchingUp, 7, 9)]),
                 new ShardView(1, 4, null, 0, []),
             ])
         {
             Level = 1,
             RequiredLevel = 2,
-            Placement = new PlacementView([new NodePlacement(one, NodeDuty.Draining, 0, 5, 2), new NodePlacement(two, NodeDuty.Serving, 1_700_000_000_000_000, 4, 0)], 3, 1),
+            Placement = new PlacementView(
+                [new NodePlacement(one, NodeDuty.Draining, 0, 5, 2), new NodePlacement(two, NodeDuty.Serving, 1_700_000_000_000_000, 4, 0)],
+                3, 1),
         };
         var json = new ArrayBufferWriter<byte>();
 

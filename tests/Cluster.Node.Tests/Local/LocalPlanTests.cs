@@ -18,7 +18,9 @@ public class LocalPlanTests
             Assert.Equal((17000 + i, 8379 + i, 4053 + i), (settings.Resp.Port, settings.Http.Port, settings.Remoting.Port));
             Assert.Equal(3, settings.BootstrapExpect);
             Assert.Equal(4, settings.Shards);
-            Assert.Equal(["akka.tcp://cluster@127.0.0.1:4053", "akka.tcp://cluster@127.0.0.1:4054", "akka.tcp://cluster@127.0.0.1:4055"], settings.SeedNodes.AsEnumerable());
+            Assert.Equal(
+                ["akka.tcp://cluster@127.0.0.1:4053", "akka.tcp://cluster@127.0.0.1:4054", "akka.tcp://cluster@127.0.0.1:4055"],
+                settings.SeedNodes.AsEnumerable());
         }
     }
 
@@ -30,12 +32,15 @@ public class LocalPlanTests
         {
             var example = SettingsLoader.Load([Repository.Path("hocon", "three-nodes", $"node-{i + 1}.conf")], [], null).Settings;
             var settings = Settings(plan.Nodes[i]);
-            Assert.False(example.Secret.AreNeeded || settings.Secret.AreNeeded || example.RespPassword.AreNeeded || settings.RespPassword.AreNeeded);
+            Assert.False(
+                example.Secret.AreNeeded || settings.Secret.AreNeeded || example.RespPassword.AreNeeded || settings.RespPassword.AreNeeded);
 
             // Lists and secrets are compared by reference.
             Assert.Equal(example.HttpAllowedHosts, settings.HttpAllowedHosts);
             example = example with { HttpAllowedHosts = settings.HttpAllowedHosts };
-            Assert.Equal(example with { SeedNodes = [], Secret = settings.Secret, RespPassword = settings.RespPassword }, settings with { SeedNodes = [] });
+            Assert.Equal(
+                example with { SeedNodes = [], Secret = settings.Secret, RespPassword = settings.RespPassword },
+                settings with { SeedNodes = [] });
             Assert.Equal(example.SeedNodes, settings.SeedNodes.AsEnumerable());
         }
     }

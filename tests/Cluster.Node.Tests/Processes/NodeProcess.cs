@@ -66,7 +66,8 @@ internal sealed partial class NodeProcess : IDisposable
         using var timeout = new CancellationTokenSource(Patience);
         try
         {
-            return await _process.StandardOutput.ReadLineAsync(timeout.Token) ?? throw new EndOfStreamException($"the process ended: {Errors}");
+            return await _process.StandardOutput.ReadLineAsync(timeout.Token)
+                ?? throw new EndOfStreamException($"the process ended: {Errors}");
         }
         catch (OperationCanceledException)
         {
@@ -104,7 +105,8 @@ internal sealed partial record ReadyLine(string Name, IPEndPoint Resp, IPEndPoin
     {
         var match = Pattern().Match(line);
         if (!match.Success) throw new FormatException($"not a ready line: {line}");
-        return new ReadyLine(match.Groups[1].Value, IPEndPoint.Parse(match.Groups[2].Value), IPEndPoint.Parse(match.Groups[3].Value), match.Groups[4].Value);
+        return new ReadyLine(
+            match.Groups[1].Value, IPEndPoint.Parse(match.Groups[2].Value), IPEndPoint.Parse(match.Groups[3].Value), match.Groups[4].Value);
     }
 
     [GeneratedRegex(@"^ready name=(\S+) resp=(\S+) http=(\S+) remoting=(\S+)$")]

@@ -40,7 +40,9 @@ public class OneNodeTests
         {
             Assert.Equal("ready\n", await http.GetStringAsync($"http://{ready.Http}/health/ready"));
             string topology = await http.GetStringAsync($"http://{ready.Http}/api/topology");
-            Assert.Contains($"\"name\":\"n7\",\"remote\":\"akka.tcp://cluster@{ready.Remoting}\",\"resp\":\"{ready.Resp}\",\"http\":\"{ready.Http}\"", topology);
+            Assert.Contains(
+                $"\"name\":\"n7\",\"remote\":\"akka.tcp://cluster@{ready.Remoting}\",\"resp\":\"{ready.Resp}\",\"http\":\"{ready.Http}\"",
+                topology);
             Assert.Contains("\"shard\":1,\"term\":", topology);
         }
 
@@ -94,7 +96,9 @@ public class OneNodeTests
     {
         using var folder = new TemporaryFolder();
         int port = FreePort();
-        using var cluster = NodeProcess.Start("local", "--nodes", "1", "--data", folder.Path, "-D", "cluster.resp.port=0", "-D", "cluster.http.port=0", "-D", $"akka.remote.dot-netty.tcp.port={port}");
+        using var cluster = NodeProcess.Start(
+            "local", "--nodes", "1", "--data", folder.Path, "-D", "cluster.resp.port=0", "-D", "cluster.http.port=0", "-D",
+            $"akka.remote.dot-netty.tcp.port={port}");
         var ready = await cluster.ReadyAsync();
         Assert.Equal("node-1", ready.Name);
         Assert.Equal("cluster ready nodes=1", await cluster.LineAsync());
@@ -111,7 +115,9 @@ public class OneNodeTests
     {
         using var folder = new TemporaryFolder();
         int port = FreePort();
-        using var cluster = NodeProcess.Start("local", "--nodes", "1", "--data", folder.Path, "-D", "cluster.resp.port=0", "-D", "cluster.http.port=0", "-D", $"akka.remote.dot-netty.tcp.port={port}");
+        using var cluster = NodeProcess.Start(
+            "local", "--nodes", "1", "--data", folder.Path, "-D", "cluster.resp.port=0", "-D", "cluster.http.port=0", "-D",
+            $"akka.remote.dot-netty.tcp.port={port}");
         await cluster.ReadyAsync();
         cluster.Terminate();
         Assert.Equal(0, await cluster.ExitCodeAsync());

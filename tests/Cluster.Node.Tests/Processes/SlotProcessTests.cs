@@ -25,7 +25,9 @@ public class SlotProcessTests
             Assert.Contains("consumer  reserved", table, StringComparison.Ordinal);
             Assert.Equal((2, ""), await RunAsync(http, "slot", "create", "changes", "--shard", "9"));
 
-            Assert.Equal((0, "default slot limits: 5000000000 bytes, 0 records, 60 s idle (0: no limit)\n"), await RunAsync(http, "slot", "limits", "--max-bytes", "5000000000", "--max-idle", "60"));
+            Assert.Equal(
+                (0, "default slot limits: 5000000000 bytes, 0 records, 60 s idle (0: no limit)\n"),
+                await RunAsync(http, "slot", "limits", "--max-bytes", "5000000000", "--max-idle", "60"));
             node.Kill();
             await node.ExitCodeAsync();
         }
@@ -40,7 +42,8 @@ public class SlotProcessTests
 
         using var reader = new HttpClient();
         Assert.Contains("5000000000 bytes, 0 records, 60 s", (await RunAsync(address, "slot", "history")).Output, StringComparison.Ordinal);
-        Assert.Contains("cluster_slot_state{shard=\"0\",slot=\"changes\"} 0", await MetricsWithSlots(reader, address), StringComparison.Ordinal);
+        Assert.Contains(
+            "cluster_slot_state{shard=\"0\",slot=\"changes\"} 0", await MetricsWithSlots(reader, address), StringComparison.Ordinal);
         Assert.Equal((0, "shard 0: there is no changes"), Start(await RunAsync(address, "slot", "drop", "changes"), 28));
         using var gone = await reader.GetAsync($"http://{address}/api/changes/changes?shard=0");
         Assert.Equal(System.Net.HttpStatusCode.Conflict, gone.StatusCode);
@@ -67,7 +70,9 @@ public class SlotProcessTests
         {
             using var json = JsonDocument.Parse(line);
             if (json.RootElement.TryGetProperty("upTo", out _)) return;
-            values[json.RootElement.GetProperty("key").GetString()!] = json.RootElement.GetProperty("op").GetString() == "put" ? json.RootElement.GetProperty("value").GetString() : null;
+            values[json.RootElement.GetProperty("key").GetString()!] = json.RootElement.GetProperty("op").GetString() == "put"
+                ? json.RootElement.GetProperty("value").GetString()
+                : null;
         }
 
         Assert.Fail("the stream has ended");
@@ -80,5 +85,6 @@ public class SlotProcessTests
         return (code, output.ToString());
     }
 
-    private static (int Code, string Text) Start((int Code, string Output) result, int length = 39) => (result.Code, result.Output[..Math.Min(length, result.Output.Length)]);
+    private static (int Code, string Text) Start((int Code, string Output) result, int length = 39) =>
+        (result.Code, result.Output[..Math.Min(length, result.Output.Length)]);
 }

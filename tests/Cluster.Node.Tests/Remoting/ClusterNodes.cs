@@ -104,9 +104,11 @@ public abstract class ClusterNodes : Akka.TestKit.Xunit2.TestKit
 
     private bool AllUp()
     {
-        var living = _others.Where(system => !system.WhenTerminated.IsCompleted).Select(system => AkkaCluster.Get(system)).Append(Here).ToList();
+        var living =
+            _others.Where(system => !system.WhenTerminated.IsCompleted).Select(system => AkkaCluster.Get(system)).Append(Here).ToList();
         var joined = living.Where(node => node.SelfMember.Status == Akka.Cluster.MemberStatus.Up).ToList();
         return joined.All(node =>
-            node.State.Members.Count(member => member.Status == Akka.Cluster.MemberStatus.Up) >= joined.Count && node.State.Unreachable.IsEmpty);
+            node.State.Members.Count(member =>
+                member.Status == Akka.Cluster.MemberStatus.Up) >= joined.Count && node.State.Unreachable.IsEmpty);
     }
 }

@@ -23,7 +23,8 @@ public class MessageTests : RemotePair
         far.ActorOf(Props.Create<Echo>(), "echo");
         var echo = Select(far, "/user/echo");
         echo.Tell(new Version(1, 2), TestActor);
-        echo.Tell(new PeerFrame(new byte[Sys.Settings.Config.GetByteSize("akka.remote.dot-netty.tcp.maximum-frame-size")!.Value]), TestActor);
+        echo.Tell(
+            new PeerFrame(new byte[Sys.Settings.Config.GetByteSize("akka.remote.dot-netty.tcp.maximum-frame-size")!.Value]), TestActor);
         echo.Tell(Numbered(1), TestActor);
         ExpectMsg(Numbered(1), Limit);
     }

@@ -23,9 +23,11 @@ public class RestartedNodeTests : ClusterNodes
         var seen = Until(events, e => e is MemberUp { Member: var member } && member.UniqueAddress.Equals(again.SelfUniqueAddress));
         var downed = seen.FindIndex(e => e is MemberDowned { Member: var member } && member.UniqueAddress.Equals(oldIdentity));
         var unreachable = seen.FindIndex(e => e is UnreachableMember { Member: var member } && member.UniqueAddress.Equals(oldIdentity));
-        var removed = seen.FindIndex(e => e is MemberRemoved { PreviousStatus: MemberStatus.Down, Member: var member } && member.UniqueAddress.Equals(oldIdentity));
+        var removed = seen.FindIndex(
+            e => e is MemberRemoved { PreviousStatus: MemberStatus.Down, Member: var member } && member.UniqueAddress.Equals(oldIdentity));
         var joined = seen.FindIndex(e => e is MemberJoined { Member: var member } && member.UniqueAddress.Equals(again.SelfUniqueAddress));
-        Assert.True(downed >= 0 && unreachable >= 0 && downed < removed && unreachable < removed && removed < joined, string.Join("; ", seen));
+        Assert.True(
+            downed >= 0 && unreachable >= 0 && downed < removed && unreachable < removed && removed < joined, string.Join("; ", seen));
     }
 
     [Fact]

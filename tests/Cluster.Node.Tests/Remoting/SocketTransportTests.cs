@@ -62,7 +62,10 @@ public sealed class SocketTransportTests : IAsyncLifetime, IAssociationEventList
     public async Task Frames_of_any_size_arrive_whole_and_in_order_before_the_end()
     {
         var random = new Random(1);
-        var frames = Enumerable.Range(0, 300).Select(_ => Message(random, 1 << random.Next(18))).Append(Message(random, 4_000_000)).ToList();
+        var frames = Enumerable.Range(0, 300)
+            .Select(_ => Message(random, 1 << random.Next(18)))
+            .Append(Message(random, 4_000_000))
+            .ToList();
         var sender = await _transport.Associate(_address);
         foreach (byte[] frame in frames) sender.Write(ByteString.CopyFrom(frame));
         foreach (byte[] frame in frames) await ArrivesAsync(frame);
@@ -236,7 +239,8 @@ public sealed class SocketTransportTests : IAsyncLifetime, IAssociationEventList
     {
         protected override void OnReceive(object message)
         {
-            if (message is LogEvent entry and (Warning or Error) && entry.LogSource.Contains("transport")) lines.TryWrite($"{entry.Message}");
+            if (message is LogEvent entry and (Warning or Error) && entry.LogSource.Contains("transport"))
+                lines.TryWrite($"{entry.Message}");
         }
     }
 }

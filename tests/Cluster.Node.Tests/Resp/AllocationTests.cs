@@ -21,7 +21,9 @@ public class AllocationTests
         var round = new ReplyRound(new ConnectionLane(services.Guard));
         var parser = new RespParser();
         var output = new ArrayBufferWriter<byte>(4096);
-        byte[] commands = Encoding.ASCII.GetBytes(string.Concat(Enumerable.Range(0, 50).Select(i => RespClient.Encode("SET", $"key{i}", "value") + RespClient.Encode("GET", $"key{i}"))));
+        byte[] commands = Encoding.ASCII.GetBytes(
+            string.Concat(
+                Enumerable.Range(0, 50).Select(i => RespClient.Encode("SET", $"key{i}", "value") + RespClient.Encode("GET", $"key{i}"))));
 
         long allocated = 0;
         for (int run = 0; run < 60; run++)

@@ -9,10 +9,12 @@ public class ArgumentFuzzTests
 {
     private static readonly string[] Interesting =
     [
-        "", "0", "-0", "+1", "1", "-1", "01", "1.5", "1e5", "nan", "9223372036854775807", "9223372036854775808", "-9223372036854775808", "-9223372036854775809",
+        "", "0", "-0", "+1", "1", "-1", "01", "1.5", "1e5", "nan", "9223372036854775807", "9223372036854775808", "-9223372036854775808",
+        "-9223372036854775809",
         "18446744073709551615", "99999999999999999999999999", "2147483647", "-2147483648", "67108865", "536870912",
         "k", "{t}k", "{", "}", "{}", "*", "[", "\\", "\r\n", "\0", "\xff\xfe",
-        "EX", "PX", "EXAT", "PXAT", "KEEPTTL", "PERSIST", "NX", "XX", "GT", "LT", "GET", "MATCH", "COUNT", "TYPE", "ASYNC", "SETNAME", "AUTH", "INFO", "DOCS", "LIST",
+        "EX", "PX", "EXAT", "PXAT", "KEEPTTL", "PERSIST", "NX", "XX", "GT", "LT", "GET", "MATCH", "COUNT", "TYPE", "ASYNC", "SETNAME",
+        "AUTH", "INFO", "DOCS", "LIST",
     ];
 
     /// <summary>Commands that close the connection.</summary>

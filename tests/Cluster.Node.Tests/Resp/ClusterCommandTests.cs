@@ -95,7 +95,8 @@ public class ClusterCommandTests
         Assert.Equal("+OK", await client.CallAsync("CLUSTER", "POLICY", "ACK-N", "2"));
         Assert.Equal("$7|ack-n 2", await client.CallAsync("CLUSTER", "POLICY"));
         Assert.StartsWith("-ERR expected local, ack-n N, quorum, all or regions N", await client.CallAsync("CLUSTER", "POLICY", "ack-n"));
-        Assert.StartsWith("-ERR expected local, ack-n N, quorum, all or regions N", await client.CallAsync("CLUSTER", "POLICY", "regions", "65"));
+        Assert.StartsWith(
+            "-ERR expected local, ack-n N, quorum, all or regions N", await client.CallAsync("CLUSTER", "POLICY", "regions", "65"));
         Assert.Equal("$7|ack-n 2", await client.CallAsync("CLUSTER", "POLICY"));
     }
 
@@ -107,7 +108,8 @@ public class ClusterCommandTests
         Assert.Equal("$3|all", await client.CallAsync("CLUSTER", "POLICY"));
         foreach (var policy in (WritePolicy[])[WritePolicy.All, WritePolicy.Regions(2), WritePolicy.Local])
         {
-            if (policy != WritePolicy.All) Assert.Equal("+OK", await client.CallAsync(["CLUSTER", "POLICY", .. policy.ToString().Split(' ')]));
+            if (policy != WritePolicy.All)
+                Assert.Equal("+OK", await client.CallAsync(["CLUSTER", "POLICY", .. policy.ToString().Split(' ')]));
             shards.Hold(0);
             var reply = client.CallAsync("SET", "k", "v");
             Assert.True(await shards.ArrivedAsync());
@@ -122,8 +124,12 @@ public class ClusterCommandTests
     {
         await using var client = new RespClient(new FakeShards(2), Topology(Two), One, Routing.Forward);
         Assert.Equal("-ERR expected a shard from 0 to 1, got '2'", await client.CallAsync("CLUSTER", "TRANSFER", "2", "node-1"));
-        Assert.Equal("-ERR no node of the cluster has the name or id 'node-3': CLUSTER PLACEMENT lists them", await client.CallAsync("CLUSTER", "TRANSFER", "0", "node-3"));
-        Assert.Equal("-ERR wrong number of arguments for 'cluster addvoter': expected a shard and a node", await client.CallAsync("CLUSTER", "ADDVOTER", "0"));
+        Assert.Equal(
+            "-ERR no node of the cluster has the name or id 'node-3': CLUSTER PLACEMENT lists them",
+            await client.CallAsync("CLUSTER", "TRANSFER", "0", "node-3"));
+        Assert.Equal(
+            "-ERR wrong number of arguments for 'cluster addvoter': expected a shard and a node",
+            await client.CallAsync("CLUSTER", "ADDVOTER", "0"));
     }
 
     [Fact]
@@ -144,7 +150,9 @@ public class ClusterCommandTests
         await using var client = new RespClient(new FakeShards(2), Topology(Two), One, Routing.Forward);
         Assert.EndsWith("moving=0 leaderless=0 epoch=5", await client.CallAsync("CLUSTER", "PLACEMENT"));
         Assert.Equal("-ERR expected CLUSTER DRAIN node, or CLUSTER DRAIN node CANCEL", await client.CallAsync("CLUSTER", "DRAIN"));
-        Assert.Equal("-ERR no node of the cluster has the name or id 'node-9': CLUSTER PLACEMENT lists them", await client.CallAsync("CLUSTER", "REPLACE", "node-9"));
+        Assert.Equal(
+            "-ERR no node of the cluster has the name or id 'node-9': CLUSTER PLACEMENT lists them",
+            await client.CallAsync("CLUSTER", "REPLACE", "node-9"));
         Assert.Equal("-ERR expected CLUSTER REPLICAS count", await client.CallAsync("CLUSTER", "REPLICAS", "many"));
     }
 
@@ -152,12 +160,18 @@ public class ClusterCommandTests
     public async Task PLACEMENT_finds_a_node_by_name_or_id()
     {
         var topology = Topology(Two);
-        topology.Current = topology.Current with { Placement = new PlacementView([new(One, NodeDuty.Serving, 0, 2, 1), new(Two, NodeDuty.Draining, 0, 1, 0)], 1, 0) };
+        topology.Current = topology.Current with
+        {
+            Placement = new PlacementView([new(One, NodeDuty.Serving, 0, 2, 1), new(Two, NodeDuty.Draining, 0, 1, 0)], 1, 0)
+        };
         await using var client = new RespClient(new FakeShards(2), topology, One, Routing.Forward);
         string line = "node=node-2 duty=draining replicas=1 leaders=0 silent-since=here|moving=1 leaderless=0 epoch=5";
-        foreach (string name in (string[])["node-2", $"{Two}", $"{Two:N}00000000"]) Assert.EndsWith("|" + line, await client.CallAsync("CLUSTER", "PLACEMENT", name));
-        topology.Current = topology.Current with { Placement = new PlacementView([new(One, NodeDuty.Serving, 0, 2, 1) { IsHeard = false }], 0, 1) };
-        Assert.Contains("node=node-1 duty=serving replicas=2 leaders=1 silent-since=unheard", await client.CallAsync("CLUSTER", "PLACEMENT"));
+        foreach (string name in (string[])["node-2", $"{Two}", $"{Two:N}00000000"])
+            Assert.EndsWith("|" + line, await client.CallAsync("CLUSTER", "PLACEMENT", name));
+        topology.Current =
+            topology.Current with { Placement = new PlacementView([new(One, NodeDuty.Serving, 0, 2, 1) { IsHeard = false }], 0, 1) };
+        Assert.Contains(
+            "node=node-1 duty=serving replicas=2 leaders=1 silent-since=unheard", await client.CallAsync("CLUSTER", "PLACEMENT"));
         Assert.StartsWith("-ERR no node of the cluster", await client.CallAsync("CLUSTER", "PLACEMENT", "node-9"));
     }
 

@@ -130,7 +130,8 @@ public class CommandTests
     {
         var shards = new FakeShards(1);
         await using var client = new RespClient(shards);
-        await client.SendAsync(RespClient.Encode("READONLY") + RespClient.Encode("SET", "k", "v") + RespClient.Encode("GET", "k") + RespClient.Encode("READWRITE") + RespClient.Encode("GET", "k"));
+        await client.SendAsync(RespClient.Encode("READONLY") + RespClient.Encode("SET", "k", "v") + RespClient.Encode("GET",
+            "k") + RespClient.Encode("READWRITE") + RespClient.Encode("GET", "k"));
         for (int i = 0; i < 5; i++) await client.ReplyAsync();
         Assert.Equal([(0, false, 2), (0, true, 1)], shards.Batches);
     }
@@ -163,7 +164,8 @@ public class CommandTests
     public async Task After_HELLO_3_the_same_replies_come_in_RESP3()
     {
         await using var client = new RespClient(new FakeShards());
-        await client.SendAsync(RespClient.Encode("GET", "x") + RespClient.Encode("HELLO", "3", "SETNAME", "me") + RespClient.Encode("GET", "x") + RespClient.Encode("CONFIG", "GET", "save"));
+        await client.SendAsync(RespClient.Encode("GET", "x") + RespClient.Encode("HELLO", "3", "SETNAME", "me") + RespClient.Encode("GET",
+            "x") + RespClient.Encode("CONFIG", "GET", "save"));
         Assert.Equal("$-1", await client.ReplyAsync());
         Assert.StartsWith("%7|$6|server|$5|redis|", await client.ReplyAsync());
         Assert.Equal("_", await client.ReplyAsync());

@@ -60,7 +60,8 @@ internal sealed class LiveShards : IAsyncDisposable
         for (int shard = 0; shard < shards; shard++)
         {
             var cell = _services.Directory[shard];
-            if (!SpinWait.SpinUntil(() => cell.State == ShardState.Leading, TimeSpan.FromSeconds(20))) throw new TimeoutException("a shard alone does not lead");
+            if (!SpinWait.SpinUntil(() => cell.State == ShardState.Leading, TimeSpan.FromSeconds(20)))
+                throw new TimeoutException("a shard alone does not lead");
         }
     }
 

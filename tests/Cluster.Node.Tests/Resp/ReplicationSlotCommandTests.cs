@@ -11,10 +11,15 @@ public class ReplicationSlotCommandTests
     {
         await using var live = new LiveShards(2);
         await using var client = live.Connect();
-        long restart = Number(await client.CallAsync("CLUSTER", "REPLSLOT", "CREATE", "1", "changes", "MAXBYTES", "1000000", "MAXIDLE", "60"));
+        long restart =
+            Number(await client.CallAsync("CLUSTER", "REPLSLOT", "CREATE", "1", "changes", "MAXBYTES", "1000000", "MAXIDLE", "60"));
         Assert.True(restart > 0);
-        Assert.Equal(restart, Number(await client.CallAsync("CLUSTER", "replslot", "create", "1", "changes", "maxbytes", "1000000", "maxidle", "60")));
-        Assert.StartsWith("-ERR shard 1 has a replication slot 'changes' of another kind", await client.CallAsync("CLUSTER", "REPLSLOT", "CREATE", "1", "changes", "ARCHIVER"));
+        Assert.Equal(
+            restart,
+            Number(await client.CallAsync("CLUSTER", "replslot", "create", "1", "changes", "maxbytes", "1000000", "maxidle", "60")));
+        Assert.StartsWith(
+            "-ERR shard 1 has a replication slot 'changes' of another kind",
+            await client.CallAsync("CLUSTER", "REPLSLOT", "CREATE", "1", "changes", "ARCHIVER"));
 
         // An LSN past the log is clamped to its end, and moving back has no effect.
         long moved = Number(await client.CallAsync("CLUSTER", "REPLSLOT", "ADVANCE", "1", "changes", "999999", "NOW"));
@@ -23,7 +28,9 @@ public class ReplicationSlotCommandTests
 
         Assert.Equal("+OK", await client.CallAsync("CLUSTER", "REPLSLOT", "DROP", "1", "changes"));
         Assert.Equal("+OK", await client.CallAsync("CLUSTER", "REPLSLOT", "DROP", "1", "changes"));
-        Assert.StartsWith("-NOSLOT shard 1 has no replication slot 'changes'; create it with CLUSTER REPLSLOT CREATE 1 changes", await client.CallAsync("CLUSTER", "REPLSLOT", "ADVANCE", "1", "changes", "1"));
+        Assert.StartsWith(
+            "-NOSLOT shard 1 has no replication slot 'changes'; create it with CLUSTER REPLSLOT CREATE 1 changes",
+            await client.CallAsync("CLUSTER", "REPLSLOT", "ADVANCE", "1", "changes", "1"));
     }
 
     [Fact]
@@ -33,14 +40,18 @@ public class ReplicationSlotCommandTests
         await using var client = live.Connect();
         foreach (string[] wrong in (string[][])
         [
-            [], ["LIST", "1", "2"], ["CREATE", "1"], ["CREATE", "1", "a", "FROM"], ["CREATE", "1", "a", "FROM", "-1"], ["CREATE", "1", "a", "SOMETHING"], ["ADVANCE", "1", "a"], ["ADVANCE", "1", "a", "x"],
+            [], ["LIST", "1", "2"], ["CREATE", "1"], ["CREATE", "1", "a", "FROM"], ["CREATE", "1", "a", "FROM", "-1"],
+            ["CREATE", "1", "a", "SOMETHING"], ["ADVANCE", "1", "a"], ["ADVANCE", "1", "a", "x"],
             ["ADVANCE", "1", "a", "1", "LATER"], ["DROP", "1"], ["DROP", "1", "a", "b"],
         ])
-            Assert.StartsWith("-ERR expected CLUSTER REPLSLOT CREATE shard name", await client.CallAsync(["CLUSTER", "REPLSLOT", .. wrong]));
+            Assert.StartsWith(
+                "-ERR expected CLUSTER REPLSLOT CREATE shard name", await client.CallAsync(["CLUSTER", "REPLSLOT", .. wrong]));
         Assert.StartsWith("-ERR expected a shard from 0 to 1, got '2'", await client.CallAsync("CLUSTER", "REPLSLOT", "DROP", "2", "a"));
         Assert.StartsWith("-ERR expected a shard from 0 to 1, got 'x'", await client.CallAsync("CLUSTER", "REPLSLOT", "LIST", "x"));
-        Assert.StartsWith("-ERR expected the name of a replication slot", await client.CallAsync("CLUSTER", "REPLSLOT", "CREATE", "1", "replica:1"));
-        Assert.StartsWith("-ERR expected the name of a replication slot", await client.CallAsync("CLUSTER", "REPLSLOT", "CREATE", "1", "Upper"));
+        Assert.StartsWith(
+            "-ERR expected the name of a replication slot", await client.CallAsync("CLUSTER", "REPLSLOT", "CREATE", "1", "replica:1"));
+        Assert.StartsWith(
+            "-ERR expected the name of a replication slot", await client.CallAsync("CLUSTER", "REPLSLOT", "CREATE", "1", "Upper"));
     }
 
     [Fact]

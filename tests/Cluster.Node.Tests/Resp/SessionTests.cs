@@ -16,10 +16,12 @@ public class SessionTests
         string session = await NewAsync(first);
         string[][] writes =
         [
-            ["INCR", "{a}n"], ["SET", "{a}k", "v", "GET"], ["GETSET", "{a}k", "w"], ["SET", "{a}k", "x", "NX"], ["MSET", "{a}k", "1", "{a}l", "2"], ["DEL", "{a}k", "{a}nothing", "{a}l"],
+            ["INCR", "{a}n"], ["SET", "{a}k", "v", "GET"], ["GETSET", "{a}k", "w"], ["SET", "{a}k", "x", "NX"],
+            ["MSET", "{a}k", "1", "{a}l", "2"], ["DEL", "{a}k", "{a}nothing", "{a}l"],
             ["SETNX", "{a}n", "1"], ["APPEND", "{a}n", "0"], ["PEXPIRE", "{a}n", "100000"], ["INCRBY", "{a}n", "x"], ["GETDEL", "{a}n"],
         ];
-        string[] replies = [":1", "$-1", "$1|v", "$-1", "+OK", ":2", ":0", ":2", ":1", "-ERR value is not an integer or out of range", "$2|10"];
+        string[] replies =
+            [":1", "$-1", "$1|v", "$-1", "+OK", ":2", ":0", ":2", ":1", "-ERR value is not an integer or out of range", "$2|10"];
         // A command rejected before it reaches a shard uses no sequence, so the next one takes it.
         for (int i = 0, sequence = 0; i < writes.Length; i++)
         {
@@ -100,7 +102,8 @@ public class SessionTests
         const int pairs = 20;
         int mostAtOnce = 0;
         await client.SendAsync(string.Concat(Enumerable.Range(1, pairs).Select(sequence =>
-            RespClient.Encode("SET", "k", "own") + RespClient.Encode("CLUSTER", "SESSION", session, $"{sequence}") + RespClient.Encode("SET", "k", "named"))));
+            RespClient.Encode("SET", "k", "own") + RespClient.Encode("CLUSTER", "SESSION", session,
+                $"{sequence}") + RespClient.Encode("SET", "k", "named"))));
         for (int i = 0; i < 2 * pairs; i++)
         {
             Assert.True(await shards.ArrivedAsync());

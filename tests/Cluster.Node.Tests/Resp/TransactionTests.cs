@@ -12,7 +12,9 @@ public class TransactionTests
     {
         await using var live = new LiveShards(4);
         await using var client = live.Connect();
-        Assert.Equal("-CROSSSLOT Keys in request don't belong to the same shard", await ExecAsync(client, ["SET", "{a}x", "1"], ["SET", "{b}x", "1"], ["SET", "{c}x", "1"]));
+        Assert.Equal(
+            "-CROSSSLOT Keys in request don't belong to the same shard",
+            await ExecAsync(client, ["SET", "{a}x", "1"], ["SET", "{b}x", "1"], ["SET", "{c}x", "1"]));
         Assert.Equal("*3|$-1|$-1|$-1", await client.CallAsync("MGET", "{a}x", "{b}x", "{c}x"));
         Assert.Equal("+OK", await client.CallAsync("WATCH", "{a}x", "{b}x", "{c}x"));
         Assert.Equal("-CROSSSLOT Keys in request don't belong to the same shard", await ExecAsync(client, ["SET", "{a}x", "1"]));
@@ -43,15 +45,21 @@ public class TransactionTests
         var pipeline = new StringBuilder();
         for (int i = 0; i < 20; i++)
         {
-            pipeline.Append(RespClient.Encode("WATCH", "k")).Append(RespClient.Encode("MULTI")).Append(RespClient.Encode("INCR", "k")).Append(RespClient.Encode("EXEC"));
-            pipeline.Append(RespClient.Encode("WATCH", "k")).Append(RespClient.Encode("APPEND", "k", "")).Append(RespClient.Encode("INCR", "k"));
+            pipeline.Append(RespClient.Encode("WATCH", "k"))
+                .Append(RespClient.Encode("MULTI"))
+                .Append(RespClient.Encode("INCR", "k"))
+                .Append(RespClient.Encode("EXEC"));
+            pipeline.Append(RespClient.Encode("WATCH", "k"))
+                .Append(RespClient.Encode("APPEND", "k", ""))
+                .Append(RespClient.Encode("INCR", "k"));
             pipeline.Append(RespClient.Encode("MULTI")).Append(RespClient.Encode("INCR", "k")).Append(RespClient.Encode("EXEC"));
         }
 
         await client.SendAsync(pipeline.ToString());
         for (int i = 0; i < 20; i++)
         {
-            string[] expected = ["+OK", "+OK", "+QUEUED", $"*1|:{2 * i + 1}", "+OK", $":{$"{2 * i + 1}".Length}", $":{2 * i + 2}", "+OK", "+QUEUED", "*-1"];
+            string[] expected =
+                ["+OK", "+OK", "+QUEUED", $"*1|:{2 * i + 1}", "+OK", $":{$"{2 * i + 1}".Length}", $":{2 * i + 2}", "+OK", "+QUEUED", "*-1"];
             foreach (string reply in expected) Assert.Equal(reply, await client.ReplyAsync());
         }
     }

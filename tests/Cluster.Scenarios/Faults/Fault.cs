@@ -189,16 +189,20 @@ internal sealed class Fault(FaultyCluster cluster, WallClock[] clocks, Random ra
 
     private async Task<string> CutOffMajorityOfAShardAsync(CutKind cut)
     {
-        if (cluster.All.Length != 5 || cluster.All.Any(node => node is not { Runs: true, Process: { IsStopped: false, WasEnded: false } })) return $"{kind}: needs five running nodes";
-        if (cluster.Network.IsCut) return $"{kind}: with another cut nobody has a majority of the meta shard, and nobody is taken out of the Akka cluster";
-        if (cluster.Disk.IsFrozen || cluster.Disk.IsFull) return $"{kind}: with a disk that takes nothing neither two replicas nor three nodes are sure to be a majority";
+        if (cluster.All.Length != 5 || cluster.All.Any(node => node is not { Runs: true, Process: { IsStopped: false, WasEnded: false } }))
+            return $"{kind}: needs five running nodes";
+        if (cluster.Network.IsCut)
+            return $"{kind}: with another cut nobody has a majority of the meta shard, and nobody is taken out of the Akka cluster";
+        if (cluster.Disk.IsFrozen || cluster.Disk.IsFull)
+            return $"{kind}: with a disk that takes nothing neither two replicas nor three nodes are sure to be a majority";
         if (clocks.Any(clock => clock.IsWrong)) return $"{kind}: a node with a wrong clock does not lead";
         int pick = random.Next(1_000);
         TopologyDocument topology = null!;
         await Poll.UntilAsync("every replica's node is known by its name", async () =>
         {
             topology = await cluster.All[0].TopologyAsync();
-            var stranger = topology.Shards.SelectMany(row => row.Replicas).FirstOrDefault(replica => !cluster.All.Any(node => node.Name == replica.Node));
+            var stranger = topology.Shards.SelectMany(row => row.Replicas).FirstOrDefault(
+                replica => !cluster.All.Any(node => node.Name == replica.Node));
             return topology.Shards.Length == 0 ? "no shards" : stranger?.Node;
         });
         var shard = topology.Shards[pick % topology.Shards.Length];
@@ -207,7 +211,9 @@ internal sealed class Fault(FaultyCluster cluster, WallClock[] clocks, Random ra
         cluster.Network.Cut(cut, few, many);
         var witness = cluster.All[many[0]];
         await Poll.UntilAsync("the two are down for the Akka cluster", async () =>
-            (await witness.TopologyAsync()).Nodes.Where(node => few.Any(place => cluster.All[place].Name == node.Name) && node.Status != "down").Select(node => $"{node.Name} is {node.Status}").FirstOrDefault());
+            (await witness.TopologyAsync())
+                .Nodes.Where(node => few.Any(place => cluster.All[place].Name == node.Name) && node.Status != "down").Select(node =>
+                $"{node.Name} is {node.Status}").FirstOrDefault());
         string key = Keys.TagOf(shard.Shard, topology.Shards.Length) + ":minority";
         await Poll.UntilAsync($"shard {shard.Shard} goes on among the two", async () =>
         {

@@ -39,7 +39,8 @@ internal sealed class Nemesis(int seed, Action<string> say)
         var random = new Random(seed);
         int nodes = Nodes ?? (random.Next(3) == 0 ? 5 : 3);
         // With small limits, the disk fills up first, and files are sealed and merged during a run.
-        using var cluster = new FaultyCluster(nodes, "cluster.free-bytes-low=0", "cluster.free-bytes-high=0", "cluster.segment-bytes=1MiB", "cluster.merge.min-bytes=1MiB");
+        using var cluster = new FaultyCluster(
+            nodes, "cluster.free-bytes-low=0", "cluster.free-bytes-high=0", "cluster.segment-bytes=1MiB", "cluster.merge.min-bytes=1MiB");
         WallClock[] clocks = [.. cluster.All.Select(node => new WallClock(node, folder.Path))];
         var observer = new ClusterObserver(cluster);
         try

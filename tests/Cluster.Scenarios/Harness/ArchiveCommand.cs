@@ -22,11 +22,15 @@ internal static class ArchiveCommand
     public static Task<TimeSpan> HasCaughtUpAsync(Member node) => Poll.UntilAsync($"everything of {node.Name} is archived", async () =>
     {
         var (code, text) = await RunAsync(node.Log, "status", "--http", $"{node.Host.Address}:{node.HttpPort}", "--json");
-        return code == 0 && !text.Replace("\"gapRecords\": 0,", "", StringComparison.Ordinal).Contains("gapRecords", StringComparison.Ordinal) ? null : text;
+        return code == 0
+            && !text.Replace("\"gapRecords\": 0,", "", StringComparison.Ordinal).Contains("gapRecords", StringComparison.Ordinal)
+            ? null
+            : text;
     });
 
     /// <summary>Waits until <c>archive status</c> exits with 1 and reports the problem.</summary>
-    public static Task<TimeSpan> StatusTellsAsync(Member node, string problem) => Poll.UntilAsync($"`archive status` tells '{problem}'", async () =>
+    public static Task<TimeSpan> StatusTellsAsync(Member node, string problem) =>
+        Poll.UntilAsync($"`archive status` tells '{problem}'", async () =>
     {
         var (code, text) = await RunAsync(node.Log, "status", "--http", $"{node.Host.Address}:{node.HttpPort}");
         return code == 1 && text.Contains(problem, StringComparison.OrdinalIgnoreCase) ? null : text;

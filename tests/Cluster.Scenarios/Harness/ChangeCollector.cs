@@ -50,7 +50,9 @@ internal sealed class ChangeCollector : IDisposable
             var node = _cluster.All[at++ % _cluster.All.Length];
             try
             {
-                using var response = await http.GetAsync($"http://{node.Host.Address}:{node.HttpPort}/api/changes/{_slot}?shard=0", HttpCompletionOption.ResponseHeadersRead, _stop.Token);
+                using var response = await http.GetAsync(
+                    $"http://{node.Host.Address}:{node.HttpPort}/api/changes/{_slot}?shard=0", HttpCompletionOption.ResponseHeadersRead,
+                    _stop.Token);
                 if (!response.IsSuccessStatusCode) throw new IOException(response.StatusCode.ToString());
                 Connections++;
                 using var lines = new StreamReader(await response.Content.ReadAsStreamAsync(_stop.Token));
@@ -91,7 +93,8 @@ internal sealed class ChangeCollector : IDisposable
             }
 
             _newest = lsn;
-            if (root.GetProperty("op").GetString() == "put") _values[root.GetProperty("key").GetString()!] = root.GetProperty("value").GetString()!;
+            if (root.GetProperty("op").GetString() == "put")
+                _values[root.GetProperty("key").GetString()!] = root.GetProperty("value").GetString()!;
         }
     }
 }

@@ -45,7 +45,8 @@ internal abstract class ClientLoad(IEnumerable<int> ports, TimeSpan pace) : IAsy
     }
 
     /// <summary>Call once the derived class is constructed.</summary>
-    protected void Begin(int connections) => _workers = [.. Enumerable.Range(0, connections).Select(connection => Task.Run(() => WorkAsync(connection)))];
+    protected void Begin(int connections) =>
+        _workers = [.. Enumerable.Range(0, connections).Select(connection => Task.Run(() => WorkAsync(connection)))];
 
     /// <summary>Waits for the running rounds and rethrows their failures.</summary>
     protected async Task EndAsync()

@@ -16,7 +16,8 @@ internal sealed class FaultyCluster : NodeGroup
     public FaultyCluster(int nodes, params string[] definitions)
     {
         Network = new Network(nodes);
-        string seeds = string.Join(", ", Enumerable.Range(0, nodes).Select(place => $"\"akka.tcp://cluster@{Network[place].Address}:{RemotingPort}\""));
+        string seeds = string.Join(
+            ", ", Enumerable.Range(0, nodes).Select(place => $"\"akka.tcp://cluster@{Network[place].Address}:{RemotingPort}\""));
         Disk = new SmallDisk(FolderOf(nodes - 1), DiskBytes);
         All = [.. Enumerable.Range(0, nodes).Select(place => new Member(
             Network[place], $"node-{place + 1}", place == nodes - 1 ? Path.Combine(Disk.Folder, "data") : FolderOf(place), RemotingPort,
@@ -57,7 +58,8 @@ internal sealed class FaultyCluster : NodeGroup
             await node.StartAsync();
         }));
         foreach (var node in All)
-            if (!node.Runs) throw new InvalidOperationException($"{node.Name} ended by itself: {string.Join('\n', node.Process!.Errors.TakeLast(5))}");
+            if (!node.Runs)
+                throw new InvalidOperationException($"{node.Name} ended by itself: {string.Join('\n', node.Process!.Errors.TakeLast(5))}");
     }
 
     public override void Dispose()

@@ -87,5 +87,6 @@ internal sealed class Member : IDisposable
             "cluster.allow-insecure=on",
         ];
 
-    private static IEnumerable<string> Definitions(IEnumerable<string> definitions) => definitions.SelectMany(definition => (string[])["-D", definition]);
+    private static IEnumerable<string> Definitions(IEnumerable<string> definitions) =>
+        definitions.SelectMany(definition => (string[])["-D", definition]);
 }

@@ -53,7 +53,8 @@ internal sealed class Network : IDisposable
     {
         string probe = $"{Prefix}{Environment.ProcessId}-0-probe";
         if (Shell.Try("ip", "netns", "add", probe) is { } failure) return "no network namespaces: " + failure;
-        string? why = Shell.Try("ip", "-n", probe, "link", "add", "switch", "type", "bridge") ?? Shell.Try("ip", "netns", "exec", probe, "iptables", "-w", "-A", "INPUT", "-s", "10.0.0.1", "-j", "DROP");
+        string? why = Shell.Try("ip", "-n", probe, "link", "add", "switch", "type", "bridge")
+            ?? Shell.Try("ip", "netns", "exec", probe, "iptables", "-w", "-A", "INPUT", "-s", "10.0.0.1", "-j", "DROP");
         Shell.Try("ip", "netns", "del", probe);
         return why;
     }
@@ -69,8 +70,10 @@ internal sealed class Network : IDisposable
         }
 
         IsCut = true;
-        foreach (int place in these) Filter(place, those.Select(other => $"-A OUTPUT -p tcp -d {AddressOf(other)} -j REJECT --reject-with tcp-reset"));
-        foreach (int place in those) Filter(place, these.Select(other => $"-A OUTPUT -p tcp -d {AddressOf(other)} -j REJECT --reject-with tcp-reset"));
+        foreach (int place in these)
+            Filter(place, those.Select(other => $"-A OUTPUT -p tcp -d {AddressOf(other)} -j REJECT --reject-with tcp-reset"));
+        foreach (int place in those)
+            Filter(place, these.Select(other => $"-A OUTPUT -p tcp -d {AddressOf(other)} -j REJECT --reject-with tcp-reset"));
     }
 
     /// <summary>Drops the senders' packets at the receivers.</summary>
@@ -153,7 +156,8 @@ internal sealed class Network : IDisposable
         foreach (string name in Directory.GetFiles("/run/netns", Prefix + "*-*").Select(path => Path.GetFileName(path)!))
         {
             string process = name[Prefix.Length..name.IndexOf('-', StringComparison.Ordinal)];
-            if (process.Length > 0 && process.All(char.IsAsciiDigit) && !Directory.Exists("/proc/" + process)) Shell.Try("ip", "netns", "del", name);
+            if (process.Length > 0 && process.All(char.IsAsciiDigit) && !Directory.Exists("/proc/" + process))
+                Shell.Try("ip", "netns", "del", name);
         }
     }
 

@@ -58,7 +58,8 @@ internal abstract class NodeGroup : IDisposable
     public Task<TimeSpan> IsLedByTheLivingAsync()
     {
         string[] names = [.. Living.Select(node => node.Name)];
-        return Poll.UntilAsync($"every shard is led by {string.Join(" or ", names)}", async () => (await Living.First().TopologyAsync()).NotLedBy(names));
+        return Poll.UntilAsync(
+            $"every shard is led by {string.Join(" or ", names)}", async () => (await Living.First().TopologyAsync()).NotLedBy(names));
     }
 
     public Task<TimeSpan> HasCaughtUpAsync(Member node)

@@ -73,7 +73,8 @@ internal sealed partial class NodeProcess : IDisposable
     public static NodeProcess Start(NodeLog log, params IEnumerable<string> arguments) => Start(log, null, null, arguments);
 
     /// <summary>The process kills itself at the given point (CLUSTER_CRASH_POINT).</summary>
-    public static NodeProcess StartUntil(string crashPoint, NodeLog log, params IEnumerable<string> arguments) => Start(log, null, null, arguments, ("CLUSTER_CRASH_POINT", crashPoint));
+    public static NodeProcess StartUntil(string crashPoint, NodeLog log, params IEnumerable<string> arguments) =>
+        Start(log, null, null, arguments, ("CLUSTER_CRASH_POINT", crashPoint));
 
     private static NodeProcess Start(
         NodeLog log, string? networkNamespace, string? program, IEnumerable<string> arguments, params (string, string?)[] variables)
@@ -175,7 +176,9 @@ internal sealed partial record ReadyLine(string Name, IPEndPoint Resp, IPEndPoin
     {
         var match = Pattern().Match(line);
         if (!match.Success) throw new FormatException($"not a ready line: {line}");
-        return new ReadyLine(match.Groups[1].Value, IPEndPoint.Parse(match.Groups[2].Value), IPEndPoint.Parse(match.Groups[3].Value), IPEndPoint.Parse(match.Groups[4].Value));
+        return new ReadyLine(
+            match.Groups[1].Value, IPEndPoint.Parse(match.Groups[2].Value), IPEndPoint.Parse(match.Groups[3].Value),
+            IPEndPoint.Parse(match.Groups[4].Value));
     }
 
     [GeneratedRegex(@"^ready name=(\S+) resp=(\S+) http=(\S+) remoting=(\S+)$")]

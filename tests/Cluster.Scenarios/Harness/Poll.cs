@@ -32,7 +32,8 @@ internal static class Poll
             {
                 last = await missing();
             }
-            catch (Exception failure) when (failure is HttpRequestException or IOException or SocketException or TaskCanceledException or TimeoutException)
+            catch (Exception failure)
+                when (failure is HttpRequestException or IOException or SocketException or TaskCanceledException or TimeoutException)
             {
                 last = failure.Message;
             }

@@ -15,7 +15,8 @@ internal static partial class Signals
 {
     public static void Send(int process, Signal signal)
     {
-        if (Kill(process, (int)signal) != 0) throw new InvalidOperationException($"{signal} to process {process}: errno {Marshal.GetLastPInvokeError()}");
+        if (Kill(process, (int)signal) != 0)
+            throw new InvalidOperationException($"{signal} to process {process}: errno {Marshal.GetLastPInvokeError()}");
     }
 
     /// <summary>Also false for a zombie process.</summary>

@@ -21,7 +21,8 @@ internal sealed class ThreeNodes : NodeGroup
         SeedNodes = $"akka.cluster.seed-nodes=[{string.Join(", ", remoting.Select(port => $"\"akka.tcp://cluster@127.0.0.1:{port}\""))}]";
         string[] common =
         [
-            SeedNodes, "cluster.bootstrap-expect=3", ElectionTimeout, $"cluster.write-timeout={WriteTimeout.TotalSeconds}s", $"cluster.down-after={Scale.DownAfter.TotalSeconds}s",
+            SeedNodes, "cluster.bootstrap-expect=3", ElectionTimeout, $"cluster.write-timeout={WriteTimeout.TotalSeconds}s",
+            $"cluster.down-after={Scale.DownAfter.TotalSeconds}s",
             .. definitions,
         ];
         All = [.. remoting.Select((port, i) => new Member($"node-{i + 1}", Path.Combine(_folder.Path, $"node-{i + 1}"), port, common))];

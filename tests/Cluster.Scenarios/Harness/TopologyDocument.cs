@@ -3,12 +3,14 @@ using System.Net.Http.Json;
 namespace Cluster.Scenarios.Harness;
 
 /// <summary>The documented fields of GET /api/topology.</summary>
-internal sealed record TopologyDocument(long Epoch, NodeRow[] Nodes, ShardRow[] Shards, PlacementPart? Placement = null, int Level = 1, int RequiredLevel = 1)
+internal sealed record TopologyDocument(
+    long Epoch, NodeRow[] Nodes, ShardRow[] Shards, PlacementPart? Placement = null, int Level = 1, int RequiredLevel = 1)
 {
     private static readonly HttpClient Http = new() { Timeout = TimeSpan.FromSeconds(3) };
 
     public static async Task<TopologyDocument> ReadAsync(string address, int httpPort) =>
-        await Http.GetFromJsonAsync<TopologyDocument>($"http://{address}:{httpPort}/api/topology") ?? throw new IOException("empty topology");
+        await Http.GetFromJsonAsync<TopologyDocument>($"http://{address}:{httpPort}/api/topology")
+            ?? throw new IOException("empty topology");
 
     /// <summary>Null if every shard is led by one of these nodes, else the first that is not.</summary>
     public string? NotLedBy(IReadOnlyCollection<string> nodes)

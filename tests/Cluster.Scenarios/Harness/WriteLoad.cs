@@ -57,8 +57,10 @@ internal sealed class WriteLoad : ClientLoad
                 var reply = replies[i];
                 if (reply.IsDefiniteRefusal) reply = await client.AnswerAsync("GET", key);
                 Assert.False(reply.Kind == ReplyKind.Error, $"GET {key}: {reply}");
-                if (outcome == WriteOutcome.Acknowledged) Assert.True(reply.Kind == ReplyKind.Bulk, $"the acknowledged write of {key} is lost");
-                if (outcome == WriteOutcome.Refused) Assert.True(reply.Kind == ReplyKind.Nil, $"the write of {key} was refused for certain, and is there");
+                if (outcome == WriteOutcome.Acknowledged)
+                    Assert.True(reply.Kind == ReplyKind.Bulk, $"the acknowledged write of {key} is lost");
+                if (outcome == WriteOutcome.Refused)
+                    Assert.True(reply.Kind == ReplyKind.Nil, $"the write of {key} was refused for certain, and is there");
                 if (reply.Kind == ReplyKind.Bulk) Assert.Equal(Keys.ValueOf(key), reply.Text);
             }
         }

@@ -33,7 +33,8 @@ internal sealed class Bank(string tag)
         long total = 0;
         foreach (var item in reply.Items!)
         {
-            if (!long.TryParse(item.Text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out long balance)) return $"bank {tag}: {reply}";
+            if (!long.TryParse(item.Text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out long balance))
+                return $"bank {tag}: {reply}";
             total += balance;
         }
 

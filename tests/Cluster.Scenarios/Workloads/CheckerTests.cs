@@ -76,7 +76,8 @@ public class CheckerTests
     [InlineData("after", "1 Append 1.0; ? 1 -|1 Append 1.1; 4 2 3", "1.1;1.0;")]
     [InlineData("begun later", "1 Append 1.0; 4 1 2|2 Append 2.1; ? 3 -", "2.1;1.0;")]
     [InlineData("long with", "1 Append 1.0; 4 1 4|2 Append 2.1; 8 2 3", "2.1;1.0;")]
-    public void Reordered_writes_of_one_connection_and_replies_with_a_wrong_position_are_refused(string expected, string history, string final) =>
+    public void Reordered_writes_of_one_connection_and_replies_with_a_wrong_position_are_refused(
+        string expected, string history, string final) =>
         Assert.Contains(expected, ListChecker.Check("list", Parse(history), [], final), StringComparison.Ordinal);
 
     [Fact]
@@ -90,7 +91,8 @@ public class CheckerTests
     [InlineData(false, "1 Increment - 1 1 2|2 Increment - 1 3 4")]
     [InlineData(false, "1 Increment - 1 1 2|3 Get - nil 5 6")]
     [InlineData(false, "1 Increment - ? 1 -|3 Get - 2 5 6")]
-    public void A_counter_outside_of_its_bounds_is_refused(bool good, string history) => Assert.Equal(good, CounterChecker.Check([.. Parse(history)]) is null);
+    public void A_counter_outside_of_its_bounds_is_refused(bool good, string history) =>
+        Assert.Equal(good, CounterChecker.Check([.. Parse(history)]) is null);
 
     /// <summary>Parses <c>client kind argument result begin end</c> entries, separated by '|'.</summary>
     private static List<Operation> Parse(string history) =>
@@ -112,7 +114,8 @@ public class CheckerTests
         for (int i = 0; i < count; i++)
         {
             var kind = random.Next(2) == 0 ? Get : Set;
-            var operation = new Operation(i % 5, kind, "key", kind == Set ? $"v{i}" : null, (10 * i) - random.Next(25), (10 * i) + 1 + random.Next(25), null);
+            var operation = new Operation(
+                i % 5, kind, "key", kind == Set ? $"v{i}" : null, (10 * i) - random.Next(25), (10 * i) + 1 + random.Next(25), null);
             bool answered = random.Next(20) > 0 || kind == Get;
             if (!answered && random.Next(2) == 0)
             {

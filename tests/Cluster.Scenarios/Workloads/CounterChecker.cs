@@ -18,7 +18,8 @@ internal static class CounterChecker
         var answers = new HashSet<string>();
         foreach (var operation in history.Where(operation => operation.IsKnown))
         {
-            if (operation.Kind == OperationKind.Increment && !answers.Add(operation.Result!)) return $"{operation.Key}: {operation.Result} was answered twice; {operation}";
+            if (operation.Kind == OperationKind.Increment && !answers.Add(operation.Result!))
+                return $"{operation.Key}: {operation.Result} was answered twice; {operation}";
             long value = operation.Result is null ? 0 : long.Parse(operation.Result, CultureInfo.InvariantCulture);
             int own = operation.Kind == OperationKind.Increment ? 1 : 0;
             int least = CountBelow(ends, operation.Begin) + own, most = CountBelow(begins, operation.End);

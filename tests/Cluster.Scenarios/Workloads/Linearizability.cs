@@ -59,7 +59,8 @@ internal sealed class Linearizability
 
     /// <param name="history">The operations on one key, which is initially absent.</param>
     public static Verdict Check(IEnumerable<Operation> history) =>
-        new Linearizability(WithoutUnseen([.. history.Where(operation => operation.IsKnown || operation.Kind != OperationKind.Get)])).Search();
+        new Linearizability(WithoutUnseen([.. history.Where(operation => operation.IsKnown || operation.Kind != OperationKind.Get)]))
+            .Search();
 
     /// <summary>Describes the shortest prefix, by reply time, that is not linearizable. Returns null if there is none.</summary>
     public static string? Explain(IReadOnlyList<Operation> history)
@@ -74,14 +75,18 @@ internal sealed class Linearizability
             else low = middle + 1;
         }
 
-        var text = new StringBuilder($"no order explains what was answered for {history[0].Key}; the last line is the first that nothing explains:\n");
-        foreach (var operation in Prefix(history, ends[high]).OrderBy(operation => operation.IsKnown ? operation.End : operation.Begin).TakeLast(40)) text.Append("  ").Append(operation).Append('\n');
+        var text = new StringBuilder(
+            $"no order explains what was answered for {history[0].Key}; the last line is the first that nothing explains:\n");
+        foreach (var operation in Prefix(history,
+            ends[high]).OrderBy(operation => operation.IsKnown ? operation.End : operation.Begin).TakeLast(40))
+            text.Append("  ").Append(operation).Append('\n');
         return text.ToString();
     }
 
     /// <summary>The operations begun by that time. Unfinished ones get an unknown outcome.</summary>
     private static IEnumerable<Operation> Prefix(IEnumerable<Operation> history, long end) =>
-        history.Where(operation => operation.Begin <= end).Select(operation => operation.End <= end ? operation : operation with { End = Operation.Never });
+        history.Where(operation => operation.Begin <= end).Select(
+            operation => operation.End <= end ? operation : operation with { End = Operation.Never });
 
     /// <summary>
     /// Each unknown outcome doubles the search. If written values are unique and only reads observe them, an unread write can be dropped:
@@ -89,7 +94,8 @@ internal sealed class Linearizability
     /// </summary>
     private static Operation[] WithoutUnseen(Operation[] history)
     {
-        if (!history.All(operation => operation.Kind is OperationKind.Get or OperationKind.Set) || !WritesAreUnique(history)) return history;
+        if (!history.All(operation => operation.Kind is OperationKind.Get or OperationKind.Set) || !WritesAreUnique(history))
+            return history;
         var seen = history.Where(operation => operation.Kind == OperationKind.Get).Select(operation => operation.Result).ToHashSet();
         return [.. history.Where(operation => operation.IsKnown || seen.Contains(operation.Argument))];
     }
@@ -98,12 +104,17 @@ internal sealed class Linearizability
     private static long[] Ends(Operation[] history)
     {
         long[] ends = [.. history.Select(operation => operation.End)];
-        if (!history.All(operation => operation.Kind is OperationKind.Get or OperationKind.Set or OperationKind.SetIfAbsent or OperationKind.Delete) || !WritesAreUnique(history)) return ends;
+        if (!history.All(operation =>
+            operation.Kind is OperationKind.Get or OperationKind.Set or OperationKind.SetIfAbsent or OperationKind.Delete)
+                || !WritesAreUnique(history))
+            return ends;
         var firstRead = new Dictionary<string, long>();
         foreach (var read in history)
-            if (read is { Kind: OperationKind.Get, Result: { } value } && read.End < firstRead.GetValueOrDefault(value, Operation.Never)) firstRead[value] = read.End;
+            if (read is { Kind: OperationKind.Get, Result: { } value } && read.End < firstRead.GetValueOrDefault(value, Operation.Never))
+                firstRead[value] = read.End;
         for (int i = 0; i < ends.Length; i++)
-            if (!history[i].IsKnown && history[i].Argument is { } value && firstRead.TryGetValue(value, out long end)) ends[i] = Math.Max(end, history[i].Begin);
+            if (!history[i].IsKnown && history[i].Argument is { } value && firstRead.TryGetValue(value, out long end))
+                ends[i] = Math.Max(end, history[i].Begin);
         return ends;
     }
 
@@ -124,7 +135,8 @@ internal sealed class Linearizability
             int operation = entry / 2;
             if (entry % 2 == 0)
             {
-                if (KeyModel.TryStep(state, _operations[operation], out string? next) && _seen.Add(new Configuration(With(operation), next)))
+                if (KeyModel.TryStep(state, _operations[operation], out string? next)
+                    && _seen.Add(new Configuration(With(operation), next)))
                 {
                     path.Push((operation, state));
                     state = next;

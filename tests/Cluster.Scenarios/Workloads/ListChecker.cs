@@ -31,10 +31,12 @@ internal static class ListChecker
             if (!known.TryGetValue(element, out var append)) return $"{key} has {element}, which nobody appended or which was refused";
             if (!seen.Add(element)) return $"{key} has {element} twice";
             int number = int.Parse(part[(part.IndexOf('.', StringComparison.Ordinal) + 1)..]);
-            if (lastOf.TryGetValue(append.Client, out int last) && number < last) return $"{key} has {element} after {Element(append.Client, last)}";
+            if (lastOf.TryGetValue(append.Client, out int last) && number < last)
+                return $"{key} has {element} after {Element(append.Client, last)}";
             lastOf[append.Client] = number;
             if (latest is not null && append.End < latest.Begin) return $"{key} has {append} after {latest}, which was begun later";
-            if (append.IsKnown && append.Result != length.ToString(CultureInfo.InvariantCulture)) misplaced ??= $"{key} was {length} long with {append}";
+            if (append.IsKnown && append.Result != length.ToString(CultureInfo.InvariantCulture))
+                misplaced ??= $"{key} was {length} long with {append}";
             if (latest is null || append.Begin > latest.Begin) latest = append;
         }
 

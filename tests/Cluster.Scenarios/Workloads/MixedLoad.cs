@@ -107,7 +107,9 @@ internal sealed class MixedLoad : IAsyncDisposable
         {
             string final = (await ReadLastAsync(client, history)).Text;
             var appends = history.All().Where(operation => operation.Kind == OperationKind.Append);
-            var reads = history.All().Where(operation => operation is { Kind: OperationKind.Get, IsKnown: true }).Select(operation => operation.Result ?? "");
+            var reads = history.All()
+                .Where(operation => operation is { Kind: OperationKind.Get, IsKnown: true })
+                .Select(operation => operation.Result ?? "");
             if (ListChecker.Check(history.Key, appends, reads, final) is { } violation) _violations.Add(violation);
         }
 
@@ -118,7 +120,8 @@ internal sealed class MixedLoad : IAsyncDisposable
                 if (violation is not null) _violations.Add(violation);
                 return reply.Kind == ReplyKind.Array ? null : reply.ToString();
             });
-        if (_violations.Count > 0) throw new InvalidOperationException($"{_violations.Count} violations:\n{string.Join('\n', _violations.Take(20))}");
+        if (_violations.Count > 0)
+            throw new InvalidOperationException($"{_violations.Count} violations:\n{string.Join('\n', _violations.Take(20))}");
         await WriteLoad.VerifyAsync(client, _set);
         Counts.AddTo(tally);
         tally.Add("histories.checked", _registers.All().Count + _names.All().Count + _counters.All().Count + _lists.All().Count);
@@ -134,7 +137,8 @@ internal sealed class MixedLoad : IAsyncDisposable
     }
 
     private static async Task OpenAsync(Bank bank, RespClient client) =>
-        await Poll.UntilAsync("the accounts are open", async () => await bank.OpenAsync(client) is { IsOk: false } refused ? refused.ToString() : null);
+        await Poll.UntilAsync(
+            "the accounts are open", async () => await bank.OpenAsync(client) is { IsOk: false } refused ? refused.ToString() : null);
 
     private async Task WorkAsync(Random random)
     {
@@ -200,7 +204,8 @@ internal sealed class MixedLoad : IAsyncDisposable
         try
         {
             var reply = await CallAsync(connection, command);
-            if (reply.Kind != ReplyKind.Error) operation = operation with { End = Stopwatch.GetTimestamp(), Result = reply.Kind == ReplyKind.Nil ? null : reply.Text };
+            if (reply.Kind != ReplyKind.Error)
+                operation = operation with { End = Stopwatch.GetTimestamp(), Result = reply.Kind == ReplyKind.Nil ? null : reply.Text };
             open = !reply.IsDefiniteRefusal;
         }
         finally
@@ -274,7 +279,8 @@ internal sealed class MixedLoad : IAsyncDisposable
         long begin = Stopwatch.GetTimestamp();
         var reply = await client.AnswerAsync("GET", history.Key);
         if (reply.Kind == ReplyKind.Error) throw new InvalidOperationException($"GET {history.Key}: {reply}");
-        history.Add(new Operation(-1, OperationKind.Get, history.Key, null, begin, Stopwatch.GetTimestamp(), reply.Kind == ReplyKind.Nil ? null : reply.Text));
+        history.Add(new Operation(-1, OperationKind.Get, history.Key, null, begin, Stopwatch.GetTimestamp(),
+            reply.Kind == ReplyKind.Nil ? null : reply.Text));
         return reply;
     }
 }

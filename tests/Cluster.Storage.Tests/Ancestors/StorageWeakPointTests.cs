@@ -46,7 +46,9 @@ public sealed class StorageWeakPointTests
         for (var i = 0; i < 50; i++)
             bench.AppendFlushed(1);
         Assert.DoesNotContain(calls, static call => call.Name is "read" or "rename" or "create" or "truncate");
-        Assert.All(calls.Where(static call => call.Name == "write"), call => Assert.EndsWith(call.Path.EndsWith(".state", StringComparison.Ordinal) ? ".state" : ".open", call.Path, StringComparison.Ordinal));
+        Assert.All(calls.Where(static call => call.Name == "write"),
+            call => Assert.EndsWith(
+                call.Path.EndsWith(".state", StringComparison.Ordinal) ? ".state" : ".open", call.Path, StringComparison.Ordinal));
         Assert.InRange(calls.Count(static call => call.Name == "sync"), 50, 55);
     }
 
@@ -72,7 +74,14 @@ public sealed class StorageWeakPointTests
     public void The_default_fsync_mode_is_always()
     {
         var bench = new LogBench();
-        var options = new ShardLogOptions { Folder = LogBench.Folder, Shard = 0, ClusterId = LogBench.ClusterId, Environment = bench.Environment, Listener = bench };
+        var options = new ShardLogOptions
+        {
+            Folder = LogBench.Folder,
+            Shard = 0,
+            ClusterId = LogBench.ClusterId,
+            Environment = bench.Environment,
+            Listener = bench
+        };
         Assert.Equal(FsyncMode.Always, options.Fsync);
     }
 

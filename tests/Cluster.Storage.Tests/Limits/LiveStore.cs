@@ -142,7 +142,8 @@ internal sealed class LiveStore : ILogListener, IStorageEvents, IDisposable
 
     void IStorageEvents.SpaceRecovered(string folder, long freeBytes) => Note(() => Recoveries++);
 
-    void IStorageEvents.SuffixTruncatedUnsaved(int shard, string folder, Lsn keep, Lsn last, string reason) => Note(() => Unsaved.Add(reason));
+    void IStorageEvents.SuffixTruncatedUnsaved(int shard, string folder, Lsn keep, Lsn last, string reason) =>
+        Note(() => Unsaved.Add(reason));
 
     void IStorageEvents.TornTailTruncated(int shard, string path, long offset, Lsn firstLost, string reason)
     {

@@ -87,7 +87,11 @@ public sealed class LogVerifierTests
         var bench = RepairBench.Keys(seed: 7);
         var text = new StringWriter { NewLine = "\n" };
         Assert.True(SegmentDump.Write(bench.Files, bench.PathOf(bench.SegmentFiles[0]), text, records: true));
-        foreach (var field in new[] { "segment id", "first LSN 1", "digest before", "term before", "cluster id", "record count", "commit LSN", "synced through", "  record: offset 192, length ", "kind Keys", "last LSN" })
+        foreach (var field in new[]
+        {
+            "segment id", "first LSN 1", "digest before", "term before", "cluster id", "record count", "commit LSN", "synced through",
+            "  record: offset 192, length ", "kind Keys", "last LSN"
+        })
             Assert.Contains(field, text.ToString(), StringComparison.Ordinal);
         bench.Files.FlipBit(bench.PathOf(bench.SegmentFiles[0]), 2000);
         text.GetStringBuilder().Clear();

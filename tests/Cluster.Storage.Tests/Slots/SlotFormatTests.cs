@@ -83,7 +83,15 @@ public sealed class SlotFormatTests
 
     private static SlotOperation[] Operations()
     {
-        var slot = new ReplicationSlot { Name = "archive", Kind = ReplicationSlotKind.Archiver, Created = new Lsn(7), Restart = new Lsn(7), Confirmed = default, LastSeen = 0 };
+        var slot = new ReplicationSlot
+        {
+            Name = "archive",
+            Kind = ReplicationSlotKind.Archiver,
+            Created = new Lsn(7),
+            Restart = new Lsn(7),
+            Confirmed = default,
+            LastSeen = 0
+        };
         return
         [
             SlotOperation.CreateReplica(Node, 3, new Lsn(5)),

@@ -106,7 +106,8 @@ internal sealed class SlotLife(Random random)
         {
             return random.Next(2) == 0
                 ? SlotOperation.CreateReplica(_nodes[random.Next(3)], random.Next(4), new Lsn(random.NextInt64(_last.Value + 10)))
-                : SlotOperation.Create(Names[random.Next(Names.Length)], ReplicationSlotKind.Archiver, new Lsn(random.NextInt64(_last.Value + 10)));
+                : SlotOperation.Create(Names[random.Next(Names.Length)], ReplicationSlotKind.Archiver,
+                    new Lsn(random.NextInt64(_last.Value + 10)));
         }
 
         var slot = slots[random.Next(slots.Length)];

@@ -64,7 +64,9 @@ public sealed class StoreSlotTests
         bench.Append(new Random(1), 100);
         bench.Commit();
         var archive = bench.Store.ReplicationSlots.Committed.Find("archive")!;
-        bench.Store.AppendSlots(bench.Bench.Term, 6000, [SlotOperation.Advance(archive, bench.Store.LastLsn, new SlotProgress(bench.Store.LastLsn, bench.Store.LastLsn, bench.Store.LastLsn), 1)]);
+        bench.Store.AppendSlots(bench.Bench.Term, 6000,
+            [SlotOperation.Advance(archive, bench.Store.LastLsn,
+                new SlotProgress(bench.Store.LastLsn, bench.Store.LastLsn, bench.Store.LastLsn), 1)]);
         bench.Append(new Random(2), 60);
         bench.Commit();
         bench.Store.ReleaseBelow(bench.Store.LastLsn);

@@ -213,7 +213,10 @@ internal sealed class ReplicaBench(LogBench bench) : IDisposable
         {
             foreach (var chunk in Chunks(lease, contentBytes, receiver.Position))
             {
-                var expected = receiver.BytesTotal > 0 && receiver.BytesReceived + chunk.Length - SnapshotChunk.HeaderBytes == receiver.BytesTotal ? SnapshotAcceptance.Complete : SnapshotAcceptance.Taken;
+                var expected = receiver.BytesTotal > 0
+                    && receiver.BytesReceived + chunk.Length - SnapshotChunk.HeaderBytes == receiver.BytesTotal
+                    ? SnapshotAcceptance.Complete
+                    : SnapshotAcceptance.Taken;
                 Assert.Equal(expected, receiver.Accept(chunk));
             }
 

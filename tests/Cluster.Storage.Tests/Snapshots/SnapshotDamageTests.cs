@@ -45,7 +45,12 @@ public sealed class SnapshotDamageTests
         var manifest = bench.Manifest;
         bench.Refused(
             SnapshotProblem.Damaged, SnapshotFolder.ManifestName, () => bench.Save(manifest with { Digest = manifest.Digest ^ 1 }));
-        bench.Refused(SnapshotProblem.Damaged, SnapshotFolder.ManifestName, () => bench.Save(manifest with { LastTerm = manifest.LastTerm.Next, Timeline = [.. manifest.Timeline, new TermStart(manifest.LastTerm.Next, manifest.Last)] }));
+        bench.Refused(SnapshotProblem.Damaged, SnapshotFolder.ManifestName,
+            () => bench.Save(manifest with
+            {
+                LastTerm = manifest.LastTerm.Next,
+                Timeline = [.. manifest.Timeline, new TermStart(manifest.LastTerm.Next, manifest.Last)]
+            }));
         bench.Refused(
             SnapshotProblem.Damaged, SnapshotFolder.ManifestName, () => bench.Save(manifest with { Timeline = [manifest.Timeline[^1]] }));
         bench.Refused(SnapshotProblem.Damaged, SnapshotFolder.ManifestName, () => bench.Save(manifest with { Configuration = null }));
@@ -63,7 +68,10 @@ public sealed class SnapshotDamageTests
     {
         using var bench = new Received(3);
         var options = bench.Replica.ReceiveOptions();
-        foreach (var other in new[] { options with { Shard = 1 }, options with { ClusterId = Guid.NewGuid() }, options with { RecoveryGeneration = 1 } })
+        foreach (var other in new[]
+        {
+            options with { Shard = 1 }, options with { ClusterId = Guid.NewGuid() }, options with { RecoveryGeneration = 1 }
+        })
         {
             Assert.Equal(
                 SnapshotProblem.Foreign, Assert.Throws<SnapshotException>(() => SnapshotInstall.Run(other, OldReplica.Replace)).Problem);

@@ -14,7 +14,10 @@ public sealed class UnreadableStateTests
     public static TheoryData<string, string> Damages()
     {
         var data = new TheoryData<string, string>();
-        foreach (var name in new[] { "node.state", "shard-0/shard.state", "shard-0/cut.intent", "shard-0/shard.manifest", "shard-0.install" })
+        foreach (var name in new[]
+        {
+            "node.state", "shard-0/shard.state", "shard-0/cut.intent", "shard-0/shard.manifest", "shard-0.install"
+        })
         {
             foreach (var damage in new[] { "empty", "short", "flipped", "foreign", "read error" })
                 data.Add(name, damage);

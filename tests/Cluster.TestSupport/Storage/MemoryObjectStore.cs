@@ -82,7 +82,8 @@ public sealed class MemoryObjectStore : IObjectStore
         return copy;
     }
 
-    public async Task<PutResult> PutAsync(string name, ObjectContent content, PutCondition condition, CancellationToken cancellation = default)
+    public async Task<PutResult> PutAsync(
+        string name, ObjectContent content, PutCondition condition, CancellationToken cancellation = default)
     {
         ObjectName.Check("put", name);
         if ((condition.IsCreate && !Protections.Creates) || (condition.Tag is not null && !Protections.Replaces))
@@ -90,7 +91,8 @@ public sealed class MemoryObjectStore : IObjectStore
         var fault = await BeginAsync("put", name, cancellation);
         using var stream = content.Open();
         var bytes = new byte[content.Length];
-        if (stream.Length != bytes.Length || stream.ReadAtLeast(bytes, bytes.Length, false) != bytes.Length || !SHA256.HashData(bytes).AsSpan().SequenceEqual(content.Sha256.Span))
+        if (stream.Length != bytes.Length || stream.ReadAtLeast(bytes, bytes.Length, false) != bytes.Length
+            || !SHA256.HashData(bytes).AsSpan().SequenceEqual(content.Sha256.Span))
             throw new ObjectStoreException(ObjectStoreProblem.Mismatch, "put", name, "the content is not what it was announced as");
         lock (_lock)
         {
@@ -114,7 +116,9 @@ public sealed class MemoryObjectStore : IObjectStore
             throw new ObjectStoreException(ObjectStoreProblem.Invalid, "open", name, $"offset {offset} is behind its end");
         var left = content.Length - (int)offset;
         var sent = fault == StoreFault.Truncated ? left / 2 : left;
-        return Answer(fault, "open", name, new ObjectDownload(name, new MemoryStream(content, (int)offset, sent, writable: false), left, TagOf(content)));
+        return Answer(
+            fault, "open", name,
+            new ObjectDownload(name, new MemoryStream(content, (int)offset, sent, writable: false), left, TagOf(content)));
     }
 
     public async Task<StoredObject?> FindAsync(string name, CancellationToken cancellation = default)
@@ -155,7 +159,9 @@ public sealed class MemoryObjectStore : IObjectStore
     private static string TagOf(byte[] content) => Convert.ToHexStringLower(SHA256.HashData(content));
 
     private static T Answer<T>(StoreFault fault, string operation, string name, T value) =>
-        fault == StoreFault.LostAnswer ? throw new ObjectStoreException(ObjectStoreProblem.Unavailable, operation, name, "no answer in time") : value;
+        fault == StoreFault.LostAnswer
+            ? throw new ObjectStoreException(ObjectStoreProblem.Unavailable, operation, name, "no answer in time")
+            : value;
 
     private byte[]? Find(string name)
     {

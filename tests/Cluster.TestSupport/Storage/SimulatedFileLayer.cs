@@ -102,7 +102,8 @@ public sealed class SimulatedFileLayer : IFileLayer
     }
 
     /// <summary>Lists subfolders. Storage does not call this, so no faults are injected.</summary>
-    public IReadOnlyList<string> ListFolders(string folder) => [.. FolderAt(folder).Entries.Where(entry => entry.Value is SimulatedFolder).Select(entry => entry.Key)];
+    public IReadOnlyList<string> ListFolders(string folder) =>
+        [.. FolderAt(folder).Entries.Where(entry => entry.Value is SimulatedFolder).Select(entry => entry.Key)];
 
     public void Rename(string from, string to)
     {

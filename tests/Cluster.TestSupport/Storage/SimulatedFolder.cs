@@ -15,7 +15,8 @@ internal sealed class SimulatedFolder
     private readonly record struct Change(string Name, object? Node, string? AlsoRemoved)
     {
         public bool MustFollow(in Change earlier) =>
-            Name == earlier.Name || Name == earlier.AlsoRemoved || (AlsoRemoved is not null && (AlsoRemoved == earlier.Name || AlsoRemoved == earlier.AlsoRemoved))
+            Name == earlier.Name || Name == earlier.AlsoRemoved
+                || (AlsoRemoved is not null && (AlsoRemoved == earlier.Name || AlsoRemoved == earlier.AlsoRemoved))
             || (Node is not null && Node == earlier.Node);
     }
 

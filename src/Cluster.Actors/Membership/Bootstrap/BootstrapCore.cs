@@ -129,7 +129,8 @@ public sealed class BootstrapCore
         if (member is not null) Waiting = $"waiting to be admitted to the cluster of {member.Node.Name} at {member.Node.Remote}";
         else if (_expect == 0) Waiting = "waiting for an existing cluster at the configured seed nodes";
         else if (_expect == 1 && !agreed) Waiting = $"waiting for {Names([seen[0]])} to form the cluster";
-        else if (!agreed) Waiting = $"waiting for {_expect} nodes with bootstrap-expect = {_expect} that see each other; seen: {Names(seen)}";
+        else if (!agreed)
+            Waiting = $"waiting for {_expect} nodes with bootstrap-expect = {_expect} that see each other; seen: {Names(seen)}";
         else if (seen[0] != _self.Id) Waiting = $"waiting for the proposal of {Names([seen[0]])}";
         else if (CommonLevel(seen) is not { } level) Waiting =
             $"the builds of {Names(seen)} have no feature level in common (see `cluster version`): run the same build on all nodes";
@@ -147,7 +148,8 @@ public sealed class BootstrapCore
         // This node restarted with another build after the proposer saw it. Refusing lets the proposer try again.
         else if (!_levels.Contains(proposal.Content.RequiredLevel)) On(new AbandonProposal(proposal.Id), sender);
         else if (_state.Stored?.Id == proposal.Id) Reply(sender, new ProposalConfirmed(proposal.Id, _self.Id));
-        else if (_state.Stored is { } held && !message.Dead.Contains(held.Id)) Reply(sender, new ProposalConflict(proposal.Id, _self.Id, held));
+        else if (_state.Stored is { } held && !message.Dead.Contains(held.Id))
+            Reply(sender, new ProposalConflict(proposal.Id, _self.Id, held));
         else
         {
             Save(_state with { Stored = proposal, Refused = Refuse(message.Dead) });
@@ -157,7 +159,8 @@ public sealed class BootstrapCore
 
     public void On(ProposalConfirmed message)
     {
-        if (_state.Stored is not { } held || held.Id != message.Proposal || held.Proposer != _self.Id || _state.Committed is not null) return;
+        if (_state.Stored is not { } held || held.Id != message.Proposal || held.Proposer != _self.Id || _state.Committed is not null)
+            return;
         if (_state.Refused.Contains(held.Id) || !held.Names(message.Node)) return;
         _confirmed.Add(message.Node);
         CommitIfAllConfirmed(held);

@@ -41,7 +41,8 @@ public sealed class BootstrapFile(IFileLayer files, string folder) : IBootstrapS
         int length = BinaryPrimitives.ReadInt32LittleEndian(header[12..]);
         if (length != bytes.Length - HeaderBytes)
             throw new StateFileException(_path, $"expected {length} bytes after the header, found {bytes.Length - HeaderBytes}");
-        if (BinaryPrimitives.ReadUInt16LittleEndian(header[6..]) != 0 || BinaryPrimitives.ReadUInt32LittleEndian(header[8..]) != Checksum(bytes))
+        if (BinaryPrimitives.ReadUInt16LittleEndian(header[6..]) != 0
+            || BinaryPrimitives.ReadUInt32LittleEndian(header[8..]) != Checksum(bytes))
             throw new StateFileException(_path, "its checksum is wrong");
         // Checked after the checksum, so that damage is not mistaken for a newer format.
         if (version > BootstrapState.NewestFormat)

@@ -58,7 +58,8 @@ public sealed partial class DiscoveryActor : ReceiveActor, IWithTimers
         _node = node;
         _settings = settings;
         _clock = new MonotonicClock(node.Time);
-        _bootstrap = new BootstrapCore(settings.Self, settings.Expect, settings.Shards, settings.Replicas, node.BootstrapStore, Guid.NewGuid, settings.Levels);
+        _bootstrap = new BootstrapCore(
+            settings.Self, settings.Expect, settings.Shards, settings.Replicas, node.BootstrapStore, Guid.NewGuid, settings.Levels);
         _join = new JoinCore(settings.Self);
         _startedAt = Now;
 
@@ -165,7 +166,8 @@ public sealed partial class DiscoveryActor : ReceiveActor, IWithTimers
         if (_phase == Phase.Asking) return;
         _bootstrap.Heard(info, now);
         Flush();
-        if (_phase == Phase.Settled && (info.TopologyEpoch, info.RequiredLevel).CompareTo((Topology!.Epoch, Topology.RequiredLevel)) > 0) Sender.Tell(new TopologyRequest(), Self);
+        if (_phase == Phase.Settled && (info.TopologyEpoch, info.RequiredLevel).CompareTo((Topology!.Epoch, Topology.RequiredLevel)) > 0)
+            Sender.Tell(new TopologyRequest(), Self);
     }
 
     private ContactInfo OwnInfo(bool isAnswer, long now)
@@ -174,7 +176,8 @@ public sealed partial class DiscoveryActor : ReceiveActor, IWithTimers
         return new ContactInfo(
             isAnswer, _settings.Self, _settings.ProcessId, _settings.StartedAt, _phase == Phase.Settled, Topology?.ClusterId ?? Guid.Empty,
             _settings.Expect, _bootstrap.Sees(now), formed, joined, Topology?.Epoch ?? 0,
-            Topology?.RecoveryGeneration ?? 0, Topology?.Recovery ?? Guid.Empty, _settings.Levels, Topology?.RequiredLevel ?? FeatureLevels.First);
+            Topology?.RecoveryGeneration ?? 0, Topology?.Recovery ?? Guid.Empty, _settings.Levels,
+            Topology?.RequiredLevel ?? FeatureLevels.First);
     }
 
     private HashSet<string> ContactPoints()
@@ -260,7 +263,8 @@ public sealed partial class DiscoveryActor : ReceiveActor, IWithTimers
     private void OnTopologyCommitted(TopologyCommitted message)
     {
         if (_phase == Phase.Asking) return;
-        if ((Topology is null || message.Content.IsNewerThan(Topology)) && _settings.Levels.Refusal("this node", message.Content.RequiredLevel) is { } otherLevel)
+        if ((Topology is null || message.Content.IsNewerThan(Topology))
+            && _settings.Levels.Refusal("this node", message.Content.RequiredLevel) is { } otherLevel)
         {
             Refuse(otherLevel);
         }

@@ -160,7 +160,9 @@ public sealed class JoinCore(NodeEntry self)
                 var members = MembersOf(topology, node, joined, now);
                 if (members.IsEmpty || (joined.Contains(node.Id) && members.Contains(self.Id))) continue;
                 var theirs = SizeOf(topology, node, joined, now);
-                elsewhere |= theirs.Members != own.Members ? theirs.Members > own.Members : string.CompareOrdinal(theirs.Lowest, own.Lowest) < 0;
+                elsewhere |= theirs.Members != own.Members
+                    ? theirs.Members > own.Members
+                    : string.CompareOrdinal(theirs.Lowest, own.Lowest) < 0;
             }
         }
 
@@ -199,7 +201,9 @@ public sealed class JoinCore(NodeEntry self)
         if (node.Id == self.Id) return joined;
         if (!_contacts.TryGetValue(node.Id, out var contact) || !IsFresh(contact.At, now)) return [];
         var info = contact.Info;
-        return info.ClusterId == topology.ClusterId && info.TopologyEpoch == topology.Epoch && info.Node.Remote == node.Remote ? info.Members : [];
+        return info.ClusterId == topology.ClusterId && info.TopologyEpoch == topology.Epoch && info.Node.Remote == node.Remote
+            ? info.Members
+            : [];
     }
 
     private static bool IsFresh(long at, long now) => now - at <= FreshMicros;

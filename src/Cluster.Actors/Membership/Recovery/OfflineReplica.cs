@@ -47,7 +47,8 @@ public sealed class OfflineReplica : ILogListener, IDisposable
     /// <summary>Creates an empty replica of a shard that no survivor has. A diverged local replica is set aside.</summary>
     public static OfflineReplica Begin(NodeStateFile node, int shard, string folder, StorageEnvironment environment)
     {
-        if (environment.Files.FolderExists(folder) && DivergenceMark.Read(environment.Files, folder) is not null) SnapshotInstall.SetAside(environment, folder);
+        if (environment.Files.FolderExists(folder) && DivergenceMark.Read(environment.Files, folder) is not null)
+            SnapshotInstall.SetAside(environment, folder);
         return new OfflineReplica(node, shard, folder, environment, create: true);
     }
 
@@ -57,7 +58,9 @@ public sealed class OfflineReplica : ILogListener, IDisposable
         var configuration = Newest(firstVoters);
         bool counts = !_store.Recovery.MayHaveLostAcknowledged
             && configuration.TryFind(_node.NodeId, out var member) && member.Incarnation == state.Incarnation;
-        return new HeldShard(_shard, _store.LastTerm.Value, _store.LastLsn.Value, _store.CommitLsn.Value, _store.Recovery.LastTimestamp, counts, [.. configuration.Voters.Select(voter => voter.Node)]);
+        return new HeldShard(
+            _shard, _store.LastTerm.Value, _store.LastLsn.Value, _store.CommitLsn.Value, _store.Recovery.LastTimestamp, counts,
+            [.. configuration.Voters.Select(voter => voter.Node)]);
     }
 
     /// <summary>
@@ -95,7 +98,8 @@ public sealed class OfflineReplica : ILogListener, IDisposable
     {
     }
 
-    private ReplicaState State => _node.Find(_shard) is { } saved ? new ReplicaState(saved.Term, saved.VotedFor, saved.Incarnation) : default;
+    private ReplicaState State =>
+        _node.Find(_shard) is { } saved ? new ReplicaState(saved.Term, saved.VotedFor, saved.Incarnation) : default;
 
     private Configuration Newest(IReadOnlyList<Guid> firstVoters) => _store.LastConfiguration is { } record
         ? ConfigurationCodec.Read(record.Lsn, record.Payload.Span)

@@ -68,12 +68,16 @@ public sealed record RecoveryPlan(TopologyContent Content, ImmutableArray<ShardO
             RecoveryGeneration = lineage.Generation,
             Recovery = lineage.Recovery,
             // The survivors become the shards' initial voters, unless a log has a configuration record.
-            Life = topology.Life is null ? null : new MembershipHistory(metaVoters, remaining, [], [.. topology.Life.Left, .. topology.Nodes.Where(node => !survivors.Contains(node.Id)).Select(node => node.Id)], []),
+            Life = topology.Life is null
+                ? null
+                : new MembershipHistory(metaVoters, remaining, [],
+                    [.. topology.Life.Left, .. topology.Nodes.Where(node => !survivors.Contains(node.Id)).Select(node => node.Id)], []),
         };
         return new RecoveryPlan(content, outcomes.MoveToImmutable());
     }
 
-    private static (ShardOutcome Outcome, ImmutableArray<Guid> Placement) Decide(int shard, IReadOnlyList<SurvivorReport> reports, ImmutableArray<Guid> survivors)
+    private static (ShardOutcome Outcome, ImmutableArray<Guid> Placement) Decide(
+        int shard, IReadOnlyList<SurvivorReport> reports, ImmutableArray<Guid> survivors)
     {
         // I2: a learner or a replica in doubt holds a prefix of a leader's log like any other.
         var newestFirst = reports.Where(report => report.Find(shard) is not null)
@@ -124,7 +128,8 @@ public sealed record RecoveryPlan(TopologyContent Content, ImmutableArray<ShardO
         // An operator who missed the output and repeats the command must learn that it succeeded.
         string done = topology.RecoveryGeneration == 0 ? "" : ". An unsafe recovery has already completed here (generation "
             + $"{topology.RecoveryGeneration}): if it gave up {name}, just start the node";
-        throw new RecoveryRefusedException($"there is no node {name}; the cluster's nodes are {string.Join(", ", topology.Nodes.Select(node => node.Name))}{done}");
+        throw new RecoveryRefusedException(
+            $"there is no node {name}; the cluster's nodes are {string.Join(", ", topology.Nodes.Select(node => node.Name))}{done}");
     }
 
     /// <summary>I3.</summary>

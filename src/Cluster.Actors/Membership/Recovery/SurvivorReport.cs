@@ -9,7 +9,8 @@ namespace Cluster.Actors.Membership.Recovery;
 /// <param name="Timestamp">The time of its last record, µs since 1970.</param>
 /// <param name="Counts">False if it may lack acknowledged records and so cannot be part of a quorum.</param>
 /// <param name="Voters">The voters of the last configuration in its log.</param>
-public sealed record HeldShard(int Shard, long LastTerm, long LastLsn, long CommitLsn, long Timestamp, bool Counts, ImmutableArray<Guid> Voters);
+public sealed record HeldShard(
+    int Shard, long LastTerm, long LastLsn, long CommitLsn, long Timestamp, bool Counts, ImmutableArray<Guid> Voters);
 
 /// <summary>
 /// A stopped node's inventory for an unsafe recovery (docs/formats/recovery-report.md). Each survivor writes one and plans from all. The

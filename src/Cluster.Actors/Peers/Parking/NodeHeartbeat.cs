@@ -14,7 +14,8 @@ internal readonly record struct VouchChange(int Shard, long Term);
 /// <param name="Whole"><see cref="Changes"/> is the full list.</param>
 /// <param name="WantsWhole">Requests the receiver's full list.</param>
 /// <param name="Changes">The changes since the previous heartbeat.</param>
-internal sealed record NodeHeartbeat(long Process, long Stamp, long Echo, ulong Hash, int Count, bool Whole, bool WantsWhole, VouchChange[] Changes)
+internal sealed record NodeHeartbeat(
+    long Process, long Stamp, long Echo, ulong Hash, int Count, bool Whole, bool WantsWhole, VouchChange[] Changes)
 {
     private const int ChangeBytes = 4 + 8;
 
@@ -42,7 +43,8 @@ internal sealed record NodeHeartbeat(long Process, long Stamp, long Echo, ulong 
         var (process, stamp, echo, hash, count) = (from.I64(), from.I64(), from.I64(), from.U64(), from.I32());
         var (whole, wants) = (from.Bool(), from.Bool());
         int changes = from.I32();
-        if (changes < 0 || (long)changes * ChangeBytes != from.Remaining) throw new WireFormatException($"{changes} changes do not fill {from.Remaining} bytes");
+        if (changes < 0 || (long)changes * ChangeBytes != from.Remaining)
+            throw new WireFormatException($"{changes} changes do not fill {from.Remaining} bytes");
         var list = new VouchChange[changes];
         for (int i = 0; i < changes; i++) list[i] = new VouchChange(from.I32(), from.I64());
         from.End();

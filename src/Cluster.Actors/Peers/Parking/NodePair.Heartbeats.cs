@@ -20,13 +20,16 @@ internal sealed partial class NodePair
             _stamp = Math.Max(now, _stamp + 1);
             foreach (var change in _changes)
             {
-                if (change.Term == 0 || !_parked.TryGetValue(change.Shard, out var parked) || parked.FirstStamp != 0 || parked.Term != change.Term) continue;
+                if (change.Term == 0 || !_parked.TryGetValue(change.Shard, out var parked) || parked.FirstStamp != 0
+                    || parked.Term != change.Term)
+                    continue;
                 parked.FirstStamp = _stamp;
                 _parked[change.Shard] = parked;
             }
 
             bool whole = _sendWhole;
-            var heartbeat = new NodeHeartbeat(process, _stamp, _returned, _own.Hash, _own.Count, whole, _wantsWhole, whole ? WholeList() : [.. _changes]);
+            var heartbeat = new NodeHeartbeat(
+                process, _stamp, _returned, _own.Hash, _own.Count, whole, _wantsWhole, whole ? WholeList() : [.. _changes]);
             _changes.Clear();
             _sendWhole = false;
             _newsReported = false;

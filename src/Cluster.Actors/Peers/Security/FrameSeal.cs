@@ -31,7 +31,8 @@ internal sealed class FrameSeal : IDisposable
         _in = new AesGcm(HMACSHA256.HashData(secret, transcript.For(isAsker ? Purpose.AnswererFrames : Purpose.AskerFrames)), TagBytes);
     }
 
-    public static long SessionOf(ReadOnlySpan<byte> frame) => frame.Length > TrailerBytes ? BinaryPrimitives.ReadInt64LittleEndian(frame[^TrailerBytes..]) : 0;
+    public static long SessionOf(ReadOnlySpan<byte> frame) =>
+        frame.Length > TrailerBytes ? BinaryPrimitives.ReadInt64LittleEndian(frame[^TrailerBytes..]) : 0;
 
     public bool IsOf(long session) => _session == session;
 

@@ -14,7 +14,8 @@ namespace Cluster.Actors.Peers.Security;
 /// prevent reflection and relaying.
 /// </summary>
 public sealed record LinkTranscript(
-    int Version, ClusterLineage Lineage, Guid Asker, long AskerProcess, Guid AskerNonce, Guid Answerer, long AnswererProcess, Guid AnswererNonce)
+    int Version, ClusterLineage Lineage, Guid Asker, long AskerProcess, Guid AskerNonce, Guid Answerer, long AnswererProcess,
+    Guid AnswererNonce)
 {
     private const int Bytes = 1 + 4 + 16 + 8 + 16 + 2 * (16 + 8 + 16);
 

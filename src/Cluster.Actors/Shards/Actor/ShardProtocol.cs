@@ -11,7 +11,8 @@ public sealed class StopShard
 }
 
 /// <summary>
-/// From the node's guardian, before <see cref="TransferBeforeLeaving"/>. The other replicas learn not to transfer leadership to this node. A
+/// From the node's guardian, before <see cref="TransferBeforeLeaving"/>. The other replicas learn not to transfer leadership to this node.
+/// A
 /// leadership that arrives anyway is passed on.
 /// </summary>
 public sealed class NodeLeaves

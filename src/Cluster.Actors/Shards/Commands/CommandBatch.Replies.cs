@@ -73,7 +73,8 @@ public sealed partial class CommandBatch
         Span<byte> text = stackalloc byte[128];
         var invariant = CultureInfo.InvariantCulture;
         int length;
-        if (term > 0 && lsn > 0) Utf8.TryWrite(text, invariant, $"UNKNOWN outcome unknown, shard={shard} term={term} lsn={lsn}", out length);
+        if (term > 0 && lsn > 0)
+            Utf8.TryWrite(text, invariant, $"UNKNOWN outcome unknown, shard={shard} term={term} lsn={lsn}", out length);
         else if (term > 0) Utf8.TryWrite(text, invariant, $"UNKNOWN outcome unknown, shard={shard} term={term} lsn=?", out length);
         else Utf8.TryWrite(text, invariant, $"UNKNOWN outcome unknown, shard={shard} term=? lsn=?", out length);
         SetError(index, text[..length]);

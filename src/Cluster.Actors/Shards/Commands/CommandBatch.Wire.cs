@@ -53,7 +53,9 @@ public sealed partial class CommandBatch
     internal void WriteCommandsHead(Span<byte> to)
     {
         to[..CommandsHeaderBytes].Clear();
-        to[0] = (byte)((ReadOnly ? ReadOnlyFlag : 0) | (HasStamp ? StampFlag : 0) | (MayBeAppended ? MayBeAppendedFlag : 0) | (IsExplicit ? ExplicitFlag : 0));
+        to[0] = (byte)((ReadOnly ? ReadOnlyFlag : 0) | (HasStamp ? StampFlag : 0) | (MayBeAppended ? MayBeAppendedFlag : 0) | (IsExplicit
+            ? ExplicitFlag
+            : 0));
         to[1] = (byte)Policy.Kind;
         BinaryPrimitives.WriteUInt16LittleEndian(to[2..], (ushort)Policy.Count);
         BinaryPrimitives.WriteInt32LittleEndian(to[4..], Count);
@@ -268,7 +270,13 @@ public sealed partial class CommandBatch
         {
             var header = from.Slice(i * ReplyHeaderBytes, ReplyHeaderBytes);
             int length = BinaryPrimitives.ReadInt32LittleEndian(header[4..]);
-            ReplyAt(i) = new Reply { Kind = (ReplyKind)header[0], Offset = offset, Length = length, Integer = BinaryPrimitives.ReadInt64LittleEndian(header[8..]) };
+            ReplyAt(i) = new Reply
+            {
+                Kind = (ReplyKind)header[0],
+                Offset = offset,
+                Length = length,
+                Integer = BinaryPrimitives.ReadInt64LittleEndian(header[8..])
+            };
             offset += length;
         }
         return offset;

@@ -105,7 +105,8 @@ public sealed partial class CommandBatch
     }
 
     /// <summary>Appends a command; returns its index, which is also the index of its reply.</summary>
-    public int Add(CommandKind kind, ReadOnlySpan<byte> key = default, ReadOnlySpan<byte> value = default, CommandFlags flags = CommandFlags.None)
+    public int Add(
+        CommandKind kind, ReadOnlySpan<byte> key = default, ReadOnlySpan<byte> value = default, CommandFlags flags = CommandFlags.None)
     {
         ref var command = ref NewCommand(kind, flags);
         command.KeyLength = key.Length;
@@ -120,7 +121,8 @@ public sealed partial class CommandBatch
         AddWithNumber(CommandKind.Set, key, expiry, value, flags | CommandFlags.Expires);
 
     /// <summary>Appends a command whose value begins with a number.</summary>
-    public int AddWithNumber(CommandKind kind, ReadOnlySpan<byte> key, long number, ReadOnlySpan<byte> value = default, CommandFlags flags = CommandFlags.None)
+    public int AddWithNumber(
+        CommandKind kind, ReadOnlySpan<byte> key, long number, ReadOnlySpan<byte> value = default, CommandFlags flags = CommandFlags.None)
     {
         ref var command = ref NewCommand(kind, flags);
         command.KeyLength = key.Length;

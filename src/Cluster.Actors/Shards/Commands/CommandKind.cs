@@ -112,10 +112,12 @@ public enum CommandKind : byte
 /// <summary>The properties of command kinds that are needed outside evaluation.</summary>
 internal static class CommandKinds
 {
-    public static bool IsKnown(CommandKind kind) => kind is (>= CommandKind.Get and <= CommandKind.Scan) or (>= CommandKind.Transfer and <= CommandKind.ReplicationSlot);
+    public static bool IsKnown(CommandKind kind) =>
+        kind is (>= CommandKind.Get and <= CommandKind.Scan) or (>= CommandKind.Transfer and <= CommandKind.ReplicationSlot);
 
     /// <summary>It may append a record.</summary>
-    public static bool IsWrite(CommandKind kind) => kind is CommandKind.Set or CommandKind.Delete or CommandKind.SetMany or CommandKind.FlushAll
+    public static bool IsWrite(CommandKind kind) =>
+        kind is CommandKind.Set or CommandKind.Delete or CommandKind.SetMany or CommandKind.FlushAll
         or CommandKind.Increment or CommandKind.Append or CommandKind.SetRange or CommandKind.Expire or CommandKind.Persist
         or CommandKind.GetDelete or CommandKind.GetExpire or CommandKind.Transaction;
 

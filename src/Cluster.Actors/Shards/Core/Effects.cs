@@ -14,7 +14,8 @@ public enum EffectKind : byte
     PersistState,
 
     /// <summary>
-    /// Truncate the log after <see cref="Effect.Lsn"/> (S9), then call TruncationDone. Until then the core neither acknowledges nor pulls. Flush
+    /// Truncate the log after <see cref="Effect.Lsn"/> (S9), then call TruncationDone. Until then the core neither acknowledges nor pulls.
+    /// Flush
     /// notifications from before the truncation must be delivered before TruncationDone or dropped.
     /// </summary>
     TruncateAfter,

@@ -131,7 +131,8 @@ internal sealed partial class CommandEvaluator
     }
 
     /// <summary>A rejection is not stored: it does not depend on the data, and the write may be retried.</summary>
-    private static bool HasAnswerToKeep(CommandBatch batch, int index) => batch[index].IsWrite && batch.IsAnswered(index) && !batch.IsRefused(index);
+    private static bool HasAnswerToKeep(CommandBatch batch, int index) =>
+        batch[index].IsWrite && batch.IsAnswered(index) && !batch.IsRefused(index);
 
     private int Repeat(CommandBatch batch, Lsn lsn, ReadOnlySpan<byte> items, bool isKept, bool isNewest)
     {

@@ -66,7 +66,8 @@ internal sealed partial class CommandEvaluator
             return ReplyDependency.None;
         }
 
-        if (IsTooLong(batch, index, offset > KeyOperationFormat.ValueBytesMax ? long.MaxValue : offset + part.Length)) return ReplyDependency.None;
+        if (IsTooLong(batch, index, offset > KeyOperationFormat.ValueBytesMax ? long.MaxValue : offset + part.Length))
+            return ReplyDependency.None;
         if (!lookup.Found) _value.Reset();
         else if (!TryReadValue(key, ref lookup)) return ReplyDependency.None;
         int missing = (int)offset + part.Length - _value.Length;

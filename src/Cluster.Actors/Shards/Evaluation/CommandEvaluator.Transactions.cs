@@ -160,6 +160,7 @@ internal sealed partial class CommandEvaluator
     private void NoteChanges(ReadOnlySpan<byte> source, ReadOnlySpan<KeyOperation> operations, Lsn lsn)
     {
         if (_watched.IsEmpty) return;
-        foreach (ref readonly var operation in operations) _watched.Changed(store.HashOf(source.Slice(operation.KeyOffset, operation.KeyLength)), lsn);
+        foreach (ref readonly var operation in operations)
+            _watched.Changed(store.HashOf(source.Slice(operation.KeyOffset, operation.KeyLength)), lsn);
     }
 }

@@ -42,7 +42,9 @@ internal sealed partial class CommandEvaluator
             var lookup = store.Find(key);
             if (!lookup.Found || lookup.IsExpired(clock.Now)) continue;
             if (batch[i].Kind == CommandKind.Increment && lookup.ValueLength(key.Length) > StrictInteger.LengthMax) continue;
-            if (store.ReadRangeFromMemory(lookup.Location, key, 0, default, out _) == ValueReadOutcome.NotInMemory && !Want(lookup.Location, key)) return false;
+            if (store.ReadRangeFromMemory(lookup.Location, key, 0, default, out _) == ValueReadOutcome.NotInMemory
+                && !Want(lookup.Location, key))
+                return false;
         }
 
         return true;
@@ -68,7 +70,9 @@ internal sealed partial class CommandEvaluator
         {
             var to = _value.Reserve(length);
             outcome = store.ReadFromMemory(lookup.Location, key, to);
-            if (outcome is ValueReadOutcome.NotInMemory or ValueReadOutcome.Gone && _fetched?.TryCopy(lookup.Location, key, to) is { } known) outcome = known;
+            if (outcome is ValueReadOutcome.NotInMemory or ValueReadOutcome.Gone
+                && _fetched?.TryCopy(lookup.Location, key, to) is { } known)
+                outcome = known;
         }
 
         switch (outcome)

@@ -114,7 +114,8 @@ internal sealed partial class CommandEvaluator(ShardStore store, HybridClock clo
     }
 
     /// <summary>As <see cref="Settle(CommandBatch, WritePolicy, int, in ReplyDependency)"/>, for the batch evaluated last.</summary>
-    public ReplyDependency Settle(CommandBatch batch, int turnBegan, in ReplyDependency dependency) => Settle(batch, _policy, turnBegan, dependency);
+    public ReplyDependency Settle(CommandBatch batch, int turnBegan, in ReplyDependency dependency) =>
+        Settle(batch, _policy, turnBegan, dependency);
 
     private ReplyDependency EvaluateOne(CommandBatch batch, int index)
     {
@@ -191,7 +192,8 @@ internal sealed partial class CommandEvaluator(ShardStore store, HybridClock clo
         if (!TryFind(batch, index, out var lookup)) return ReplyDependency.None;
         if (_staged.IsOpen) return GetStaged(batch, index, lookup);
         if (!lookup.Found) CommittedReader.SetAbsent(batch, index);
-        else if (!CommittedReader.TryCopyFromMemory(store, batch, index, lookup.Location)) Cold.Add(ColdValue.Of(store, index, lookup.Location));
+        else if (!CommittedReader.TryCopyFromMemory(store, batch, index, lookup.Location))
+            Cold.Add(ColdValue.Of(store, index, lookup.Location));
         return ReplyDependency.Look(lookup.PendingLsn);
     }
 
@@ -266,7 +268,8 @@ internal sealed partial class CommandEvaluator(ShardStore store, HybridClock clo
         {
             if (count == _operations.Length) Array.Resize(ref _operations, count * 2);
             int key = offset + PairReader.HeaderBytes;
-            _operations[count++] = new KeyOperation(KeyOperationKind.Put, key, pairs.Key.Length, key + pairs.Key.Length, pairs.Value.Length);
+            _operations[count++] =
+                new KeyOperation(KeyOperationKind.Put, key, pairs.Key.Length, key + pairs.Key.Length, pairs.Value.Length);
             offset = key + pairs.Key.Length + pairs.Value.Length;
         }
 

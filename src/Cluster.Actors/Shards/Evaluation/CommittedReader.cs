@@ -46,7 +46,8 @@ internal static class CommittedReader
     /// Evaluates reads from memory and adds the rest to <paramref name="cold"/>. Writes are rejected. Keys expired at
     /// <paramref name="now"/> (cluster time) are hidden, but are counted until the leader deletes them.
     /// </summary>
-    public static void Evaluate(ShardStore store, ReplyLimiter limiter, CommandBatch batch, List<ColdValue> cold, long now, HybridClock clock)
+    public static void Evaluate(
+        ShardStore store, ReplyLimiter limiter, CommandBatch batch, List<ColdValue> cold, long now, HybridClock clock)
     {
         cold.Clear();
         limiter.Begin(batch);

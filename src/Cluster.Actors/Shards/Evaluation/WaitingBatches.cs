@@ -18,7 +18,8 @@ internal sealed class WaitingBatches(int shard, ShardSettings settings)
     public int Count => _waiting.Count;
 
     /// <summary>When the oldest times out, in monotonic µs.</summary>
-    public long NextTimeoutAt => _waiting.Count > 0 && _waiting[0] is { } oldest ? oldest.Progress.SubmittedAt + _timeoutMicros : long.MaxValue;
+    public long NextTimeoutAt =>
+        _waiting.Count > 0 && _waiting[0] is { } oldest ? oldest.Progress.SubmittedAt + _timeoutMicros : long.MaxValue;
 
     public bool WantsTicket => _release.WantsTicket;
 

@@ -22,7 +22,8 @@ internal sealed class WriteThrottle(ReplicaContext context, long keepBytes)
         : _store.Log.IsNearlyFull ? ShardErrors.LogFull
         : ShardErrors.PendingFull;
 
-    public long ThrottledMicros(long now) => _resync.ThrottledMicros + _resync.ThrottledNow(now) + _quorum.ThrottledMicros + _quorum.ThrottledNow(now);
+    public long ThrottledMicros(long now) =>
+        _resync.ThrottledMicros + _resync.ThrottledNow(now) + _quorum.ThrottledMicros + _quorum.ThrottledNow(now);
 
     public bool MayWrite()
     {

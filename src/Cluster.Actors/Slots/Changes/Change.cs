@@ -20,4 +20,5 @@ public enum ChangeKind : byte
 /// <param name="Key">Like the value, valid until the next change is read.</param>
 /// <param name="ExpiresAt">µs since 1970; 0 means never.</param>
 public readonly record struct Change(
-    int Shard, Lsn Lsn, Term Term, long Time, ChangeKind Kind, ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte> Value, long ExpiresAt, bool EndsRecord);
+    int Shard, Lsn Lsn, Term Term, long Time, ChangeKind Kind, ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte> Value, long ExpiresAt,
+    bool EndsRecord);

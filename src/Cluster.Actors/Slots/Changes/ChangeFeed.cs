@@ -36,7 +36,8 @@ public sealed class ChangeFeed(NodeContext node, SlotClient slots)
     /// Streams changes after the slot's position or <paramref name="after"/>, whichever is later. Ends by cancellation or with a
     /// <see cref="ChangeFeedException"/>.
     /// </summary>
-    public async IAsyncEnumerable<Change> ReadAsync(int shard, string slot, Lsn after = default, [EnumeratorCancellation] CancellationToken cancellation = default)
+    public async IAsyncEnumerable<Change> ReadAsync(
+        int shard, string slot, Lsn after = default, [EnumeratorCancellation] CancellationToken cancellation = default)
     {
         await foreach (var records in ReadPiecesAsync(shard, slot, after, cancellation).ConfigureAwait(false))
         {
@@ -48,7 +49,8 @@ public sealed class ChangeFeed(NodeContext node, SlotClient slots)
     /// <summary>
     /// Streams chunks, each valid until the next is read. An empty chunk means that everything through its Last was delivered.
     /// </summary>
-    public async IAsyncEnumerable<CommittedRecords> ReadPiecesAsync(int shard, string slot, Lsn after, [EnumeratorCancellation] CancellationToken cancellation)
+    public async IAsyncEnumerable<CommittedRecords> ReadPiecesAsync(
+        int shard, string slot, Lsn after, [EnumeratorCancellation] CancellationToken cancellation)
     {
         after = Lsn.Max(after, await PlaceOf(shard, slot, cancellation).ConfigureAwait(false));
         long seenAt = node.Time.GetTimestamp();
@@ -114,7 +116,9 @@ public sealed class ChangeFeed(NodeContext node, SlotClient slots)
     {
         var reply = await slots.Ask(shard, name, SlotCommand.Advance(0, now: false)).WaitAsync(cancellation).ConfigureAwait(false);
         if (reply.Error is { } error)
-            throw new ChangeFeedException(error, isTransient: !error.StartsWith("NOSLOT", StringComparison.Ordinal) && !error.StartsWith("SLOTLOST", StringComparison.Ordinal));
+            throw new ChangeFeedException(
+                error, isTransient: !error.StartsWith("NOSLOT", StringComparison.Ordinal)
+                && !error.StartsWith("SLOTLOST", StringComparison.Ordinal));
         return new Lsn(reply.Restart - 1);
     }
 

@@ -19,7 +19,8 @@ public struct ChangeReader(CommittedRecords records)
             if (record.Kind == RecordKind.FlushKeys)
             {
                 _record += record.Length;
-                change = new Change(records.Shard, record.Lsn, record.Term, record.Timestamp, ChangeKind.Flush, default, default, 0, EndsRecord: true);
+                change = new Change(
+                    records.Shard, record.Lsn, record.Term, record.Timestamp, ChangeKind.Flush, default, default, 0, EndsRecord: true);
                 return true;
             }
 
@@ -47,7 +48,9 @@ public struct ChangeReader(CommittedRecords records)
         _operation += operation.Length;
         long expiresAt = operation.HasExpiry ? HybridClock.Shift(operation.ExpiresAt, -records.ExpiryOffset) : 0;
         return new Change(
-            records.Shard, record.Lsn, record.Term, record.Timestamp, operation.Kind == KeyOperationKind.Put ? ChangeKind.Put : ChangeKind.Delete,
-            bytes.Slice(key, operation.Key.Length), bytes.Slice(key + operation.Key.Length, operation.Value.Length), expiresAt, _operation == record.Payload.Length);
+            records.Shard, record.Lsn, record.Term, record.Timestamp,
+            operation.Kind == KeyOperationKind.Put ? ChangeKind.Put : ChangeKind.Delete,
+            bytes.Slice(key, operation.Key.Length), bytes.Slice(key + operation.Key.Length, operation.Value.Length), expiresAt,
+            _operation == record.Payload.Length);
     }
 }

@@ -58,7 +58,8 @@ public sealed record AdminRequest(long Number, AdminOperation Verb, Guid Node, i
     internal static AdminRequest Of(CommandBatch batch, long number)
     {
         var value = batch.Value(0);
-        return new AdminRequest(number, (AdminOperation)value[0], new Guid(batch.Key(0)), BinaryPrimitives.ReadInt32LittleEndian(value[1..]));
+        return new AdminRequest(
+            number, (AdminOperation)value[0], new Guid(batch.Key(0)), BinaryPrimitives.ReadInt32LittleEndian(value[1..]));
     }
 }
 

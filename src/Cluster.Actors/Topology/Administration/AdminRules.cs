@@ -14,7 +14,8 @@ internal static class AdminRules
 
     /// <summary>Returns an empty error and no content if there is nothing to change.</summary>
     /// <param name="isHere">Whether a node is reachable.</param>
-    public static (string Error, TopologyContent? Changed) Apply(TopologyContent content, AdminRequest order, Func<Guid, bool> isHere, ShardMembersMap members)
+    public static (string Error, TopologyContent? Changed) Apply(
+        TopologyContent content, AdminRequest order, Func<Guid, bool> isHere, ShardMembersMap members)
     {
         if (order.Verb == AdminOperation.Rebalance) return ("", content.WithPinned([]));
         if (order.Verb == AdminOperation.Replicas)
@@ -27,7 +28,8 @@ internal static class AdminRules
         {
             AdminOperation.Drain => Drain(content, node),
             AdminOperation.EndDrain => ("", content.WithMark(content.MarkOf(node.Id) with { Duty = NodeDuty.Serving })),
-            AdminOperation.Replace when isHere(node.Id) => ($"ERR {node.Name} is reachable: use CLUSTER DRAIN {node.Name} to empty it", null),
+            AdminOperation.Replace when isHere(node.Id) =>
+                ($"ERR {node.Name} is reachable: use CLUSTER DRAIN {node.Name} to empty it", null),
             AdminOperation.Replace => ("", content.WithMark(content.MarkOf(node.Id) with { Duty = NodeDuty.GivenUp })),
             AdminOperation.Forget => Forget(content, node, isHere, members),
             AdminOperation.AddVoter => Place(content, order.Argument, node, adds: true),
@@ -41,18 +43,21 @@ internal static class AdminRules
     {
         int count = 0;
         for (int shard = ShardId.Meta; shard < content.ShardCount; shard++)
-            if (content.PlacementOf(shard).Contains(node) || members[shard].Voters.Contains(node) || members[shard].Learners.Contains(node)) count++;
+            if (content.PlacementOf(shard).Contains(node) || members[shard].Voters.Contains(node) || members[shard].Learners.Contains(node))
+                count++;
         return count;
     }
 
     private static (string, TopologyContent?) Drain(TopologyContent content, NodeEntry node)
     {
         foreach (var other in content.Nodes)
-            if (other.Id != node.Id && content.MarkOf(other.Id) is { Duty: NodeDuty.Serving, AwaySince: 0 }) return ("", content.WithMark(content.MarkOf(node.Id) with { Duty = NodeDuty.Draining }));
+            if (other.Id != node.Id && content.MarkOf(other.Id) is { Duty: NodeDuty.Serving, AwaySince: 0 })
+                return ("", content.WithMark(content.MarkOf(node.Id) with { Duty = NodeDuty.Draining }));
         return ($"ERR {node.Name} is the only node that serves, so its shards cannot move: start another node first", null);
     }
 
-    private static (string, TopologyContent?) Forget(TopologyContent content, NodeEntry node, Func<Guid, bool> isHere, ShardMembersMap members)
+    private static (string, TopologyContent?) Forget(
+        TopologyContent content, NodeEntry node, Func<Guid, bool> isHere, ShardMembersMap members)
     {
         int left = ReplicasOn(content, members, node.Id);
         if (left == 0)
@@ -83,7 +88,9 @@ internal static class AdminRules
             return ($"ERR {node.Name} is being drained: run CLUSTER DRAIN {node.Name} CANCEL first", null);
         if (!adds && placement.Length == 1)
             return ($"ERR shard {shard} needs at least one replica: run CLUSTER ADDVOTER {shard} with another node first", null);
-        var moved = content.WithMoves([new PlacementMove(shard, adds ? placement.Add(node.Id) : placement.Remove(node.Id), adds ? MoveReason.Grow : MoveReason.Shrink)])!;
+        var moved = content.WithMoves(
+            [new PlacementMove(shard, adds ? placement.Add(node.Id) : placement.Remove(node.Id),
+                adds ? MoveReason.Grow : MoveReason.Shrink)])!;
         return ("", moved.IsPinned(shard) ? moved : moved.WithPinned(moved.Life!.Pinned.Add(shard)));
     }
 }

@@ -25,10 +25,12 @@ public sealed record FeatureRange(int Lowest, int Highest)
         string? text = Environment.GetEnvironmentVariable(Variable);
         if (string.IsNullOrEmpty(text)) return OfThisBuild;
         string[] ends = text.Split('-');
-        return ends.Length == 2 && int.TryParse(ends[0], NumberStyles.None, CultureInfo.InvariantCulture, out int lowest) && int.TryParse(ends[1], NumberStyles.None, CultureInfo.InvariantCulture, out int highest)
+        return ends.Length == 2 && int.TryParse(ends[0], NumberStyles.None, CultureInfo.InvariantCulture, out int lowest)
+            && int.TryParse(ends[1], NumberStyles.None, CultureInfo.InvariantCulture, out int highest)
             && lowest <= highest && OfThisBuild.Contains(lowest) && OfThisBuild.Contains(highest)
             ? new FeatureRange(lowest, highest)
-            : throw new FormatException($"{Variable}: expected two levels within {OfThisBuild}, like {OfThisBuild.Lowest}-{OfThisBuild.Lowest}, got '{text}'");
+            : throw new FormatException(
+                $"{Variable}: expected two levels within {OfThisBuild}, like {OfThisBuild.Lowest}-{OfThisBuild.Lowest}, got '{text}'");
     }
 
     public bool Contains(int level) => level >= Lowest && level <= Highest;

@@ -54,7 +54,8 @@ internal static class LevelRules
         return content with { Epoch = content.Epoch + 1, Level = content.RequiredLevel };
     }
 
-    private static bool HasStored(TopologyContent content, NodeLevels? levels) => levels is { } known && known.Stored >= content.RequiredLevel;
+    private static bool HasStored(TopologyContent content, NodeLevels? levels) =>
+        levels is { } known && known.Stored >= content.RequiredLevel;
 
     public static string WaitingText(TopologyContent content, Func<Guid, NodeLevels?> levelsOf)
     {

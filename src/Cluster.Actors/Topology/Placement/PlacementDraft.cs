@@ -72,7 +72,8 @@ internal sealed class PlacementDraft
     public int WishOf(DraftShard shard) =>
         PlacementPlanner.ReplicasOf(shard.Shard, _input.Replicas, _nodes + shard.Desired.Count(n => Standings[n] == NodeAvailability.Gone));
 
-    public int LiveVoters(DraftShard shard) => shard.Voters.Count(n => Standings[n] is NodeAvailability.Serving or NodeAvailability.Draining);
+    public int LiveVoters(DraftShard shard) =>
+        shard.Voters.Count(n => Standings[n] is NodeAvailability.Serving or NodeAvailability.Draining);
 
     /// <summary>PlacementPlanner.P2: both the receiver and the leader, which sends the snapshot, are below the move limit.</summary>
     public bool HasRoom(DraftShard shard, int to) => _open[to] < _input.MovesPerNode && _open[shard.Leader] < _input.MovesPerNode;

@@ -42,10 +42,14 @@ public static class PlacementPlanner
     {
         foreach (var shard in draft.Shards)
         {
-            if (!shard.HasLeader || shard.Desired.Count < 2 || draft.Standings[shard.Desired[0]] is not (NodeAvailability.Draining or NodeAvailability.Gone)) continue;
+            if (!shard.HasLeader || shard.Desired.Count < 2
+                || draft.Standings[shard.Desired[0]] is not (NodeAvailability.Draining or NodeAvailability.Gone))
+                continue;
             int best = -1;
             foreach (int node in shard.Desired)
-                if (draft.Standings[node] == NodeAvailability.Serving && shard.Voters.Contains(node) && (best < 0 || draft.Leads[node] < draft.Leads[best])) best = node;
+                if (draft.Standings[node] == NodeAvailability.Serving && shard.Voters.Contains(node)
+                    && (best < 0 || draft.Leads[node] < draft.Leads[best]))
+                    best = node;
             if (best >= 0) draft.Prefer(shard, best);
         }
     }
@@ -58,7 +62,8 @@ public static class PlacementPlanner
             if (shard.IsSettled || !shard.HasLeader) continue;
             foreach (int node in shard.Desired)
             {
-                if (shard.Voters.Contains(node) || draft.Standings[node] is not (NodeAvailability.Draining or NodeAvailability.Gone)) continue;
+                if (shard.Voters.Contains(node) || draft.Standings[node] is not (NodeAvailability.Draining or NodeAvailability.Gone))
+                    continue;
                 if (draft.BestNewcomer(shard, node) is var other and >= 0) draft.TryExchange(shard, node, other, MoveReason.Replace);
                 else if (shard.Desired.Count > 1) draft.Drop(shard, node, MoveReason.Replace);
                 break;
@@ -69,7 +74,8 @@ public static class PlacementPlanner
     /// <summary>Shards with the fewest live replicas first.</summary>
     private static void Empty(PlacementDraft draft, NodeAvailability standing, MoveReason reason)
     {
-        var affected = draft.Shards.Where(s => s.MayMove && s.Desired.Exists(n => draft.Standings[n] == standing)).OrderBy(draft.LiveVoters).ThenBy(s => s.Shard);
+        var affected = draft.Shards.Where(s =>
+            s.MayMove && s.Desired.Exists(n => draft.Standings[n] == standing)).OrderBy(draft.LiveVoters).ThenBy(s => s.Shard);
         foreach (var shard in affected.ToArray())
         {
             int node = shard.Desired.Find(n => draft.Standings[n] == standing);
@@ -109,7 +115,8 @@ public static class PlacementPlanner
             {
                 if (draft.BestNewcomer(shard, from) is not (var to and >= 0)) continue;
                 int gain = -draft.SpreadChange(shard, from, to);
-                if (gain > best.Gain || (gain == best.Gain && gain > 0 && draft.Loads[to] < best.Load)) best = (gain, draft.Loads[to], from, to);
+                if (gain > best.Gain || (gain == best.Gain && gain > 0 && draft.Loads[to] < best.Load))
+                    best = (gain, draft.Loads[to], from, to);
             }
 
             if (best.Gain > 0) draft.TryExchange(shard, best.From, best.To, MoveReason.Spread);
@@ -134,7 +141,8 @@ public static class PlacementPlanner
                     for (int to = 0; to < draft.Loads.Length; to++)
                     {
                         int difference = draft.Loads[from] - draft.Loads[to];
-                        if (difference <= best.Difference || draft.Standings[to] != NodeAvailability.Serving || shard.Desired.Contains(to)) continue;
+                        if (difference <= best.Difference || draft.Standings[to] != NodeAvailability.Serving || shard.Desired.Contains(to))
+                            continue;
                         if (draft.SpreadChange(shard, from, to) <= 0 && draft.HasRoom(shard, to)) best = (difference, shard, from, to);
                     }
                 }

@@ -42,7 +42,8 @@ internal sealed class PlacementSweep(MembershipSettings settings)
         foreach (var node in content.Nodes) marked = marked.WithMark(MarkOf(content.MarkOf(node.Id), members, now, time)) ?? marked;
         if (now - _ledSince.Value < SettleMicros) return ReferenceEquals(marked, content) ? null : marked;
 
-        string nodes = string.Join(' ', content.Nodes.Select(node => $"{StandingOf(marked, node.Id, members, now, time)}{IsHere(members, node.Id, now)}"));
+        string nodes = string.Join(
+            ' ', content.Nodes.Select(node => $"{StandingOf(marked, node.Id, members, now, time)}{IsHere(members, node.Id, now)}"));
         if (ReferenceEquals(marked, _done.Content) && members.Version == _done.Members && nodes == _done.Nodes) return null;
         var planned = PlacementPlanner.Plan(InputOf(marked, members, now, time));
         var next = Unpin(marked, now, members, time).WithMoves(planned) ?? marked;
@@ -53,11 +54,14 @@ internal sealed class PlacementSweep(MembershipSettings settings)
 
     private NodeMark MarkOf(NodeMark mark, ShardMembersMap members, long now, long time)
     {
-        if (IsHere(members, mark.Node, now)) return mark with { AwaySince = 0, Duty = mark.Duty == NodeDuty.GivenUp ? NodeDuty.Serving : mark.Duty };
+        if (IsHere(members, mark.Node, now))
+            return mark with { AwaySince = 0, Duty = mark.Duty == NodeDuty.GivenUp ? NodeDuty.Serving : mark.Duty };
         if (!_knownSince.TryGetValue(mark.Node, out long knownSince)) _knownSince[mark.Node] = knownSince = now;
         long silentSince = Math.Max(members.HeardAt(mark.Node) ?? 0, knownSince);
         // A mark from the future was made by a wrong clock, and would never grow old.
-        return (mark.AwaySince == 0 || mark.AwaySince > time) && now - silentSince >= _awayMicros ? mark with { AwaySince = time - (now - silentSince) } : mark;
+        return (mark.AwaySince == 0 || mark.AwaySince > time) && now - silentSince >= _awayMicros
+            ? mark with { AwaySince = time - (now - silentSince) }
+            : mark;
     }
 
     private PlannerInput InputOf(TopologyContent content, ShardMembersMap members, long now, long time)
@@ -67,7 +71,8 @@ internal sealed class PlacementSweep(MembershipSettings settings)
         {
             var known = members[shard];
             // A pinned shard does not move, but counts toward the balance.
-            bool isMovable = known.Leader is { } leader && IsHere(members, leader, now) && !IsHeldByHand(content, shard, members, now, time);
+            bool isMovable = known.Leader is { } leader && IsHere(members, leader, now)
+                && !IsHeldByHand(content, shard, members, now, time);
             shards.Add(new PlannedShard(shard, content.PlacementOf(shard), known.Voters, known.Learners, isMovable ? known.Leader : null));
         }
 
@@ -83,9 +88,14 @@ internal sealed class PlacementSweep(MembershipSettings settings)
         var mark = content.MarkOf(node);
         if (mark.Duty == NodeDuty.Draining) return NodeAvailability.Draining;
         if (mark.Duty == NodeDuty.GivenUp) return NodeAvailability.Gone;
-        if (mark.AwaySince != 0) return _replaceMicros > 0 && AwayFor(mark, members, now, time) >= _replaceMicros ? NodeAvailability.Gone : NodeAvailability.Away;
+        if (mark.AwaySince != 0)
+            return _replaceMicros > 0 && AwayFor(mark, members, now, time) >= _replaceMicros
+                ? NodeAvailability.Gone
+                : NodeAvailability.Away;
         if (IsHere(members, node, now)) return NodeAvailability.Serving;
-        return content.MetaVoters.Contains(node) || content.Placements.Any(p => p.Contains(node)) ? NodeAvailability.Away : NodeAvailability.Joining;
+        return content.MetaVoters.Contains(node) || content.Placements.Any(p => p.Contains(node))
+            ? NodeAvailability.Away
+            : NodeAvailability.Joining;
     }
 
     /// <summary>The time since the mark, capped by the time since the node's last report in case a wrong clock set the mark.</summary>
@@ -94,7 +104,8 @@ internal sealed class PlacementSweep(MembershipSettings settings)
 
     /// <summary>Whether the shard is pinned and none of its nodes is draining or lost.</summary>
     private bool IsHeldByHand(TopologyContent content, int shard, ShardMembersMap members, long now, long time) =>
-        content.IsPinned(shard) && !content.PlacementOf(shard).Any(node => StandingOf(content, node, members, now, time) is NodeAvailability.Draining or NodeAvailability.Gone);
+        content.IsPinned(shard) && !content.PlacementOf(shard)
+            .Any(node => StandingOf(content, node, members, now, time) is NodeAvailability.Draining or NodeAvailability.Gone);
 
     /// <summary>Unpins the shards that must leave a node.</summary>
     private TopologyContent Unpin(TopologyContent content, long now, ShardMembersMap members, long time)

@@ -29,7 +29,8 @@ public readonly record struct PlannedNode(Guid Id, string Region, NodeAvailabili
 /// <summary>A shard's desired placement and its reported members.</summary>
 /// <param name="Desired">The desired nodes, preferred leader first.</param>
 /// <param name="Leader">Null if no leader is known. Nothing is then planned for the shard.</param>
-public sealed record PlannedShard(int Shard, ImmutableArray<Guid> Desired, ImmutableArray<Guid> Voters, ImmutableArray<Guid> Learners, Guid? Leader)
+public sealed record PlannedShard(
+    int Shard, ImmutableArray<Guid> Desired, ImmutableArray<Guid> Voters, ImmutableArray<Guid> Learners, Guid? Leader)
 {
     /// <summary>The voters match the desired nodes, and there are no learners.</summary>
     public bool IsSettled

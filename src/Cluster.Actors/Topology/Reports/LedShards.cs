@@ -46,7 +46,9 @@ internal sealed class LedShards(Guid self, long lastVersion = 0)
         for (int i = 0; i < replicas.Length; i++)
         {
             bool voter = i < known.Voters.Length;
-            if (voter != replicas[i].Role is not ShardRole.Learner || replicas[i].Node != (voter ? known.Voters[i] : known.Learners[i - known.Voters.Length])) return false;
+            if (voter != replicas[i].Role is not ShardRole.Learner
+                || replicas[i].Node != (voter ? known.Voters[i] : known.Learners[i - known.Voters.Length]))
+                return false;
         }
 
         return true;

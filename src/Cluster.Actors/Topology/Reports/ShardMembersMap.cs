@@ -56,14 +56,16 @@ public sealed class ShardMembersMap
         // A late or duplicate report still counts as a heartbeat.
         bool news = whole ? !known || report.Version >= heard.Version : known && report.After == heard.Version;
         bool missed = !whole && (!known || report.Version > heard.Version) && !news;
-        _nodes[report.Node] = new Heard(report.ProcessId, news ? report.Version : known ? heard.Version : 0, now, report.Epoch, report.NodeLevels, missed);
+        _nodes[report.Node] =
+            new Heard(report.ProcessId, news ? report.Version : known ? heard.Version : 0, now, report.Epoch, report.NodeLevels, missed);
         if (!news) return !missed;
         if (whole) ForgetAllBut(report, changed);
         foreach (var led in report.Shards)
         {
             if (led.Shard + 1 < 0 || led.Shard + 1 >= _shards.Length) continue;
             var before = this[led.Shard];
-            if (led.Leads && led.Term >= before.Term) Set(led.Shard, new ShardMembers(led.Term, report.Node, led.Voters, led.Learners), changed);
+            if (led.Leads && led.Term >= before.Term)
+                Set(led.Shard, new ShardMembers(led.Term, report.Node, led.Voters, led.Learners), changed);
             else if (!led.Leads && before.Leader == report.Node) Set(led.Shard, before with { Leader = null }, changed);
         }
 
@@ -74,7 +76,8 @@ public sealed class ShardMembersMap
     {
         var led = report.Shards.Where(s => s.Leads).Select(s => s.Shard).ToHashSet();
         for (int shard = -1; shard + 1 < _shards.Length; shard++)
-            if (this[shard] is { } members && members.Leader == report.Node && !led.Contains(shard)) Set(shard, members with { Leader = null }, changed);
+            if (this[shard] is { } members && members.Leader == report.Node && !led.Contains(shard))
+                Set(shard, members with { Leader = null }, changed);
     }
 
     private void Set(int shard, ShardMembers members, Action<int, ShardMembers> changed)

@@ -30,7 +30,12 @@ internal static class ClientConnection
             throw new NodeRefusedException(
                 $"{option}: expected HOST:PORT or tls://HOST:PORT (see resp= in a node's ready line), got '{address}'");
         string host = place[..colon].Trim('[', ']');
-        var client = new TcpClient { NoDelay = true, ReceiveTimeout = (int)patience.TotalMilliseconds, SendTimeout = (int)patience.TotalMilliseconds };
+        var client = new TcpClient
+        {
+            NoDelay = true,
+            ReceiveTimeout = (int)patience.TotalMilliseconds,
+            SendTimeout = (int)patience.TotalMilliseconds
+        };
         Stream? stream = null;
         try
         {

@@ -111,7 +111,8 @@ internal static class ClusterVerbs
         command.SetAction(async (parsed, cancellation) =>
         {
             await using var client = await NodeClient.ConnectAsync(parsed.GetValue(at)!, cancellation).ConfigureAwait(false);
-            string reply = await client.CallAsync(node is null ? order : [.. order, parsed.GetValue(node)!], cancellation).ConfigureAwait(false);
+            string reply = await client.CallAsync(node is null ? order : [.. order, parsed.GetValue(node)!], cancellation)
+                .ConfigureAwait(false);
             parsed.InvocationConfiguration.Output.WriteLine(reply.TrimEnd());
             return ExitCode.Ok;
         });

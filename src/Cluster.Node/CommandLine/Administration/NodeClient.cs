@@ -26,7 +26,8 @@ internal sealed class NodeClient : IAsyncDisposable
     public async Task<string> CallAsync(string[] arguments, CancellationToken cancellation)
     {
         var request = new StringBuilder().Append(CultureInfo.InvariantCulture, $"*{arguments.Length}\r\n");
-        foreach (string argument in arguments) request.Append(CultureInfo.InvariantCulture, $"${Encoding.UTF8.GetByteCount(argument)}\r\n{argument}\r\n");
+        foreach (string argument in arguments)
+            request.Append(CultureInfo.InvariantCulture, $"${Encoding.UTF8.GetByteCount(argument)}\r\n{argument}\r\n");
         await _stream.WriteAsync(Encoding.UTF8.GetBytes(request.ToString()), cancellation).ConfigureAwait(false);
         string first = await LineAsync(cancellation).ConfigureAwait(false);
         if (first.StartsWith('-')) throw new NodeRefusedException(first[1..]);

@@ -41,9 +41,11 @@ internal static class SlotVerb
         var command = new Command("list", "Lists all slots, as reported by the shard leaders.") { node, json };
         command.SetAction(async (parsed, cancellation) =>
         {
-            using var document = await AskAsync(HttpMethod.Get, parsed.GetValue(node)!, SlotsEndpoint.Path, cancellation).ConfigureAwait(false);
+            using var document = await AskAsync(HttpMethod.Get, parsed.GetValue(node)!, SlotsEndpoint.Path, cancellation)
+                .ConfigureAwait(false);
             var output = parsed.InvocationConfiguration.Output;
-            if (parsed.GetValue(json)) await output.WriteLineAsync(JsonSerializer.Serialize(document.RootElement, JsonText.Indented)).ConfigureAwait(false);
+            if (parsed.GetValue(json))
+                await output.WriteLineAsync(JsonSerializer.Serialize(document.RootElement, JsonText.Indented)).ConfigureAwait(false);
             else Table(output, document.RootElement);
             return ExitCode.Ok;
         });
@@ -79,7 +81,8 @@ internal static class SlotVerb
             + "Safe to repeat.") { name, node, shard, kind, from, bytes, records, idle };
         command.SetAction((parsed, cancellation) => ChangeAsync(
             parsed, HttpMethod.Post, parsed.GetValue(node)!, parsed.GetValue(name)!, cancellation,
-            ("shard", parsed.GetValue(shard)), ("kind", parsed.GetValue(kind)), ("from", parsed.GetValue(from)), ("maxBytes", parsed.GetValue(bytes)), ("maxRecords", parsed.GetValue(records)), ("maxIdle", parsed.GetValue(idle))));
+            ("shard", parsed.GetValue(shard)), ("kind", parsed.GetValue(kind)), ("from", parsed.GetValue(from)),
+            ("maxBytes", parsed.GetValue(bytes)), ("maxRecords", parsed.GetValue(records)), ("maxIdle", parsed.GetValue(idle))));
         return command;
     }
 
@@ -90,7 +93,8 @@ internal static class SlotVerb
         var through = new Argument<long>("lsn") { Description = "The last record that the slot's consumer no longer needs." };
         var command = new Command("advance", "Releases a slot's records up to an LSN.") { name, through, node, shard };
         command.SetAction((parsed, cancellation) => ChangeAsync(
-            parsed, HttpMethod.Put, parsed.GetValue(node)!, parsed.GetValue(name)!, cancellation, ("shard", parsed.GetValue(shard)), ("through", parsed.GetValue(through)), ("now", "true")));
+            parsed, HttpMethod.Put, parsed.GetValue(node)!, parsed.GetValue(name)!, cancellation, ("shard", parsed.GetValue(shard)),
+            ("through", parsed.GetValue(through)), ("now", "true")));
         return command;
     }
 
@@ -98,7 +102,8 @@ internal static class SlotVerb
     {
         var (node, shard, name) = (Node(), Shard(), Name());
         var command = new Command("drop", "Removes a slot and releases the log that it retained. Safe to repeat.") { name, node, shard };
-        command.SetAction((parsed, cancellation) => ChangeAsync(parsed, HttpMethod.Delete, parsed.GetValue(node)!, parsed.GetValue(name)!, cancellation, ("shard", parsed.GetValue(shard))));
+        command.SetAction((parsed, cancellation) => ChangeAsync(parsed, HttpMethod.Delete, parsed.GetValue(node)!, parsed.GetValue(name)!,
+            cancellation, ("shard", parsed.GetValue(shard))));
         return command;
     }
 
@@ -125,7 +130,9 @@ internal static class SlotVerb
             + "They persist across restarts and override cluster.slots.") { node, bytes, records, idle };
         command.SetAction((parsed, cancellation) => SettingsAsync(
             parsed, HttpMethod.Put, parsed.GetValue(node)!,
-            string.Create(CultureInfo.InvariantCulture, $"maxBytes={parsed.GetValue(bytes)}&maxRecords={parsed.GetValue(records)}&maxIdle={parsed.GetValue(idle)}"), withHistory: false, cancellation));
+            string.Create(CultureInfo.InvariantCulture,
+                $"maxBytes={parsed.GetValue(bytes)}&maxRecords={parsed.GetValue(records)}&maxIdle={parsed.GetValue(idle)}"),
+                    withHistory: false, cancellation));
         return command;
     }
 
@@ -133,11 +140,13 @@ internal static class SlotVerb
     {
         var node = Node();
         var command = new Command("history", "Shows the node's slot limits and the slot events that it recorded as leader.") { node };
-        command.SetAction((parsed, cancellation) => SettingsAsync(parsed, HttpMethod.Get, parsed.GetValue(node)!, "view=history", withHistory: true, cancellation));
+        command.SetAction((parsed, cancellation) =>
+            SettingsAsync(parsed, HttpMethod.Get, parsed.GetValue(node)!, "view=history", withHistory: true, cancellation));
         return command;
     }
 
-    private static async Task<int> SettingsAsync(ParseResult parsed, HttpMethod method, string node, string query, bool withHistory, CancellationToken cancellation)
+    private static async Task<int> SettingsAsync(
+        ParseResult parsed, HttpMethod method, string node, string query, bool withHistory, CancellationToken cancellation)
     {
         using var document = await AskAsync(method, node, $"{SlotsEndpoint.Path}?{query}", cancellation).ConfigureAwait(false);
         var (output, root) = (parsed.InvocationConfiguration.Output, document.RootElement);
@@ -162,10 +171,14 @@ internal static class SlotVerb
         return ExitCode.Ok;
     }
 
-    private static async Task<int> ChangeAsync(ParseResult parsed, HttpMethod method, string node, string name, CancellationToken cancellation, params (string Name, object? Value)[] query)
+    private static async Task<int> ChangeAsync(
+        ParseResult parsed, HttpMethod method, string node, string name, CancellationToken cancellation,
+        params (string Name, object? Value)[] query)
     {
-        string text = string.Join('&', query.Where(static part => part.Value is not null).Select(static part => string.Create(CultureInfo.InvariantCulture, $"{part.Name}={part.Value}")));
-        using var document = await AskAsync(method, node, $"{SlotsEndpoint.Path}/{Uri.EscapeDataString(name)}?{text}", cancellation).ConfigureAwait(false);
+        string text = string.Join('&', query.Where(static part => part.Value is not null).Select(static part =>
+            string.Create(CultureInfo.InvariantCulture, $"{part.Name}={part.Value}")));
+        using var document = await AskAsync(method, node, $"{SlotsEndpoint.Path}/{Uri.EscapeDataString(name)}?{text}", cancellation)
+            .ConfigureAwait(false);
         var (output, errors) = (parsed.InvocationConfiguration.Output, parsed.InvocationConfiguration.Error);
         if (document.RootElement.TryGetProperty("error", out var error))
         {
@@ -179,11 +192,13 @@ internal static class SlotVerb
             int number = shard.GetProperty("shard").GetInt32();
             all &= !shard.TryGetProperty("error", out var refusal);
             if (refusal.ValueKind == JsonValueKind.String)
-                await errors.WriteLineAsync(string.Create(CultureInfo.InvariantCulture, $"shard {number}: {refusal.GetString()}")).ConfigureAwait(false);
+                await errors.WriteLineAsync(string.Create(CultureInfo.InvariantCulture, $"shard {number}: {refusal.GetString()}"))
+                    .ConfigureAwait(false);
             else if (shard.TryGetProperty("restartLsn", out var restart))
                 await output.WriteLineAsync(string.Create(CultureInfo.InvariantCulture,
                     $"shard {number}: {name} holds the log from LSN {restart.GetInt64()} on")).ConfigureAwait(false);
-            else await output.WriteLineAsync(string.Create(CultureInfo.InvariantCulture, $"shard {number}: there is no {name}")).ConfigureAwait(false);
+            else await output.WriteLineAsync(string.Create(CultureInfo.InvariantCulture, $"shard {number}: there is no {name}"))
+                .ConfigureAwait(false);
         }
 
         return all ? ExitCode.Ok : ExitCode.Failed;
@@ -200,7 +215,8 @@ internal static class SlotVerb
             using var content = await response.Content.ReadAsStreamAsync(cancellation).ConfigureAwait(false);
             return await JsonDocument.ParseAsync(content, cancellationToken: cancellation).ConfigureAwait(false);
         }
-        catch (Exception e) when (e is HttpRequestException or JsonException or UriFormatException || (e is OperationCanceledException && !cancellation.IsCancellationRequested))
+        catch (Exception e) when (e is HttpRequestException or JsonException or UriFormatException
+            || (e is OperationCanceledException && !cancellation.IsCancellationRequested))
         {
             throw new NodeRefusedException($"no node answers at http://{node}: {e.Message}. "
                 + "Specify a running node with --http HOST:PORT (see http= in its ready line)");
@@ -214,14 +230,19 @@ internal static class SlotVerb
         {
             foreach (var slot in shard.GetProperty("slots").EnumerateArray())
             {
-                string name = slot.TryGetProperty("node", out var replica) ? $"replica of {replica.GetString()}" : slot.GetProperty("name").GetString()!;
+                string name = slot.TryGetProperty("node", out var replica)
+                    ? $"replica of {replica.GetString()}"
+                    : slot.GetProperty("name").GetString()!;
                 string state = slot.GetProperty("state").GetString()!;
                 if (slot.TryGetProperty("lostBecause", out var cause)) state += $" ({cause.GetString()})";
                 var left = slot.GetProperty("bytesBeforeLoss");
                 rows.Add(
                 [
-                    shard.GetProperty("shard").GetRawText(), name, slot.GetProperty("kind").GetString()!, state, slot.GetProperty("restartLsn").GetRawText(),
-                    Megabytes(slot.GetProperty("retainedBytes").GetInt64()), left.ValueKind == JsonValueKind.Null ? "-" : Megabytes(left.GetInt64()), slot.GetProperty("lastSeen").GetDateTime().ToString("u", CultureInfo.InvariantCulture),
+                    shard.GetProperty("shard").GetRawText(), name, slot.GetProperty("kind").GetString()!, state,
+                    slot.GetProperty("restartLsn").GetRawText(),
+                    Megabytes(slot.GetProperty("retainedBytes").GetInt64()),
+                    left.ValueKind == JsonValueKind.Null ? "-" : Megabytes(left.GetInt64()),
+                    slot.GetProperty("lastSeen").GetDateTime().ToString("u", CultureInfo.InvariantCulture),
                 ]);
             }
         }

@@ -44,7 +44,8 @@ internal sealed class ArchiveArguments
     }
 
     /// <summary>Runs the action on the archive. A storage exception becomes one line and exit code 1. Ctrl+C and SIGTERM cancel.</summary>
-    public Task<int> RunAsync(ParseResult parsed, string interrupted, CancellationToken cancellation, Func<OpenArchive, CancellationToken, Task<int>> action) =>
+    public Task<int> RunAsync(
+        ParseResult parsed, string interrupted, CancellationToken cancellation, Func<OpenArchive, CancellationToken, Task<int>> action) =>
         RunAsync(parsed, interrupted, mayBeSeveral: false, cancellation, action);
 
     /// <summary>Runs a restore action. Unless a generation is given, it uses the one that was current at the target time.</summary>
@@ -71,7 +72,9 @@ internal sealed class ArchiveArguments
     /// <param name="mayBeSeveral">If no archive is selected, runs the action for each one at the location.</param>
     /// <param name="cancellation">The caller's token.</param>
     /// <param name="action">Returns an exit code. The highest is returned.</param>
-    public async Task<int> RunAsync(ParseResult parsed, string interrupted, bool mayBeSeveral, CancellationToken cancellation, Func<OpenArchive, CancellationToken, Task<int>> action)
+    public async Task<int> RunAsync(
+        ParseResult parsed, string interrupted, bool mayBeSeveral, CancellationToken cancellation,
+        Func<OpenArchive, CancellationToken, Task<int>> action)
     {
         var errors = parsed.InvocationConfiguration.Error;
         using var signals = new InterruptSignals(cancellation);
@@ -84,7 +87,9 @@ internal sealed class ArchiveArguments
             {
                 var roots = await ArchiveRoots.FindAsync(store, address.Prefix, signals.Token).ConfigureAwait(false);
                 var (cluster, generation) = (parsed.GetValue(_cluster), parsed.GetValue(_generation));
-                var chosen = mayBeSeveral && roots.Count > 1 && cluster is null && generation is null ? roots : [ArchiveRoots.Choose(roots, address.Text, cluster, generation)];
+                var chosen = mayBeSeveral && roots.Count > 1 && cluster is null && generation is null
+                    ? roots
+                    : [ArchiveRoots.Choose(roots, address.Text, cluster, generation)];
                 int code = ExitCode.Ok;
                 foreach (var root in chosen)
                 {

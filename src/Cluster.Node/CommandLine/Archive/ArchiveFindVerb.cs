@@ -146,7 +146,8 @@ internal static class ArchiveFindVerb
             if (change.Earliest is { } earliest) writer.WriteNumber("earliest", earliest);
             writer.WriteNumber("shard", change.Shard);
             writer.WriteNumber("lsn", change.Lsn.Value);
-            writer.WriteString("change", change.Kind switch { ArchivedChangeKind.Set => "set", ArchivedChangeKind.Delete => "delete", _ => "flushall" });
+            writer.WriteString(
+                "change", change.Kind switch { ArchivedChangeKind.Set => "set", ArchivedChangeKind.Delete => "delete", _ => "flushall" });
             if (change.Kind == ArchivedChangeKind.Set) writer.WriteNumber("valueBytes", change.ValueBytes);
             if (change.ExpiresAt != 0) writer.WriteNumber("expiresAt", change.ExpiresAt);
             writer.WriteEndObject();

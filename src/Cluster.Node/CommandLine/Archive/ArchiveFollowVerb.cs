@@ -47,7 +47,8 @@ internal static class ArchiveFollowVerb
             {
                 using var writers = new WriterPool();
                 using var progress = new ProgressLine(parsed.InvocationConfiguration.Error);
-                using var standby = ArchiveStandby.Open(ArchiveRestoreVerb.OptionsOf(archive, parsed.GetValue(to)!, writers, keepExpired: false, acceptGap: false, progress));
+                using var standby = ArchiveStandby.Open(
+                    ArchiveRestoreVerb.OptionsOf(archive, parsed.GetValue(to)!, writers, keepExpired: false, acceptGap: false, progress));
                 bool isComplete = true;
                 try
                 {
@@ -78,7 +79,13 @@ internal static class ArchiveFollowVerb
             try
             {
                 using var writers = new WriterPool();
-                var cluster = ArchiveStandby.OpenAsCluster(new RestoredFolderOptions { Folder = folder, Identity = new RestoredIdentity(FeatureRange.OfThisProcess()), FolderOf = ShardFolders.NameOf, Environment = StorageEnvironment.ForProcess(writers) });
+                var cluster = ArchiveStandby.OpenAsCluster(new RestoredFolderOptions
+                {
+                    Folder = folder,
+                    Identity = new RestoredIdentity(FeatureRange.OfThisProcess()),
+                    FolderOf = ShardFolders.NameOf,
+                    Environment = StorageEnvironment.ForProcess(writers)
+                });
                 output.WriteLine($"{folder} is the first node of a new cluster, {cluster.Cluster}");
                 output.WriteLine($"start it with `cluster node --data {folder}`; nodes that join will replicate from it");
                 return ExitCode.Ok;
@@ -123,7 +130,8 @@ internal static class ArchiveFollowVerb
         {
             if (problem == told) return;
             told = problem;
-            await errors.WriteLineAsync(problem.Length == 0 ? "cluster: the archive is complete again" : $"cluster: {problem}").ConfigureAwait(false);
+            await errors.WriteLineAsync(problem.Length == 0 ? "cluster: the archive is complete again" : $"cluster: {problem}")
+                .ConfigureAwait(false);
         }
     }
 }

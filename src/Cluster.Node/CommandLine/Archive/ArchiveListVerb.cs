@@ -16,7 +16,8 @@ internal static class ArchiveListVerb
         var json = SharedOptions.Json();
         var command = new Command("list", "Lists an archive's restorable time ranges, snapshots and missing records.") { json };
         source.AddTo(command);
-        command.SetAction((parsed, cancellation) => source.RunAsync(parsed, "nothing was changed", mayBeSeveral: !parsed.GetValue(json), cancellation, async (archive, token) =>
+        command.SetAction((parsed, cancellation) =>
+            source.RunAsync(parsed, "nothing was changed", mayBeSeveral: !parsed.GetValue(json), cancellation, async (archive, token) =>
         {
             var points = await RestorePoints.ReadAsync(archive.Store, archive.Root, archive.Retries, token).ConfigureAwait(false);
             var output = parsed.InvocationConfiguration.Output;
@@ -35,7 +36,9 @@ internal static class ArchiveListVerb
         output.WriteLine($"{"shard",-10} {"records",-25} {"through",-28} snapshots");
         foreach (var shard in points.Shards)
         {
-            string records = shard.Newest is { } newest ? string.Create(CultureInfo.InvariantCulture, $"{Lsn.Max(newest.StartMark.Lsn, Lsn.First)} to {newest.End}") : "none";
+            string records = shard.Newest is { } newest
+                ? string.Create(CultureInfo.InvariantCulture, $"{Lsn.Max(newest.StartMark.Lsn, Lsn.First)} to {newest.End}")
+                : "none";
             string through = shard.Newest is { } last ? RestorePlanner.Moment(shard.Times.CompleteThrough(last.End)) : "-";
             output.WriteLine($"{ArchiveNames.Shard(shard.Shard),-10} {records,-25} {through,-28} {shard.Chains.Count(static chain => chain.Start is not null)}");
         }

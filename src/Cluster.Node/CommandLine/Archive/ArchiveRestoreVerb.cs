@@ -69,7 +69,8 @@ internal static class ArchiveRestoreVerb
         source.AddTo(command);
         command.SetAction((parsed, cancellation) =>
         {
-            var request = RestoreRequestText.Parse(parsed.GetValue(latest), parsed.GetValue(time), parsed.GetValue(lsn), parsed.GetValue(onlyShard));
+            var request =
+                RestoreRequestText.Parse(parsed.GetValue(latest), parsed.GetValue(time), parsed.GetValue(lsn), parsed.GetValue(onlyShard));
             request = request with { IfUncertain = RestoreRequestText.ParseChoice(parsed.GetValue(ifUncertain)) };
             string? folder = parsed.GetValue(to);
             var output = parsed.InvocationConfiguration.Output;
@@ -80,7 +81,9 @@ internal static class ArchiveRestoreVerb
                     var catalog = await ArchiveCatalog.ReadAsync(archive.Store, archive.Root, archive.Retries, token).ConfigureAwait(false);
                     var planning = new RestorePlanSession(archive.Store, catalog, archive.Identities, archive.Retries);
                     var plan = await planning.PlanAsync(request, token).ConfigureAwait(false);
-                    output.WriteLine(parsed.GetValue(json) ? JsonOutput.Write(writer => RestorePlanJson.Write(writer, request, plan, planning.Damage)) : RestorePlanText.Of(request, plan, planning.Damage));
+                    output.WriteLine(parsed.GetValue(json)
+                        ? JsonOutput.Write(writer => RestorePlanJson.Write(writer, request, plan, planning.Damage))
+                        : RestorePlanText.Of(request, plan, planning.Damage));
                     return plan.IsPossible && (plan.Lacking.Count == 0 || parsed.GetValue(acceptGap)) ? ExitCode.Ok : ExitCode.Failed;
                 });
             }
@@ -91,7 +94,8 @@ internal static class ArchiveRestoreVerb
                     "--into requires --keys PATTERN; '*' matches all keys");
                 return source.RestoreAsync(
                     parsed, request, "the keys written so far remain", cancellation, (archive, token) => KeyRestore.RunAsync(
-                    archive, request, pattern, address, parsed.GetValue(missing), folder, parsed.GetValue(keepExpired), parsed.GetValue(acceptGap), output, parsed.InvocationConfiguration.Error, token));
+                    archive, request, pattern, address, parsed.GetValue(missing), folder, parsed.GetValue(keepExpired),
+                    parsed.GetValue(acceptGap), output, parsed.InvocationConfiguration.Error, token));
             }
 
             if (parsed.GetValue(keys) is not null) throw new NodeRefusedException("--keys requires --into HOST:PORT");
@@ -102,17 +106,21 @@ internal static class ArchiveRestoreVerb
                 using var progress = new ProgressLine(parsed.InvocationConfiguration.Error);
                 long began = TimeProvider.System.GetTimestamp();
                 var report = await ArchiveRestore.RunAsync(
-                    OptionsOf(archive, folder, writers, parsed.GetValue(keepExpired), parsed.GetValue(acceptGap), progress) with { Waiting = parsed.InvocationConfiguration.Error.WriteLine }, request, token).ConfigureAwait(false);
+                    OptionsOf(archive, folder, writers, parsed.GetValue(keepExpired), parsed.GetValue(acceptGap),
+                        progress) with { Waiting = parsed.InvocationConfiguration.Error.WriteLine }, request, token).ConfigureAwait(false);
                 progress.Dispose();
                 var took = TimeProvider.System.GetElapsedTime(began);
-                output.WriteLine(parsed.GetValue(json) ? JsonOutput.Write(writer => RestorePlanJson.Write(writer, request, report)) : Describe(request, report, Path.GetFullPath(folder), took));
+                output.WriteLine(parsed.GetValue(json)
+                    ? JsonOutput.Write(writer => RestorePlanJson.Write(writer, request, report))
+                    : Describe(request, report, Path.GetFullPath(folder), took));
                 return ExitCode.Ok;
             });
         });
         return command;
     }
 
-    internal static RestoreOptions OptionsOf(OpenArchive archive, string folder, WriterPool writers, bool keepExpired, bool acceptGap, ProgressLine progress) => new()
+    internal static RestoreOptions OptionsOf(OpenArchive archive, string folder, WriterPool writers, bool keepExpired, bool acceptGap,
+        ProgressLine progress) => new()
     {
         Store = archive.Store,
         Root = archive.Root,

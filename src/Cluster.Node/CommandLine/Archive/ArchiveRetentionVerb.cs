@@ -31,17 +31,25 @@ internal static class ArchiveRetentionVerb
         command.SetAction((parsed, cancellation) => source.RunAsync(parsed,
             "some objects may have been deleted, and the rest of the archive is intact", cancellation, async (archive, token) =>
         {
-            var policy = new RetentionPolicy { KeepFor = TimeSpan.FromDays(Math.Clamp(parsed.GetValue(days), 0, 36500)), SnapshotsMin = Math.Max(1, parsed.GetValue(snapshots)) };
+            var policy = new RetentionPolicy
+            {
+                KeepFor = TimeSpan.FromDays(Math.Clamp(parsed.GetValue(days), 0, 36500)),
+                SnapshotsMin = Math.Max(1, parsed.GetValue(snapshots))
+            };
             bool only = parsed.GetValue(dryRun);
             RetentionPlan plan;
             if (only)
             {
-                plan = await new RetentionRunner(archive.Store, archive.Root, archive.Retries).PlanAsync(policy, token).ConfigureAwait(false);
+                plan = await new RetentionRunner(archive.Store, archive.Root, archive.Retries)
+                    .PlanAsync(policy, token)
+                    .ConfigureAwait(false);
             }
             else
             {
                 var store = await archive.Address.OpenAsync(archive.Retries, token).ConfigureAwait(false);
-                await using (store.ConfigureAwait(false)) plan = await new RetentionRunner(store, archive.Root, archive.Retries).RunAsync(policy, token).ConfigureAwait(false);
+                await using (store.ConfigureAwait(false)) plan = await new RetentionRunner(store, archive.Root, archive.Retries)
+                    .RunAsync(policy, token)
+                    .ConfigureAwait(false);
             }
 
             var output = parsed.InvocationConfiguration.Output;

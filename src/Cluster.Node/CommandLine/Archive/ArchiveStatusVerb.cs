@@ -39,11 +39,13 @@ internal static class ArchiveStatusVerb
             try
             {
                 string address = parsed.GetValue(http)!;
-                answer = await (order ? OrderAsync(address, cancellation) : AskAsync(address, order: false, cancellation)).ConfigureAwait(false);
+                answer = await (order ? OrderAsync(address, cancellation) : AskAsync(address, order: false, cancellation))
+                    .ConfigureAwait(false);
             }
             catch (Exception e) when (e is HttpRequestException or UriFormatException or OperationCanceledException)
             {
-                await parsed.InvocationConfiguration.Error.WriteLineAsync($"cluster: no node answers at {parsed.GetValue(http)} (--http HOST:PORT): {e.Message}").ConfigureAwait(false);
+                await parsed.InvocationConfiguration.Error.WriteLineAsync(
+                    $"cluster: no node answers at {parsed.GetValue(http)} (--http HOST:PORT): {e.Message}").ConfigureAwait(false);
                 return ExitCode.Failed;
             }
 
@@ -52,12 +54,15 @@ internal static class ArchiveStatusVerb
             else Write(document.RootElement, output);
             if (order && !IsEveryShardReady(document.RootElement))
             {
-                const string Line = "cluster: not every shard gets a snapshot: archiving is off or fails, or a shard has no reachable leader";
+                const string Line =
+                    "cluster: not every shard gets a snapshot: archiving is off or fails, or a shard has no reachable leader";
                 await parsed.InvocationConfiguration.Error.WriteLineAsync(Line).ConfigureAwait(false);
                 return ExitCode.Failed;
             }
 
-            bool isWell = document.RootElement.GetProperty("nodes").EnumerateArray().All(static node => node.GetProperty("state").GetString() == "archiving");
+            bool isWell = document.RootElement.GetProperty("nodes")
+                .EnumerateArray()
+                .All(static node => node.GetProperty("state").GetString() == "archiving");
             return isWell || order ? ExitCode.Ok : ExitCode.Failed;
         });
         return command;
@@ -74,7 +79,8 @@ internal static class ArchiveStatusVerb
         {
             answer = await AskAsync(address, order: false, cancellation).ConfigureAwait(false);
         }
-        catch (Exception e) when (e is HttpRequestException or UriFormatException || (e is OperationCanceledException && !cancellation.IsCancellationRequested))
+        catch (Exception e) when (e is HttpRequestException or UriFormatException
+            || (e is OperationCanceledException && !cancellation.IsCancellationRequested))
         {
             throw new NodeRefusedException($"--http: no node answers at {address}: {e.Message}");
         }
@@ -84,10 +90,14 @@ internal static class ArchiveStatusVerb
         foreach (var shard in ShardsOf(document.RootElement).Select(static item => item.Shard))
         {
             long lsn = shard.GetProperty("archivedLsn").GetInt64();
-            if (lsn > 0 && shard.TryGetProperty("archivedDigest", out var digest)) heads.Add(new ArchiveHead(shard.GetProperty("shard").GetInt32(), new Lsn(lsn), Convert.ToUInt64(digest.GetString(), 16)));
+            if (lsn > 0 && shard.TryGetProperty("archivedDigest", out var digest))
+                heads.Add(new ArchiveHead(shard.GetProperty("shard").GetInt32(), new Lsn(lsn), Convert.ToUInt64(digest.GetString(), 16)));
         }
 
-        return heads.Count > 0 ? heads : throw new NodeRefusedException($"--http: no node of the cluster at {address} archives a shard: see `cluster archive status --http {address}`");
+        return heads.Count > 0
+            ? heads
+            : throw new NodeRefusedException(
+                $"--http: no node of the cluster at {address} archives a shard: see `cluster archive status --http {address}`");
     }
 
     /// <summary>The request also makes a failing archiver retry. It is repeated once the remaining shards are ready.</summary>
@@ -121,13 +131,16 @@ internal static class ArchiveStatusVerb
 
     private static IEnumerable<(string Node, JsonElement Shard)> ShardsOf(JsonElement root) => root.GetProperty("nodes").EnumerateArray()
         .Where(static node => node.TryGetProperty("shards", out _))
-        .SelectMany(static node => node.GetProperty("shards").EnumerateArray().Select(shard => (node.GetProperty("node").GetString()!, shard)));
+        .SelectMany(
+        static node => node.GetProperty("shards").EnumerateArray().Select(shard => (node.GetProperty("node").GetString()!, shard)));
 
     private static async Task<byte[]> AskAsync(string address, bool order, CancellationToken cancellation)
     {
         using var client = new HttpClient(new SocketsHttpHandler { UseProxy = false }) { Timeout = Patience };
         OperatorSecret.ShowTo(client);
-        using var request = new HttpRequestMessage(order ? HttpMethod.Post : HttpMethod.Get, new Uri($"http://{address}{(order ? ArchiveGatherer.SnapshotPath : ArchiveGatherer.StatusPath)}"));
+        using var request = new HttpRequestMessage(
+            order ? HttpMethod.Post : HttpMethod.Get,
+            new Uri($"http://{address}{(order ? ArchiveGatherer.SnapshotPath : ArchiveGatherer.StatusPath)}"));
         using var response = await client.SendAsync(request, cancellation).ConfigureAwait(false);
         return await response.EnsureSuccessStatusCode().Content.ReadAsByteArrayAsync(cancellation).ConfigureAwait(false);
     }
@@ -146,13 +159,16 @@ internal static class ArchiveStatusVerb
 
         output.WriteLine();
         output.WriteLine($"{"shard",-10} {"node",-12} {"state",-15} {"archived",12} {"behind",10} {"MiB",8} {"seconds",8} {"whole files",12} newest snapshot");
-        foreach (var (node, shard) in ShardsOf(root).OrderBy(static item => item.Shard.GetProperty("shard").GetInt32())) Write(node, shard, output);
+        foreach (var (node, shard) in ShardsOf(root).OrderBy(static item => item.Shard.GetProperty("shard").GetInt32()))
+            Write(node, shard, output);
     }
 
     private static void Write(string node, JsonElement shard, TextWriter output)
     {
         long snapshot = shard.GetProperty("newestSnapshot").GetInt64();
-        string made = snapshot == 0 ? "none" : DateTime.UnixEpoch.AddMicroseconds(snapshot).ToString("yyyy-MM-dd HH:mm:ss", CultureInfo.InvariantCulture) + "Z";
+        string made = snapshot == 0
+            ? "none"
+            : DateTime.UnixEpoch.AddMicroseconds(snapshot).ToString("yyyy-MM-dd HH:mm:ss", CultureInfo.InvariantCulture) + "Z";
         output.WriteLine(string.Create(
             CultureInfo.InvariantCulture,
             $"{shard.GetProperty("name").GetString(),-10} {node,-12} {shard.GetProperty("state").GetString(),-15} {shard.GetProperty("archivedLsn").GetInt64(),12} {shard.GetProperty("gapRecords").GetInt64(),10} {shard.GetProperty("gapBytes").GetInt64() / 1048576.0,8:F1} {shard.GetProperty("gapSeconds").GetDouble(),8:F1} {shard.GetProperty("segmentsLsn").GetInt64(),12} {made}"));

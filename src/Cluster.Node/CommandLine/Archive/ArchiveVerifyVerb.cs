@@ -24,12 +24,20 @@ internal static class ArchiveVerifyVerb
         command.SetAction((parsed, cancellation) => source.RunAsync(parsed, "nothing was changed", cancellation, async (archive, token) =>
         {
             // Query the leaders first: objects archived during verification may be missing from the listing.
-            var heads = parsed.GetValue(http) is { } address ? await ArchiveStatusVerb.HeadsAsync(address, token).ConfigureAwait(false) : [];
+            var heads = parsed.GetValue(http) is { } address
+                ? await ArchiveStatusVerb.HeadsAsync(address, token).ConfigureAwait(false)
+                : [];
             using var progress = new ProgressLine(parsed.InvocationConfiguration.Error);
             var found = await ArchiveVerifier.VerifyAsync(
                 archive.Store,
                 archive.Root,
-                new ArchiveVerifyOptions { Retries = archive.Retries, Heads = heads, Identities = archive.Identities, Progress = (done, total) => progress.Show("verify", done, total) },
+                new ArchiveVerifyOptions
+                {
+                    Retries = archive.Retries,
+                    Heads = heads,
+                    Identities = archive.Identities,
+                    Progress = (done, total) => progress.Show("verify", done, total)
+                },
                 token).ConfigureAwait(false);
             progress.Dispose();
             var output = parsed.InvocationConfiguration.Output;
@@ -44,7 +52,10 @@ internal static class ArchiveVerifyVerb
     {
         foreach (var finding in found.Findings.OrderBy(static finding => finding.IsNotice))
             output.WriteLine($"{(finding.IsNotice ? "notice" : "DAMAGE")}: {finding.Name}: {finding.Text}");
-        string read = found.HashesOnly == 0 ? "every record read" : string.Create(CultureInfo.InvariantCulture, $"hashes only of {found.HashesOnly} encrypted objects (--identity FILE reads them)");
+        string read = found.HashesOnly == 0
+            ? "every record read"
+            : string.Create(CultureInfo.InvariantCulture,
+                $"hashes only of {found.HashesOnly} encrypted objects (--identity FILE reads them)");
         output.WriteLine(string.Create(
             CultureInfo.InvariantCulture,
             $"cluster {root.Cluster} generation {root.Generation}: {found.Objects} objects, {found.Bytes >> 20} MiB, {read}; {(found.IsSound ? "sound" : "NOT SOUND: a restore cannot use the objects listed above")}"));

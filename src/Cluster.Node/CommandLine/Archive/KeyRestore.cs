@@ -13,7 +13,9 @@ namespace Cluster.Node.CommandLine.Archive;
 /// </summary>
 internal static class KeyRestore
 {
-    public static async Task<int> RunAsync(OpenArchive archive, RestoreRequest request, string pattern, string address, bool onlyMissing, string? scratch, bool keepExpired, bool acceptGap, TextWriter output, TextWriter errors, CancellationToken cancellation)
+    public static async Task<int> RunAsync(
+        OpenArchive archive, RestoreRequest request, string pattern, string address, bool onlyMissing, string? scratch, bool keepExpired,
+        bool acceptGap, TextWriter output, TextWriter errors, CancellationToken cancellation)
     {
         using var writer = await KeyWriter.ConnectAsync(address, onlyMissing, cancellation).ConfigureAwait(false);
         bool isNew = scratch is not null && !Path.Exists(scratch);

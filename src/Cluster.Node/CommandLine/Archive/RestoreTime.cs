@@ -9,7 +9,8 @@ internal static class RestoreTime
     /// <exception cref="NodeRefusedException">The text is not a time, or has no time zone.</exception>
     public static long Parse(string text)
     {
-        if (text.Length > 12 && long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out long microseconds)) return microseconds;
+        if (text.Length > 12 && long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out long microseconds))
+            return microseconds;
         bool hasZone = text.EndsWith('Z') || (text.Length > 6 && text[^6] is '+' or '-' && text[^3] == ':');
         if (hasZone && DateTimeOffset.TryParse(text, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var time))
             return (time - DateTimeOffset.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond;

@@ -42,7 +42,9 @@ internal static class DataFolderFiles
         foreach (string path in Directory.EnumerateDirectories(folder))
         {
             string name = Path.GetFileName(path);
-            if (shards.Contains(path) || name.EndsWith(".new", StringComparison.Ordinal) || name.Contains(".damaged-", StringComparison.Ordinal) || name == TestRestore.FolderName || SnapshotLeftovers.IsOne(name)) continue;
+            if (shards.Contains(path) || name.EndsWith(".new", StringComparison.Ordinal)
+                || name.Contains(".damaged-", StringComparison.Ordinal) || name == TestRestore.FolderName || SnapshotLeftovers.IsOne(name))
+                continue;
             // It belongs to the file system, and only root may read it.
             if (name == "lost+found") continue;
             if (LogFolder.IsOne(path)) found.Add(path);

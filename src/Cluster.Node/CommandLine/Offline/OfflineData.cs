@@ -23,7 +23,8 @@ internal static class OfflineData
     /// Runs the action under the data folder's lock. A storage exception becomes one line and exit code 1. Ctrl+C cancels. A read-only
     /// action needs no lock on a read-only folder.
     /// </summary>
-    public static int Run(string dataFolder, bool onlyLooks, TextWriter errors, CancellationToken cancellation, Func<CancellationToken, int> action)
+    public static int Run(
+        string dataFolder, bool onlyLooks, TextWriter errors, CancellationToken cancellation, Func<CancellationToken, int> action)
     {
         if (!Directory.Exists(dataFolder)) throw new NodeRefusedException($"--data: {dataFolder} is not a folder");
         if (DataFolderFiles.HoldsNoData(dataFolder))

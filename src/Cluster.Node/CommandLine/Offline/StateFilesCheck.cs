@@ -32,7 +32,8 @@ internal static class StateFilesCheck
                 string folder = Path.Combine(dataFolder, ShardFolders.NameOf(entry.Shard));
                 // The folder is briefly absent while a snapshot is installed. A replica that moved to another node leaves an entry with a
                 // negative incarnation and no folder.
-                if (entry.State is { Incarnation: > 0 } && !Directory.Exists(folder) && !File.Exists(SnapshotFolder.Intent(folder))) missing.Add(ShardFolders.NameOf(entry.Shard));
+                if (entry.State is { Incarnation: > 0 } && !Directory.Exists(folder) && !File.Exists(SnapshotFolder.Intent(folder)))
+                    missing.Add(ShardFolders.NameOf(entry.Shard));
             }
 
             string text = $"node {node.NodeId}, cluster {node.ClusterId?.ToString() ?? "none"}, {node.Shards.Count} shards";
@@ -52,7 +53,9 @@ internal static class StateFilesCheck
             string text = $"{topology.Lineage}, topology {topology.Epoch}, {topology.Nodes.Length} nodes, {topology.ShardCount} shards";
             if (state.Refusal(dataFolder, cluster, FeatureRange.OfThisProcess()) is { } refusal)
                 text += $"; the node cannot start: {refusal}";
-            return cluster is null || cluster == topology.ClusterId ? (text + "; ok", true) : (text + $"; DAMAGED: {NodeStateFile.FileName} belongs to cluster {cluster}", false);
+            return cluster is null || cluster == topology.ClusterId
+                ? (text + "; ok", true)
+                : (text + $"; DAMAGED: {NodeStateFile.FileName} belongs to cluster {cluster}", false);
         });
         return whole;
 

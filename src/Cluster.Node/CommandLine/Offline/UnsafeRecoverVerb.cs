@@ -50,7 +50,8 @@ internal static class UnsafeRecoverVerb
                     return ExitCode.Ok;
                 }
 
-                string[] names = [.. parsed.GetValue(givenUp)!.SelectMany(name => name.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries))];
+                string[] names = [.. parsed.GetValue(givenUp)!.SelectMany(name =>
+                    name.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries))];
                 try
                 {
                     return recovery.Run(names, parsed.GetValue(with)!, parsed.GetValue(acceptLoss), token) ? ExitCode.Ok : ExitCode.Failed;

@@ -63,7 +63,8 @@ internal sealed class UnsafeRecovery(string folder, TextWriter output, StorageEn
 
         // A survivor started before its own recovery may have learned of the others' recovery and marked itself as given up. Only the same
         // plan has the same lineage.
-        if (state.SupersededBy is { } newer && newer != plan.Content.Lineage) throw new NodeRefusedException(BootstrapState.GivenUpText(topology.Lineage, newer, folder));
+        if (state.SupersededBy is { } newer && newer != plan.Content.Lineage)
+            throw new NodeRefusedException(BootstrapState.GivenUpText(topology.Lineage, newer, folder));
         RejectIfReachable(topology, plan, node.NodeId, isBegun: state.SupersededBy is not null, cancellation);
         Tell(plan, topology, node.NodeId);
         if (!acceptLoss)
@@ -85,7 +86,8 @@ internal sealed class UnsafeRecovery(string folder, TextWriter output, StorageEn
         for (int shard = ShardId.Meta; shard < content.ShardCount; shard++)
         {
             if (content.PlacementOf(shard) is not [var only] || only != node.NodeId) continue;
-            using var replica = OfflineReplica.Open(node, shard, FolderOf(shard), environment) ?? OfflineReplica.Begin(node, shard, FolderOf(shard), environment);
+            using var replica = OfflineReplica.Open(node, shard, FolderOf(shard), environment)
+                ?? OfflineReplica.Begin(node, shard, FolderOf(shard), environment);
             replica.GoOnAlone(before.BirthOf(shard), now);
             environment.CrashPoints.Reached("recovery.shard");
         }
@@ -107,7 +109,9 @@ internal sealed class UnsafeRecovery(string folder, TextWriter output, StorageEn
         state = new BootstrapFile(environment.Files, folder).Load();
         var topology = state.Committed ?? throw new NodeRefusedException(
             $"{folder} has no {BootstrapFile.FileName} with a topology, so the other nodes are unknown; restore the file");
-        return FeatureRange.OfThisProcess().Refusal("this program", topology.RequiredLevel) is { } otherLevel ? throw new NodeRefusedException(otherLevel) : topology;
+        return FeatureRange.OfThisProcess().Refusal("this program", topology.RequiredLevel) is { } otherLevel
+            ? throw new NodeRefusedException(otherLevel)
+            : topology;
     }
 
     private SurvivorReport Examine(NodeStateFile node, TopologyContent topology, CancellationToken cancellation)
@@ -137,7 +141,8 @@ internal sealed class UnsafeRecovery(string folder, TextWriter output, StorageEn
             try
             {
                 var report = SurvivorReport.Decode(bytes);
-                if (bytes.AsSpan().SequenceEqual(own.Encode()) || (isBegun && report.Node == own.Node && !ownGiven)) (reports[0], ownGiven) = (report, true);
+                if (bytes.AsSpan().SequenceEqual(own.Encode()) || (isBegun && report.Node == own.Node && !ownGiven))
+                    (reports[0], ownGiven) = (report, true);
                 else reports.Add(report);
             }
             catch (WireFormatException damaged)
@@ -157,7 +162,8 @@ internal sealed class UnsafeRecovery(string folder, TextWriter output, StorageEn
     /// Rejects the recovery if a node of the old topology is reachable. Other survivors may be running if they have already recovered
     /// (<paramref name="isBegun"/>).
     /// </summary>
-    private static void RejectIfReachable(TopologyContent topology, RecoveryPlan plan, Guid self, bool isBegun, CancellationToken cancellation)
+    private static void RejectIfReachable(
+        TopologyContent topology, RecoveryPlan plan, Guid self, bool isBegun, CancellationToken cancellation)
     {
         var asked = topology.Nodes.Where(node => node.Id != self && !(isBegun && plan.Content.Find(node.Id) is not null));
         var answering = NodeProbe.FindAsync(asked, cancellation).GetAwaiter().GetResult();
@@ -196,5 +202,7 @@ internal sealed class UnsafeRecovery(string folder, TextWriter output, StorageEn
 
     private static string NameOf(TopologyContent topology, Guid node) => topology.Find(node)?.Name ?? node.ToString();
 
-    private static string TimeOf(long micros) => micros <= 0 ? "an unknown time" : DateTime.UnixEpoch.AddMicroseconds(micros).ToString("yyyy-MM-dd HH:mm:ss'Z'", CultureInfo.InvariantCulture);
+    private static string TimeOf(long micros) => micros <= 0
+        ? "an unknown time"
+        : DateTime.UnixEpoch.AddMicroseconds(micros).ToString("yyyy-MM-dd HH:mm:ss'Z'", CultureInfo.InvariantCulture);
 }

@@ -24,7 +24,8 @@ internal static class VerifyVerb
             {
                 using var progress = new ProgressLine(errors);
                 bool whole = one is not null || StateFilesCheck.Write(folder, output);
-                foreach (string shardFolder in OfflineData.Select(folder, one)) whole &= Verify(shardFolder, Path.GetFileName(shardFolder), output, progress, token);
+                foreach (string shardFolder in OfflineData.Select(folder, one))
+                    whole &= Verify(shardFolder, Path.GetFileName(shardFolder), output, progress, token);
                 if (one is null) whole &= SnapshotLeftovers.Write(folder, output);
                 if (one is null) whole &= VerifyOthers(folder, output, progress, token);
                 return whole ? ExitCode.Ok : ExitCode.Failed;
@@ -83,7 +84,9 @@ internal static class VerifyVerb
 
     internal static string Describe(LogVerification found)
     {
-        string records = found.First.IsNone ? "no records" : $"LSN {found.First} to {found.Last} in {found.Segments.Count} files, committed to {found.Commit}";
+        string records = found.First.IsNone
+            ? "no records"
+            : $"LSN {found.First} to {found.Last} in {found.Segments.Count} files, committed to {found.Commit}";
         if (found.Manifest is { } manifest) records += $"; merged to {manifest.MergedThrough} into {manifest.Files.Count} files";
         string verdict = found switch
         {

@@ -25,7 +25,8 @@ internal static class WalVerb
         var records = new Option<bool>("--records") { Description = "Prints the records of each batch too." };
         var dump = new Command("dump", "Prints the header and the batches of a file; exit code 1 if it is damaged.") { file, records };
         dump.SetAction((parsed, cancellation) => Task.FromResult(
-            Dump(parsed.GetValue(file)!, parsed.InvocationConfiguration.Output, parsed.InvocationConfiguration.Error, parsed.GetValue(records), cancellation)));
+            Dump(parsed.GetValue(file)!, parsed.InvocationConfiguration.Output, parsed.InvocationConfiguration.Error,
+                parsed.GetValue(records), cancellation)));
         return dump;
     }
 
@@ -40,7 +41,8 @@ internal static class WalVerb
             {
                 var text = new StringWriter { NewLine = "\n" };
                 int one = Dump(path, text, parsed.InvocationConfiguration.Error, records: false, cancellation);
-                if (text.ToString().TrimEnd('\n').Split('\n') is [.., { Length: > 0 } last]) parsed.InvocationConfiguration.Output.WriteLine($"{path}: {last}");
+                if (text.ToString().TrimEnd('\n').Split('\n') is [.., { Length: > 0 } last])
+                    parsed.InvocationConfiguration.Output.WriteLine($"{path}: {last}");
                 code = Math.Max(code, one);
             }
 

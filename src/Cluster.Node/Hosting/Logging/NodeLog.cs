@@ -50,7 +50,8 @@ internal static class NodeLog
 
         public override void Write<TState>(in LogEntry<TState> entry, IExternalScopeProvider? scopes, TextWriter to)
         {
-            to.Write(TimeProvider.System.GetUtcNow().ToString("yyyy-MM-ddTHH:mm:ss.fffZ", System.Globalization.CultureInfo.InvariantCulture));
+            to.Write(
+                TimeProvider.System.GetUtcNow().ToString("yyyy-MM-ddTHH:mm:ss.fffZ", System.Globalization.CultureInfo.InvariantCulture));
             to.Write(' ');
             to.Write(Label(entry.LogLevel));
             to.Write(' ');

@@ -31,7 +31,9 @@ internal sealed class StorageLog(ILogger log, TimeProvider time) : IStorageEvent
 
         if (time.GetElapsedTime(told, now) < OpeningInterval) return;
         _openings[progress.Folder] = (since, now);
-        log.LogInformation("shard {Shard}: opening, {Phase}, {Done} of {Total} bytes in {Folder}", ShardId.TextOf(progress.Shard), progress.Phase, progress.BytesDone, progress.BytesTotal, progress.Folder);
+        log.LogInformation(
+            "shard {Shard}: opening, {Phase}, {Done} of {Total} bytes in {Folder}", ShardId.TextOf(progress.Shard), progress.Phase,
+            progress.BytesDone, progress.BytesTotal, progress.Folder);
     }
 
     public void TornTailTruncated(int shard, string path, long offset, Lsn firstLost, string reason) =>
@@ -68,7 +70,9 @@ internal sealed class StorageLog(ILogger log, TimeProvider time) : IStorageEvent
             ShardId.TextOf(shard), after.Value + 1, bytesHeld);
 
     public void Merged(int shard, Lsn through, long replacedBytes, long writtenBytes) =>
-        log.LogDebug("shard {Shard}: merged {Replaced} bytes into {Written}, through LSN {Lsn}", ShardId.TextOf(shard), replacedBytes, writtenBytes, through.Value);
+        log.LogDebug(
+            "shard {Shard}: merged {Replaced} bytes into {Written}, through LSN {Lsn}", ShardId.TextOf(shard), replacedBytes, writtenBytes,
+            through.Value);
 
     public void MergeFailed(int shard, Exception cause) =>
         log.LogError(cause, "shard {Shard}: merging has failed. The shard still serves, but its disk will fill up: "

@@ -118,7 +118,8 @@ internal sealed class Listeners : IAsyncDisposable
 
     private static SettingsException Occupied(Exception e, ClusterSettings settings)
     {
-        string key = e.Message.Contains($":{settings.Http.Port}", StringComparison.Ordinal) && !e.Message.Contains($":{settings.Resp.Port}", StringComparison.Ordinal)
+        string key = e.Message.Contains($":{settings.Http.Port}", StringComparison.Ordinal)
+            && !e.Message.Contains($":{settings.Resp.Port}", StringComparison.Ordinal)
             ? "cluster.http"
             : "cluster.resp";
         var endpoint = key == "cluster.http" ? settings.Http : settings.Resp;

@@ -109,7 +109,8 @@ internal sealed class NodeCertificate : IDisposable
                 ?? throw new SettingsException($"cluster.tls: {files.Certificate} has no private key: name its file in cluster.tls.key");
             chain = SslStreamCertificateContext.Create(own, all, offline: true);
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException or CryptographicException or ArgumentException or NotSupportedException)
+        catch (Exception e)
+            when (e is IOException or UnauthorizedAccessException or CryptographicException or ArgumentException or NotSupportedException)
         {
             throw new SettingsException($"cluster.tls: {files.Certificate} cannot be used: {e.Message}", e);
         }

@@ -72,7 +72,8 @@ internal sealed class RemotingCertificate : IDisposable
         var location = certificate.GetString("store-location") == "local-machine" ? StoreLocation.LocalMachine : StoreLocation.CurrentUser;
         string name = certificate.GetString("store-name") is { Length: > 0 } given ? given : "My";
         using var store = new X509Store(name, location, OpenFlags.ReadOnly | OpenFlags.OpenExistingOnly);
-        var found = store.Certificates.Find(X509FindType.FindByThumbprint, thumbprint, validOnly: false).FirstOrDefault(c => c.HasPrivateKey)
+        var found = store.Certificates.Find(X509FindType.FindByThumbprint, thumbprint, validOnly: false)
+            .FirstOrDefault(c => c.HasPrivateKey)
             ?? throw new SettingsException($"{Section}.certificate: the store {name} has no private key for the thumbprint '{thumbprint}'");
         return SslStreamCertificateContext.Create(found, null, offline: true);
     }

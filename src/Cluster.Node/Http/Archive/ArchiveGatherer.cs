@@ -31,7 +31,8 @@ internal sealed class ArchiveGatherer(RespServices resp, SharedSecrets secrets) 
         var own = new ArrayBufferWriter<byte>();
         ArchiveJson.Write(resp, own);
         var others = localOnly ? [] : resp.Topology.Current.Nodes.Where(node => node.Id != resp.NodeId).ToArray();
-        byte[]?[] answers = await Task.WhenAll(others.Select(node => AskAsync($"http://{node.Http}{(order ? SnapshotPath : StatusPath)}{LocalView}", order))).ConfigureAwait(false);
+        byte[]?[] answers = await Task.WhenAll(others.Select(node =>
+            AskAsync($"http://{node.Http}{(order ? SnapshotPath : StatusPath)}{LocalView}", order))).ConfigureAwait(false);
         using var json = new Utf8JsonWriter(to);
         json.WriteStartObject();
         json.WriteStartArray("nodes");
@@ -64,10 +65,12 @@ internal sealed class ArchiveGatherer(RespServices resp, SharedSecrets secrets) 
         {
             using var request = new HttpRequestMessage(order ? HttpMethod.Post : HttpMethod.Get, url);
             using var response = await _http.Client.SendAsync(request).ConfigureAwait(false);
-            using var answer = JsonDocument.Parse(await response.EnsureSuccessStatusCode().Content.ReadAsByteArrayAsync().ConfigureAwait(false));
+            using var answer =
+                JsonDocument.Parse(await response.EnsureSuccessStatusCode().Content.ReadAsByteArrayAsync().ConfigureAwait(false));
             return JsonSerializer.SerializeToUtf8Bytes(answer.RootElement.GetProperty("nodes")[0]);
         }
-        catch (Exception e) when (e is HttpRequestException or OperationCanceledException or IOException or JsonException or KeyNotFoundException or InvalidOperationException or IndexOutOfRangeException)
+        catch (Exception e) when (e is HttpRequestException or OperationCanceledException or IOException or JsonException
+            or KeyNotFoundException or InvalidOperationException or IndexOutOfRangeException)
         {
             return null;
         }

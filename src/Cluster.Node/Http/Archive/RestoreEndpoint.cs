@@ -67,7 +67,8 @@ internal sealed class RestoreEndpoint(ArchiveTarget target, ArchiveRoot root, Te
                     return StatusCodes.Status200OK;
                 }
 
-                var wanted = RestoreRequestText.Parse(latest: false, Text(request, "time"), Text(request, "lsn"), Text(request, "only-shard") is "on" or "true");
+                var wanted = RestoreRequestText.Parse(
+                    latest: false, Text(request, "time"), Text(request, "lsn"), Text(request, "only-shard") is "on" or "true");
                 wanted = wanted with { IfUncertain = RestoreRequestText.ParseChoice(Text(request, "if-uncertain")) };
                 if (wanted.Time is { } time)
                 {
@@ -79,7 +80,8 @@ internal sealed class RestoreEndpoint(ArchiveTarget target, ArchiveRoot root, Te
 
                 // Mapping a time to a record requires reading records. Without an identity the plan is approximate.
                 var planning = new RestorePlanSession(store, catalog, target.TestRestoreIdentities, Retries);
-                var plan = await planning.PlanAsync(wanted, target.Recipients.Count == 0 || target.TestRestoreIdentities.Count > 0, cancellation).ConfigureAwait(false);
+                var plan = await planning.PlanAsync(wanted, target.Recipients.Count == 0 || target.TestRestoreIdentities.Count > 0,
+                    cancellation).ConfigureAwait(false);
                 Write(body, writer =>
                 {
                     writer.WriteNumber("generation", chosen.Generation);

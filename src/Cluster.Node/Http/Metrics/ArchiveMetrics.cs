@@ -9,14 +9,18 @@ internal static class ArchiveMetrics
     public static void Write(PrometheusWriter to, ArchiveContext archive)
     {
         var (report, counters) = (archive.Report, archive.Archiver.Counters);
-        to.Gauge("cluster_archive_well", "1 while everything that this node leads is archived and nothing fails.").Sample(report.IsWell ? 1 : 0);
+        to.Gauge("cluster_archive_well", "1 while everything that this node leads is archived and nothing fails.")
+            .Sample(report.IsWell ? 1 : 0);
         Shards(to, report, "cluster_archive_lsn", "Newest record in the archive.", static shard => shard.Archived.Value);
-        Shards(to, report, "cluster_archive_segments_lsn", "Newest record that is archived in a whole segment.", static shard => shard.Segments.Value);
+        Shards(to, report, "cluster_archive_segments_lsn", "Newest record that is archived in a whole segment.",
+            static shard => shard.Segments.Value);
         Shards(to, report, "cluster_archive_gap_records", "Committed records that are not archived.", static shard => shard.GapRecords);
         Shards(to, report, "cluster_archive_gap_bytes",
             "Approximate size of the committed records that are not archived.", static shard => shard.GapBytes);
-        Shards(to, report, "cluster_archive_gap_seconds", "Age of the oldest committed record that is not archived.", static shard => shard.GapAge.TotalSeconds);
-        Shards(to, report, "cluster_archive_held_bytes", "Log that is kept because it is not archived in whole segments.", static shard => shard.HeldBytes);
+        Shards(to, report, "cluster_archive_gap_seconds", "Age of the oldest committed record that is not archived.",
+            static shard => shard.GapAge.TotalSeconds);
+        Shards(to, report, "cluster_archive_held_bytes", "Log that is kept because it is not archived in whole segments.",
+            static shard => shard.HeldBytes);
         to.Counter("cluster_archive_tails_total", "Log tail objects archived.").Sample(counters.Tails);
         to.Counter("cluster_archive_segments_total", "Segments that were archived.").Sample(counters.Segments);
         to.Counter("cluster_archive_snapshots_total", "Snapshots that were archived.").Sample(counters.Snapshots);

@@ -67,11 +67,14 @@ internal static class NodeMetrics
         for (int i = 0; i < directory.Shards; i++) durable.Sample("shard", i, directory[i].DurableLsn);
         var commit = to.Gauge("cluster_shard_commit_lsn", "Newest committed record that is visible on this node.");
         for (int i = 0; i < directory.Shards; i++) commit.Sample("shard", i, directory[i].CommitLsn);
-        var state = to.Gauge("cluster_shard_state", "State of the local replica: 0 recovering, 1 catching up, 2 replicating, 3 leading, 4 fenced, 5 stopping.");
+        var state = to.Gauge(
+            "cluster_shard_state",
+            "State of the local replica: 0 recovering, 1 catching up, 2 replicating, 3 leading, 4 fenced, 5 stopping.");
         for (int i = 0; i < directory.Shards; i++)
             if (directory[i].HasLocalReplica) state.Sample("shard", i, (int)directory[i].State);
         to.Counter("cluster_storage_syncs_total", "File syncs since the process started, over all shards.").Sample(DiskCounters.Syncs);
-        to.Counter("cluster_storage_written_bytes_total", "Bytes written to files since the start of the process.").Sample(DiskCounters.WrittenBytes);
+        to.Counter("cluster_storage_written_bytes_total", "Bytes written to files since the start of the process.")
+            .Sample(DiskCounters.WrittenBytes);
         to.Histogram("cluster_storage_sync_duration_seconds", "Duration of file syncs.", DiskCounters.SyncDurations);
         Storage(to, directory);
         Keys(to, directory, self);
@@ -130,13 +133,15 @@ internal static class NodeMetrics
     private static void Process(PrometheusWriter to)
     {
         var started = System.Diagnostics.Process.GetCurrentProcess().StartTime.ToUniversalTime();
-        to.Gauge("process_start_time_seconds", "Start of the process, seconds since 1970.").Sample((started - DateTime.UnixEpoch).TotalSeconds);
+        to.Gauge("process_start_time_seconds", "Start of the process, seconds since 1970.")
+            .Sample((started - DateTime.UnixEpoch).TotalSeconds);
         to.Counter("process_cpu_seconds_total", "Processor time of the process.").Sample(Environment.CpuUsage.TotalTime.TotalSeconds);
         to.Gauge("process_resident_memory_bytes", "Resident memory of the process.").Sample(Environment.WorkingSet);
         to.Gauge("dotnet_heap_bytes", "Managed heap.").Sample(GC.GetTotalMemory(false));
         to.Counter("dotnet_allocated_bytes_total", "Bytes allocated on the managed heap.").Sample(GC.GetTotalAllocatedBytes(false));
         var collections = to.Counter("dotnet_collections_total", "Garbage collections.");
-        for (int generation = 0; generation <= GC.MaxGeneration; generation++) collections.Sample("generation", generation, GC.CollectionCount(generation));
+        for (int generation = 0; generation <= GC.MaxGeneration; generation++)
+            collections.Sample("generation", generation, GC.CollectionCount(generation));
         to.Counter("dotnet_collection_pause_seconds_total",
             "Total garbage collection pause time.").Sample(GC.GetTotalPauseDuration().TotalSeconds);
         to.Gauge("dotnet_threadpool_threads", "Thread pool threads.").Sample(ThreadPool.ThreadCount);

@@ -51,7 +51,8 @@ internal sealed class PrometheusWriter(IBufferWriter<byte> to)
     public void Sample(string label, long labelValue, string label2, string label2Value, double value) =>
         Line(string.Create(CultureInfo.InvariantCulture, $"{_name}{{{label}=\"{labelValue}\",{label2}=\"{Escape(label2Value)}\"}}"), value);
 
-    public void Sample(string label, long labelValue, double value) => Sample(label, labelValue.ToString(CultureInfo.InvariantCulture), value);
+    public void Sample(string label, long labelValue, double value) =>
+        Sample(label, labelValue.ToString(CultureInfo.InvariantCulture), value);
 
     private PrometheusWriter Begin(string name, string help, string type)
     {
@@ -63,7 +64,9 @@ internal sealed class PrometheusWriter(IBufferWriter<byte> to)
     private void Line(string series, double value) => Text($"{series} {Number(value)}\n");
 
     private static string Number(double value) =>
-        double.IsPositiveInfinity(value) ? "+Inf" : double.IsNegativeInfinity(value) ? "-Inf" : value.ToString("R", CultureInfo.InvariantCulture);
+        double.IsPositiveInfinity(value) ? "+Inf" : double.IsNegativeInfinity(value)
+            ? "-Inf"
+            : value.ToString("R", CultureInfo.InvariantCulture);
 
     private static string Escape(string value) => value.Replace("\\", "\\\\").Replace("\"", "\\\"").Replace("\n", "\\n");
 

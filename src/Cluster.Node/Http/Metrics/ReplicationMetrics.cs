@@ -21,7 +21,8 @@ internal static class ReplicationMetrics
 
     private static void Shards(PrometheusWriter to, ShardDirectory directory, TopologyView topology)
     {
-        PerShard(to.Counter("cluster_shard_elections_total", "Elections that this node has won."), directory, cell => cell.Counters.Elections);
+        PerShard(
+            to.Counter("cluster_shard_elections_total", "Elections that this node has won."), directory, cell => cell.Counters.Elections);
         PerShard(to.Counter("cluster_shard_leader_changes_total",
             "Leader changes seen by this node."), directory, cell => cell.Counters.LeaderChanges);
         PerShard(to.Counter("cluster_shard_transfers_total",
@@ -38,8 +39,11 @@ internal static class ReplicationMetrics
             "Times the idle shard was parked on this node."), directory, cell => cell.Counters.Parkings);
         PerShard(to.Gauge("cluster_shard_parked",
             "1 while the shard is idle and node heartbeats replace its own."), directory, cell => cell.Parked ? 1 : 0);
-        PerShard(to.Gauge("cluster_shard_waiting_batches", "Batches that wait for their commit policy or for a proof of leadership."), directory, cell => cell.Counters.Waiting);
-        PerShard(to.Gauge("cluster_shard_sessions", "Client sessions whose writes are remembered."), directory, cell => cell.Counters.Sessions);
+        PerShard(
+            to.Gauge("cluster_shard_waiting_batches", "Batches that wait for their commit policy or for a proof of leadership."), directory,
+            cell => cell.Counters.Waiting);
+        PerShard(
+            to.Gauge("cluster_shard_sessions", "Client sessions whose writes are remembered."), directory, cell => cell.Counters.Sessions);
         var safe = to.Gauge("cluster_shard_safe_replay_lsn",
             "Lowest applied LSN of the shard's replicas; 0 until all have reported. From the leader.");
         ForLed(directory, (shard, report) => safe.Sample("shard", shard, report.SafeReplayLsn));
@@ -58,7 +62,8 @@ internal static class ReplicationMetrics
         });
         Each(to.Gauge("cluster_replica_applied_lsn",
             "Newest record that the replica has applied. From the leader."), static replica => replica.AppliedLsn);
-        Each(to.Gauge("cluster_replica_durable_lsn", "Newest record that the replica has synced. From the leader."), static replica => replica.DurableLsn);
+        Each(to.Gauge("cluster_replica_durable_lsn", "Newest record that the replica has synced. From the leader."),
+            static replica => replica.DurableLsn);
         Each(to.Gauge("cluster_replica_sent_lsn", "Newest record sent to the replica by this leader."), static replica => replica.SentLsn);
         Each(to.Gauge("cluster_replica_lag_records",
             "Records on the leader that the replica has not applied."), static replica => replica.LagRecords);

@@ -39,7 +39,8 @@ internal static class ResyncMetrics
         PerShard(to.Counter("cluster_shard_writers_slowed_seconds_total",
             "Total time that writes were throttled."), directory, static cell => cell.Resyncs.WritersThrottledMicros / 1e6);
         PerShard(to.Gauge("cluster_shard_writers_limit_bytes_per_second",
-            "Log append rate allowed by the throttle; 0 while not throttled."), directory, static cell => IsThrottled(cell) ? cell.Resyncs.WritersLimit : 0);
+            "Log append rate allowed by the throttle; 0 while not throttled."), directory,
+                static cell => IsThrottled(cell) ? cell.Resyncs.WritersLimit : 0);
     }
 
     public static void Write(Utf8JsonWriter json, ShardCell cell)

@@ -13,7 +13,8 @@ internal static class SlotMetrics
             for (int shard = 0; shard < directory.Shards; shard++)
             {
                 if (directory[shard].Leadership.Leader != self) continue;
-                foreach (var standing in directory[shard].Slots.Slots) metric.Sample("shard", shard, "slot", standing.Slot.Name, value(standing));
+                foreach (var standing in directory[shard].Slots.Slots)
+                    metric.Sample("shard", shard, "slot", standing.Slot.Name, value(standing));
             }
         }
 

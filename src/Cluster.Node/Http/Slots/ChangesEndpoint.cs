@@ -35,15 +35,19 @@ internal sealed class ChangesEndpoint(RespServices resp)
             return;
         }
 
-        if (!TryNumber(query, "shard", 0, out long shard) || shard >= backend.Router.Shards || !TryNumber(query, "after", 0, out long after) || !TryNumber(query, "maxValue", ValueBytesMax, out long valueMax))
+        if (!TryNumber(query, "shard", 0, out long shard) || shard >= backend.Router.Shards || !TryNumber(query, "after", 0, out long after)
+            || !TryNumber(query, "maxValue", ValueBytesMax, out long valueMax))
         {
-            await Fail(context, StatusCodes.Status400BadRequest, $"expected {Path}SLOT?shard=N with a shard from 0 to {backend.Router.Shards - 1}, and optionally &after=LSN&maxValue=BYTES").ConfigureAwait(false);
+            await Fail(context, StatusCodes.Status400BadRequest,
+                $"expected {Path}SLOT?shard=N with a shard from 0 to {backend.Router.Shards - 1}, and optionally &after=LSN&maxValue=BYTES")
+                    .ConfigureAwait(false);
             return;
         }
 
         if (!backend.Directory[(int)shard].HasLocalReplica && Elsewhere((int)shard) is { } other)
         {
-            context.Response.Redirect($"http://{other}{context.Request.Path}{context.Request.QueryString}", permanent: false, preserveMethod: true);
+            context.Response.Redirect(
+                $"http://{other}{context.Request.Path}{context.Request.QueryString}", permanent: false, preserveMethod: true);
             return;
         }
 
@@ -83,7 +87,8 @@ internal sealed class ChangesEndpoint(RespServices resp)
         {
             if (!response.HasStarted)
             {
-                await Fail(context, e.IsTransient ? StatusCodes.Status503ServiceUnavailable : StatusCodes.Status409Conflict, e.Message).ConfigureAwait(false);
+                await Fail(context, e.IsTransient ? StatusCodes.Status503ServiceUnavailable : StatusCodes.Status409Conflict, e.Message)
+                    .ConfigureAwait(false);
                 return;
             }
 
@@ -126,7 +131,8 @@ internal sealed class ChangesEndpoint(RespServices resp)
         {
             if (view.Shard != shard) continue;
             foreach (var replica in view.Replicas)
-                if (replica.Node != resp.NodeId && topology.Find(replica.Node) is { Status: Cluster.Actors.Topology.NodeStatus.Up } node) return node.Http;
+                if (replica.Node != resp.NodeId && topology.Find(replica.Node) is { Status: Cluster.Actors.Topology.NodeStatus.Up } node)
+                    return node.Http;
         }
 
         return null;

@@ -34,7 +34,8 @@ internal sealed class SlotsEndpoint(RespServices resp, SharedSecrets secrets) : 
         {
             string view = context.Request.Query["view"].ToString();
             if (HttpMethods.IsPut(method)) return await SetLimitsAsync(backend, context.Request.Query, body).ConfigureAwait(false);
-            if (!HttpMethods.IsGet(method) && !HttpMethods.IsHead(method)) return Fail(body, StatusCodes.Status405MethodNotAllowed, $"expected GET or PUT {Path}, or POST, PUT or DELETE {Path}/NAME");
+            if (!HttpMethods.IsGet(method) && !HttpMethods.IsHead(method))
+                return Fail(body, StatusCodes.Status405MethodNotAllowed, $"expected GET or PUT {Path}, or POST, PUT or DELETE {Path}/NAME");
             if (view == "history") return await HistoryAsync(backend, body).ConfigureAwait(false);
             await ListAsync(backend, body, localOnly: view == "local").ConfigureAwait(false);
             return StatusCodes.Status200OK;
@@ -47,15 +48,22 @@ internal sealed class SlotsEndpoint(RespServices resp, SharedSecrets secrets) : 
     /// <summary>Sets the limits here and, unless a node sent the request, on all other nodes. A shard uses its leader's limits.</summary>
     private async Task<int> SetLimitsAsync(RespBackend backend, IQueryCollection query, IBufferWriter<byte> body)
     {
-        if (!TryNumber(query, "maxRecords", out long records) || !TryNumber(query, "maxBytes", out long bytes) || !TryNumber(query, "maxIdle", out long idle) || idle > int.MaxValue || query["maxBytes"].Count == 0)
-            return Fail(body, StatusCodes.Status400BadRequest, "expected ?maxBytes=N and optionally &maxRecords=N&maxIdle=SECONDS; 0: no limit");
-        var set = backend.Slots is { } manager ? await manager.SetAsync(new SetSlotLimits(records, bytes, idle * 1_000_000)).ConfigureAwait(false) : null;
+        if (!TryNumber(query, "maxRecords", out long records) || !TryNumber(query, "maxBytes", out long bytes)
+            || !TryNumber(query, "maxIdle", out long idle) || idle > int.MaxValue || query["maxBytes"].Count == 0)
+            return Fail(
+                body, StatusCodes.Status400BadRequest, "expected ?maxBytes=N and optionally &maxRecords=N&maxIdle=SECONDS; 0: no limit");
+        var set = backend.Slots is { } manager
+            ? await manager.SetAsync(new SetSlotLimits(records, bytes, idle * 1_000_000)).ConfigureAwait(false)
+            : null;
         var silent = new List<string>();
         if (set is null) silent.Add(resp.NodeName);
         if (query["view"] != "local")
         {
             var others = resp.Topology.Current.Nodes.Where(node => node.Id != resp.NodeId).ToArray();
-            var answers = await Task.WhenAll(others.Select(node => PutAsync($"http://{node.Http}{Path}?view=local&maxRecords={records}&maxBytes={bytes}&maxIdle={idle}"))).ConfigureAwait(false);
+            var answers = await Task.WhenAll(
+                others.Select(node =>
+                    PutAsync($"http://{node.Http}{Path}?view=local&maxRecords={records}&maxBytes={bytes}&maxIdle={idle}"))).ConfigureAwait(
+                        false);
             for (int i = 0; i < others.Length; i++)
                 if (!answers[i]) silent.Add(others[i].Name);
         }
@@ -107,8 +115,10 @@ internal sealed class SlotsEndpoint(RespServices resp, SharedSecrets secrets) : 
 
         expected = "expected POST with kind=archiver or consumer, and optionally from=LSN, maxRecords=N, maxBytes=N, maxIdle=SECONDS; or PUT, or DELETE";
         string kind = query["kind"].ToString();
-        if (!HttpMethods.IsPost(context.Request.Method) || kind is not ("" or "archiver" or "consumer") || !TryNumber(query, "from", out long from)
-            || !TryNumber(query, "maxRecords", out long records) || !TryNumber(query, "maxBytes", out long bytes) || !TryNumber(query, "maxIdle", out long idle) || idle > int.MaxValue) return false;
+        if (!HttpMethods.IsPost(context.Request.Method) || kind is not ("" or "archiver" or "consumer")
+            || !TryNumber(query, "from", out long from)
+            || !TryNumber(query, "maxRecords", out long records) || !TryNumber(query, "maxBytes", out long bytes)
+            || !TryNumber(query, "maxIdle", out long idle) || idle > int.MaxValue) return false;
         command = SlotCommand.Create(kind == "archiver", from, records, bytes, TimeSpan.FromSeconds(idle));
         return true;
     }
@@ -121,7 +131,8 @@ internal sealed class SlotsEndpoint(RespServices resp, SharedSecrets secrets) : 
         return text.Length == 0 || long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out value);
     }
 
-    private static async Task<int> ChangeAsync(RespBackend backend, string shard, string name, SlotCommand command, IBufferWriter<byte> body)
+    private static async Task<int> ChangeAsync(
+        RespBackend backend, string shard, string name, SlotCommand command, IBufferWriter<byte> body)
     {
         int first = 0, last = backend.Router.Shards - 1;
         if (shard.Length > 0)
@@ -132,7 +143,8 @@ internal sealed class SlotsEndpoint(RespServices resp, SharedSecrets secrets) : 
         }
 
         var slots = new SlotClient(backend.Router);
-        var replies = await Task.WhenAll(Enumerable.Range(first, last - first + 1).Select(s => slots.Ask(s, name, command))).ConfigureAwait(false);
+        var replies =
+            await Task.WhenAll(Enumerable.Range(first, last - first + 1).Select(s => slots.Ask(s, name, command))).ConfigureAwait(false);
         using var json = new Utf8JsonWriter(body);
         json.WriteStartObject();
         json.WriteString("slot", name);
@@ -159,8 +171,15 @@ internal sealed class SlotsEndpoint(RespServices resp, SharedSecrets secrets) : 
         if (!localOnly)
         {
             // A parked shard's published state dates from when it was last active, so ask its leader.
-            var others = Enumerable.Range(0, directory.Shards).Select(s => directory[s].Leadership.Leader).Where(node => node is { } id && id != resp.NodeId).Select(node => node!.Value).Distinct().ToArray();
-            var answers = await Task.WhenAll(others.Select(node => topology.Find(node) is { } view ? AskAsync(view.Http) : Task.FromResult<Dictionary<int, JsonElement>?>(null))).ConfigureAwait(false);
+            var others = Enumerable.Range(0, directory.Shards)
+                .Select(s => directory[s].Leadership.Leader)
+                .Where(node => node is { } id && id != resp.NodeId)
+                .Select(node => node!.Value)
+                .Distinct()
+                .ToArray();
+            var answers = await Task.WhenAll(others.Select(node => topology.Find(node) is { } view
+                ? AskAsync(view.Http)
+                : Task.FromResult<Dictionary<int, JsonElement>?>(null))).ConfigureAwait(false);
             for (int i = 0; i < others.Length; i++) leaders[others[i]] = answers[i];
         }
 
@@ -171,7 +190,8 @@ internal sealed class SlotsEndpoint(RespServices resp, SharedSecrets secrets) : 
         for (int shard = 0; shard < directory.Shards; shard++)
         {
             var cell = directory[shard];
-            if (cell.Leadership.Leader is { } leader && leaders.GetValueOrDefault(leader)?.TryGetValue(shard, out var known) == true) known.WriteTo(json);
+            if (cell.Leadership.Leader is { } leader && leaders.GetValueOrDefault(leader)?.TryGetValue(shard, out var known) == true)
+                known.WriteTo(json);
             else SlotsJson.Shard(json, cell, leads: cell.Leadership.Leader == resp.NodeId, topology);
         }
 
@@ -186,10 +206,13 @@ internal sealed class SlotsEndpoint(RespServices resp, SharedSecrets secrets) : 
         {
             using var stream = await _http.Client.GetStreamAsync($"http://{http}{LocalView}").ConfigureAwait(false);
             using var json = await JsonDocument.ParseAsync(stream).ConfigureAwait(false);
-            return json.RootElement.GetProperty("shards").EnumerateArray().Where(static shard => shard.GetProperty("view").GetString() == "leader")
+            return json.RootElement.GetProperty("shards")
+                .EnumerateArray()
+                .Where(static shard => shard.GetProperty("view").GetString() == "leader")
                 .ToDictionary(static shard => shard.GetProperty("shard").GetInt32(), static shard => shard.Clone());
         }
-        catch (Exception e) when (e is HttpRequestException or OperationCanceledException or IOException or JsonException or KeyNotFoundException or InvalidOperationException or FormatException or ArgumentException)
+        catch (Exception e) when (e is HttpRequestException or OperationCanceledException or IOException or JsonException
+            or KeyNotFoundException or InvalidOperationException or FormatException or ArgumentException)
         {
             return null;
         }

@@ -48,7 +48,9 @@ internal sealed class TopologyGatherer(Guid self, ITopologyView local, SharedSec
                 if (Find(view, shard.Shard) is { } other && IsNewer(other, newest)) newest = other;
             long commit = shard.CommitLsn;
             foreach (var view in views.Values) commit = Math.Max(commit, Find(view, shard.Shard)?.CommitLsn ?? 0);
-            var leader = newest.Leader is { } node && views.TryGetValue(node, out var leading) ? Find(leading, shard.Shard) ?? newest : newest;
+            var leader = newest.Leader is { } node && views.TryGetValue(node, out var leading)
+                ? Find(leading, shard.Shard) ?? newest
+                : newest;
             var replicas = ImmutableArray.CreateBuilder<ReplicaStatus>(leader.Replicas.Length);
             foreach (var replica in leader.Replicas) replicas.Add(StatusOf(replica, shard.Shard, views));
             shards.Add(newest with { CommitLsn = commit, Replicas = replicas.ToImmutable() });
@@ -80,7 +82,8 @@ internal sealed class TopologyGatherer(Guid self, ITopologyView local, SharedSec
             using var json = await JsonDocument.ParseAsync(stream).ConfigureAwait(false);
             return TopologyJson.Read(json.RootElement);
         }
-        catch (Exception e) when (e is HttpRequestException or OperationCanceledException or IOException or JsonException or KeyNotFoundException or InvalidOperationException or FormatException)
+        catch (Exception e) when (e is HttpRequestException or OperationCanceledException or IOException or JsonException
+            or KeyNotFoundException or InvalidOperationException or FormatException)
         {
             return null; // unreachable, or an incompatible version
         }

@@ -101,7 +101,8 @@ internal static class TopologyJson
         foreach (var node in json.GetProperty("nodes").EnumerateArray())
         {
             var view = new NodeView(
-                node.GetProperty("id").GetGuid(), Text(node, "name"), Text(node, "remote"), Text(node, "resp"), Text(node, "http"), Text(node, "region"),
+                node.GetProperty("id").GetGuid(), Text(node, "name"), Text(node, "remote"), Text(node, "resp"), Text(node, "http"),
+                Text(node, "region"),
                 Parse<NodeStatus>(Text(node, "status"), Statuses));
             nodes.Add(view);
             ids[view.Name] = view.Id;
@@ -114,13 +115,15 @@ internal static class TopologyJson
             foreach (var replica in shard.GetProperty("replicas").EnumerateArray())
             {
                 replicas.Add(new ReplicaStatus(
-                    IdOf(Text(replica, "node"), ids), Parse<ShardRole>(Text(replica, "role"), Roles), Parse<ShardState>(Text(replica, "state"), States),
+                    IdOf(Text(replica, "node"), ids), Parse<ShardRole>(Text(replica, "role"), Roles),
+                    Parse<ShardState>(Text(replica, "state"), States),
                     replica.GetProperty("appliedLsn").GetInt64(), replica.GetProperty("durableLsn").GetInt64()));
             }
 
             var leader = shard.GetProperty("leader");
             shards.Add(new ShardView(
-                shard.GetProperty("shard").GetInt32(), shard.GetProperty("term").GetInt64(), leader.ValueKind == JsonValueKind.Null ? null : IdOf(leader.GetString()!, ids),
+                shard.GetProperty("shard").GetInt32(), shard.GetProperty("term").GetInt64(),
+                leader.ValueKind == JsonValueKind.Null ? null : IdOf(leader.GetString()!, ids),
                 shard.GetProperty("commitLsn").GetInt64(), replicas.ToImmutable()));
         }
 

@@ -41,7 +41,8 @@ internal static class BookmarkCommands
 
         long millis = DefaultWaitMillis;
         if (arguments.Count is not (3 or 4)
-            || (arguments.Count == 4 && !long.TryParse(arguments[3], NumberStyles.None, CultureInfo.InvariantCulture, out millis)) || millis > 3_600_000)
+            || (arguments.Count == 4 && !long.TryParse(arguments[3], NumberStyles.None, CultureInfo.InvariantCulture, out millis))
+            || millis > 3_600_000)
         {
             router.Fail("ERR expected CLUSTER WAITBOOKMARK bookmark [milliseconds up to 3600000]");
             return;

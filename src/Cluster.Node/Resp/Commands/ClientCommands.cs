@@ -45,7 +45,8 @@ internal static class ClientCommands
     private static void SetInfo(CommandRouter router, CommandArguments arguments)
     {
         if (arguments[3].Length > NameBytesMax) router.Fail($"ERR client information has at most {NameBytesMax} bytes");
-        else if (!TryName(arguments[3], out string? value)) router.Fail("ERR Client information cannot contain spaces, newlines or special characters.");
+        else if (!TryName(arguments[3], out string? value))
+            router.Fail("ERR Client information cannot contain spaces, newlines or special characters.");
         else if (arguments.Is(2, "LIB-NAME"u8))
         {
             router.Session.LibraryName = value!;

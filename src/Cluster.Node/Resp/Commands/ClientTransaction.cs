@@ -92,7 +92,8 @@ internal sealed class ClientTransaction
     {
         var command = _commands[index];
         var ranges = System.Runtime.InteropServices.CollectionsMarshal.AsSpan(_ranges);
-        return new CommandArguments(_bytes.WrittenSpan.Slice(command.Bytes, command.Length), ranges.Slice(command.Ranges, command.Arguments));
+        return new CommandArguments(
+            _bytes.WrittenSpan.Slice(command.Bytes, command.Length), ranges.Slice(command.Ranges, command.Arguments));
     }
 
     /// <summary>As after EXEC or DISCARD: nothing is queued or watched.</summary>

@@ -3,7 +3,8 @@ namespace Cluster.Node.Resp;
 /// <summary>COMMAND DOCS [name …]: the summaries that redis-cli shows as help. Every <see cref="CommandTable"/> entry needs one.</summary>
 internal static class CommandDocs
 {
-    private const string Connection = "connection", Server = "server", Generic = "generic", Strings = "string", Transactions = "transactions", Cluster = "cluster";
+    private const string Connection = "connection", Server = "server", Generic = "generic", Strings = "string",
+        Transactions = "transactions", Cluster = "cluster";
 
     private static readonly Dictionary<string, (string Group, string Summary)> Lines = new(StringComparer.Ordinal)
     {

@@ -188,9 +188,12 @@ internal sealed partial class CommandRouter(RespServices services, ClientSession
     /// Whether the local replica has reached the connection's bookmark. It may not have if it was re-created since, or if the leader served
     /// the wait in its place.
     /// </summary>
-    private bool ShowsBookmark(int shard) => session.BookmarkOf(shard) is var lsn && (lsn == 0 || (Backend!.Directory[shard] is var cell && Serves(cell) && cell.CommitLsn >= lsn));
+    private bool ShowsBookmark(int shard) =>
+        session.BookmarkOf(shard) is var lsn
+            && (lsn == 0 || (Backend!.Directory[shard] is var cell && Serves(cell) && cell.CommitLsn >= lsn));
 
-    private static bool Serves(ShardCell cell) => cell is { HasLocalReplica: true, State: ShardState.CatchingUp or ShardState.Replicating or ShardState.Leading };
+    private static bool Serves(ShardCell cell) =>
+        cell is { HasLocalReplica: true, State: ShardState.CatchingUp or ShardState.Replicating or ShardState.Leading };
 
     /// <summary>Finds the batch for the key's shard. Returns false if the command was redirected.</summary>
     public bool TryBatchFor(ReadOnlySpan<byte> key, bool read, out int batch)
@@ -210,7 +213,8 @@ internal sealed partial class CommandRouter(RespServices services, ClientSession
     }
 
     /// <summary>Like <see cref="Single"/>, with the number prefixed to the value.</summary>
-    public void SingleWithNumber(CommandKind kind, ReadOnlySpan<byte> key, long number, ReadOnlySpan<byte> value = default, CommandFlags flags = CommandFlags.None)
+    public void SingleWithNumber(
+        CommandKind kind, ReadOnlySpan<byte> key, long number, ReadOnlySpan<byte> value = default, CommandFlags flags = CommandFlags.None)
     {
         if (!TryBatchFor(key, !Command.Writes(kind), out int batch)) return;
         _round.ArgumentBytes += key.Length + value.Length;

@@ -31,7 +31,8 @@ internal delegate void CommandHandler(CommandRouter router, CommandArguments arg
 /// <summary>One line of the command table.</summary>
 /// <param name="Arity">As Redis counts: the name included; negative = at least that many.</param>
 /// <param name="FirstKey">Position of the first key, 0 if there is none; LastKey -1 = the last argument.</param>
-internal sealed record CommandSpec(string Name, int Arity, CommandTraits Traits, int FirstKey, int LastKey, int KeyStep, CommandHandler Handler)
+internal sealed record CommandSpec(
+    string Name, int Arity, CommandTraits Traits, int FirstKey, int LastKey, int KeyStep, CommandHandler Handler)
 {
     public byte[] NameBytes { get; } = Encoding.ASCII.GetBytes(Name);
 

@@ -7,20 +7,26 @@ internal static class ExpiryCommands
 {
     public static void Expire(CommandRouter router, CommandArguments arguments) => Expire(router, arguments, ExpiryUnit.Seconds, "expire");
 
-    public static void ExpireMillis(CommandRouter router, CommandArguments arguments) => Expire(router, arguments, ExpiryUnit.Millis, "pexpire");
+    public static void ExpireMillis(CommandRouter router, CommandArguments arguments) =>
+        Expire(router, arguments, ExpiryUnit.Millis, "pexpire");
 
-    public static void ExpireAt(CommandRouter router, CommandArguments arguments) => Expire(router, arguments, ExpiryUnit.SecondsSince1970, "expireat");
+    public static void ExpireAt(CommandRouter router, CommandArguments arguments) =>
+        Expire(router, arguments, ExpiryUnit.SecondsSince1970, "expireat");
 
-    public static void ExpireAtMillis(CommandRouter router, CommandArguments arguments) => Expire(router, arguments, ExpiryUnit.MillisSince1970, "pexpireat");
+    public static void ExpireAtMillis(CommandRouter router, CommandArguments arguments) =>
+        Expire(router, arguments, ExpiryUnit.MillisSince1970, "pexpireat");
 
-    public static void TimeToLive(CommandRouter router, CommandArguments arguments) => router.Single(CommandKind.TimeToLive, arguments[1], default, CommandFlags.Seconds);
+    public static void TimeToLive(CommandRouter router, CommandArguments arguments) =>
+        router.Single(CommandKind.TimeToLive, arguments[1], default, CommandFlags.Seconds);
 
-    public static void TimeToLiveMillis(CommandRouter router, CommandArguments arguments) => router.Single(CommandKind.TimeToLive, arguments[1]);
+    public static void TimeToLiveMillis(CommandRouter router, CommandArguments arguments) =>
+        router.Single(CommandKind.TimeToLive, arguments[1]);
 
     public static void ExpireTime(CommandRouter router, CommandArguments arguments) =>
         router.Single(CommandKind.TimeToLive, arguments[1], default, CommandFlags.Absolute | CommandFlags.Seconds);
 
-    public static void ExpireTimeMillis(CommandRouter router, CommandArguments arguments) => router.Single(CommandKind.TimeToLive, arguments[1], default, CommandFlags.Absolute);
+    public static void ExpireTimeMillis(CommandRouter router, CommandArguments arguments) =>
+        router.Single(CommandKind.TimeToLive, arguments[1], default, CommandFlags.Absolute);
 
     public static void Persist(CommandRouter router, CommandArguments arguments) => router.Single(CommandKind.Persist, arguments[1]);
 

@@ -42,6 +42,8 @@ internal static class ShardsReply
         output.Bulk("replication-offset");
         output.Integer(replica.AppliedLsn);
         output.Bulk("health");
-        output.Bulk(node.Status is NodeStatus.Unreachable or NodeStatus.Down ? "fail" : leads || replica.State is ShardState.Replicating or ShardState.Leading ? "online" : "loading");
+        output.Bulk(node.Status is NodeStatus.Unreachable or NodeStatus.Down
+            ? "fail"
+            : leads || replica.State is ShardState.Replicating or ShardState.Leading ? "online" : "loading");
     }
 }

@@ -52,7 +52,8 @@ internal static class StalenessCommands
 
         long millis = 0;
         bool understood = arguments.Count == 3
-            && (arguments.Is(2, "OFF"u8) || (long.TryParse(arguments[2], NumberStyles.None, CultureInfo.InvariantCulture, out millis) && millis <= MillisMax));
+            && (arguments.Is(2, "OFF"u8)
+            || (long.TryParse(arguments[2], NumberStyles.None, CultureInfo.InvariantCulture, out millis) && millis <= MillisMax));
         if (!understood)
         {
             router.Fail("ERR expected CLUSTER MAXSTALENESS [milliseconds up to 3600000 | off]");

@@ -28,25 +28,30 @@ internal static class StringCommands
         }
 
         if (time == 0) router.Single(CommandKind.Set, arguments[1], arguments[2], flags);
-        else if (ExpiryTimes.TryRead(router, arguments, time, unit, "set", out long at)) router.SingleWithNumber(CommandKind.Set, arguments[1], at, arguments[2], flags | CommandFlags.Expires);
+        else if (ExpiryTimes.TryRead(router, arguments, time, unit, "set", out long at))
+            router.SingleWithNumber(CommandKind.Set, arguments[1], at, arguments[2], flags | CommandFlags.Expires);
     }
 
     /// <summary>SETEX key seconds value</summary>
-    public static void SetSeconds(CommandRouter router, CommandArguments arguments) => SetExpiring(router, arguments, ExpiryUnit.Seconds, "setex");
+    public static void SetSeconds(CommandRouter router, CommandArguments arguments) =>
+        SetExpiring(router, arguments, ExpiryUnit.Seconds, "setex");
 
     /// <summary>PSETEX key ms value</summary>
-    public static void SetMillis(CommandRouter router, CommandArguments arguments) => SetExpiring(router, arguments, ExpiryUnit.Millis, "psetex");
+    public static void SetMillis(CommandRouter router, CommandArguments arguments) =>
+        SetExpiring(router, arguments, ExpiryUnit.Millis, "psetex");
 
     /// <summary>SETNX key value: 1 or 0.</summary>
     public static void SetIfAbsent(CommandRouter router, CommandArguments arguments)
     {
         if (!router.TryBatchFor(arguments[1], read: false, out int batch)) return;
         router.Round.ArgumentBytes += arguments[1].Length + arguments[2].Length;
-        router.Round.AddOkAsInteger(batch, router.Round.Batch(batch).Add(CommandKind.Set, arguments[1], arguments[2], CommandFlags.IfAbsent));
+        router.Round.AddOkAsInteger(
+            batch, router.Round.Batch(batch).Add(CommandKind.Set, arguments[1], arguments[2], CommandFlags.IfAbsent));
     }
 
     /// <summary>GETSET key value: SET key value GET.</summary>
-    public static void GetSet(CommandRouter router, CommandArguments arguments) => router.Single(CommandKind.Set, arguments[1], arguments[2], CommandFlags.ReturnOld);
+    public static void GetSet(CommandRouter router, CommandArguments arguments) =>
+        router.Single(CommandKind.Set, arguments[1], arguments[2], CommandFlags.ReturnOld);
 
     public static void GetDelete(CommandRouter router, CommandArguments arguments) => router.Single(CommandKind.GetDelete, arguments[1]);
 
@@ -80,9 +85,11 @@ internal static class StringCommands
         router.SingleWithNumber(CommandKind.GetExpire, arguments[1], at, default, flags);
     }
 
-    public static void Increment(CommandRouter router, CommandArguments arguments) => router.SingleWithNumber(CommandKind.Increment, arguments[1], 1);
+    public static void Increment(CommandRouter router, CommandArguments arguments) =>
+        router.SingleWithNumber(CommandKind.Increment, arguments[1], 1);
 
-    public static void Decrement(CommandRouter router, CommandArguments arguments) => router.SingleWithNumber(CommandKind.Increment, arguments[1], -1);
+    public static void Decrement(CommandRouter router, CommandArguments arguments) =>
+        router.SingleWithNumber(CommandKind.Increment, arguments[1], -1);
 
     public static void IncrementBy(CommandRouter router, CommandArguments arguments)
     {
@@ -96,7 +103,8 @@ internal static class StringCommands
         else router.SingleWithNumber(CommandKind.Increment, arguments[1], -by);
     }
 
-    public static void Append(CommandRouter router, CommandArguments arguments) => router.Single(CommandKind.Append, arguments[1], arguments[2]);
+    public static void Append(CommandRouter router, CommandArguments arguments) =>
+        router.Single(CommandKind.Append, arguments[1], arguments[2]);
 
     public static void Length(CommandRouter router, CommandArguments arguments) => router.Single(CommandKind.Length, arguments[1]);
 
@@ -134,6 +142,7 @@ internal static class StringCommands
 
     private static void SetExpiring(CommandRouter router, CommandArguments arguments, ExpiryUnit unit, string name)
     {
-        if (ExpiryTimes.TryRead(router, arguments, 2, unit, name, out long at)) router.SingleWithNumber(CommandKind.Set, arguments[1], at, arguments[3], CommandFlags.Expires);
+        if (ExpiryTimes.TryRead(router, arguments, 2, unit, name, out long at))
+            router.SingleWithNumber(CommandKind.Set, arguments[1], at, arguments[3], CommandFlags.Expires);
     }
 }

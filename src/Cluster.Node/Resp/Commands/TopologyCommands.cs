@@ -31,7 +31,8 @@ internal static class TopologyCommands
     {
         foreach (var node in topology.Nodes)
         {
-            if (node.Name == text || string.Equals(ClusterCommands.NodeIdText(node.Id), text, StringComparison.OrdinalIgnoreCase)) return node;
+            if (node.Name == text || string.Equals(ClusterCommands.NodeIdText(node.Id), text, StringComparison.OrdinalIgnoreCase))
+                return node;
             if (Guid.TryParse(text, out var id) && id == node.Id) return node;
         }
 
@@ -42,7 +43,8 @@ internal static class TopologyCommands
     {
         bool cancels = arguments.Count == 4 && arguments.Is(3, "CANCEL"u8);
         if (arguments.Count != 3 && !cancels) router.Fail("ERR expected CLUSTER DRAIN node, or CLUSTER DRAIN node CANCEL"u8);
-        else if (TryFind(router, arguments.Text(2), out var node)) Give(router, cancels ? AdminOperation.EndDrain : AdminOperation.Drain, node.Id, 0);
+        else if (TryFind(router, arguments.Text(2), out var node))
+            Give(router, cancels ? AdminOperation.EndDrain : AdminOperation.Drain, node.Id, 0);
     }
 
     private static void OfNode(CommandRouter router, CommandArguments arguments, AdminOperation verb)
@@ -58,7 +60,8 @@ internal static class TopologyCommands
 
     private static void Replicas(CommandRouter router, CommandArguments arguments)
     {
-        if (arguments.Count == 3 && int.TryParse(arguments.Text(2), NumberStyles.None, CultureInfo.InvariantCulture, out int count)) Give(router, AdminOperation.Replicas, Guid.Empty, count);
+        if (arguments.Count == 3 && int.TryParse(arguments.Text(2), NumberStyles.None, CultureInfo.InvariantCulture, out int count))
+            Give(router, AdminOperation.Replicas, Guid.Empty, count);
         else router.Fail("ERR expected CLUSTER REPLICAS count"u8);
     }
 
@@ -92,11 +95,15 @@ internal static class TopologyCommands
         foreach (var node in placement.Nodes)
         {
             if (only is not null && node.Node != only.Id) continue;
-            string away = node.Away != 0 ? DateTime.UnixEpoch.AddTicks(node.Away * TimeSpan.TicksPerMicrosecond).ToString("yyyy-MM-ddTHH:mm:ssZ", CultureInfo.InvariantCulture) : node.IsHeard ? "here" : "unheard";
+            string away = node.Away != 0
+                ? DateTime.UnixEpoch.AddTicks(node.Away * TimeSpan.TicksPerMicrosecond)
+                    .ToString("yyyy-MM-ddTHH:mm:ssZ", CultureInfo.InvariantCulture)
+                : node.IsHeard ? "here" : "unheard";
             text.Append(CultureInfo.InvariantCulture, $"node={topology.NameOf(node.Node)} duty={DutyText(node.Duty)} replicas={node.Replicas} leaders={node.Leaders} silent-since={away}\r\n");
         }
 
-        text.Append(CultureInfo.InvariantCulture, $"moving={placement.Moving} leaderless={placement.Leaderless} epoch={topology.Epoch}\r\n");
+        text.Append(
+            CultureInfo.InvariantCulture, $"moving={placement.Moving} leaderless={placement.Leaderless} epoch={topology.Epoch}\r\n");
         Answer(router, text);
     }
 
@@ -120,7 +127,9 @@ internal static class TopologyCommands
         var topology = router.Services.Topology.Current;
         var text = new StringBuilder();
         foreach (var node in topology.Nodes)
-            text.Append(CultureInfo.InvariantCulture, $"node={node.Name} {(node.Levels is { } levels ? $"lowest={levels.Lowest} highest={levels.Highest}" : "away")}\r\n");
+            text.Append(
+                CultureInfo.InvariantCulture,
+                $"node={node.Name} {(node.Levels is { } levels ? $"lowest={levels.Lowest} highest={levels.Highest}" : "away")}\r\n");
         text.Append(CultureInfo.InvariantCulture, $"level={topology.Level} required={topology.RequiredLevel}\r\n");
         Answer(router, text);
     }

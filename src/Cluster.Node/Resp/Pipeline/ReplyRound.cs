@@ -310,7 +310,8 @@ internal sealed partial class ReplyRound(ConnectionLane lane) : IBatchOwner
         {
             var text = new System.Text.StringBuilder();
             foreach (var part in parts)
-                text.Append(text.Length > 0 ? "," : "").Append(System.Text.Encoding.ASCII.GetString(_batches[part.Batch].ReplyBytes(part.Index)));
+                text.Append(text.Length > 0 ? "," : "")
+                    .Append(System.Text.Encoding.ASCII.GetString(_batches[part.Batch].ReplyBytes(part.Index)));
             output.Bulk(text.ToString());
             return;
         }

@@ -55,7 +55,8 @@ internal sealed class ReceiveBuffer
         }
         else
         {
-            byte[] larger = LargeArrays.Rent((int)Math.Min(Array.MaxLength, Math.Max(SmallestBytes, Math.Max(length + (long)bytes, 2L * length))));
+            byte[] larger =
+                LargeArrays.Rent((int)Math.Min(Array.MaxLength, Math.Max(SmallestBytes, Math.Max(length + (long)bytes, 2L * length))));
             Unread.CopyTo(larger);
             if (_bytes.Length > 0) LargeArrays.Return(_bytes);
             _bytes = larger;

@@ -49,7 +49,8 @@ public static class ArchiveRestore
 
     /// <summary>Restores one shard, falling back to other chains while any remain.</summary>
     internal static async Task FillAsync(
-        ShardFeed feed, LocalCopies copies, Lsn through, RestorePlanSession planning, RestoreProgress progress, CancellationToken cancellation)
+        ShardFeed feed, LocalCopies copies, Lsn through, RestorePlanSession planning, RestoreProgress progress,
+        CancellationToken cancellation)
     {
         while (true)
         {

@@ -149,7 +149,11 @@ public sealed class ArchiveStandby : IDisposable
                     }
                 }
 
-                folder.Write(mark with { Phase = RestorePhase.Settling, Shards = feeds.ToDictionary(static item => item.Key, static item => item.Value.Last) });
+                folder.Write(mark with
+                {
+                    Phase = RestorePhase.Settling,
+                    Shards = feeds.ToDictionary(static item => item.Key, static item => item.Value.Last)
+                });
             }
 
             foreach (var feed in feeds.Values)

@@ -16,7 +16,13 @@ namespace Cluster.Storage.Archive.Restore;
 /// </summary>
 internal sealed class RestoreFolder : IDisposable
 {
-    private static readonly HashSet<string> Harmless = new(StringComparer.Ordinal) { DataFolderLock.LockFileName, DataFolderLock.PidFileName, RestoreMark.FileName + StateFile.TemporarySuffix, "lost+found" };
+    private static readonly HashSet<string> Harmless = new(StringComparer.Ordinal)
+    {
+        DataFolderLock.LockFileName,
+        DataFolderLock.PidFileName,
+        RestoreMark.FileName + StateFile.TemporarySuffix,
+        "lost+found"
+    };
 
     private readonly RestoredFolderOptions _options;
     private readonly DataFolderLock _lock;
@@ -42,7 +48,10 @@ internal sealed class RestoreFolder : IDisposable
         var folder = new RestoreFolder(options, DataFolderLock.Acquire(options.Folder));
         try
         {
-            if (folder.Mark is null && Directory.EnumerateFileSystemEntries(options.Folder).Select(Path.GetFileName).FirstOrDefault(static name => !Harmless.Contains(name!)) is { } other)
+            if (folder.Mark is null
+                && Directory.EnumerateFileSystemEntries(options.Folder)
+                .Select(Path.GetFileName)
+                .FirstOrDefault(static name => !Harmless.Contains(name!)) is { } other)
                 throw new RestoreFolderException(
                     $"{options.Folder} is not empty (it contains {other}). A restore never overwrites data: choose a new folder"); // D2
             return folder;

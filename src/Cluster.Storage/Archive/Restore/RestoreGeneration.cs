@@ -52,7 +52,9 @@ public static class RestoreGeneration
         // If timestamps freeze without an earlier leap, the clock was ahead from the first record on, by an unknown amount.
         async Task<bool> HasFrozenStampsAsync(ArchiveCatalog catalog)
         {
-            var stamps = await new RestorePlanSession(store, catalog, identities, retries).MetaStampsAsync(cancellation).ConfigureAwait(false);
+            var stamps = await new RestorePlanSession(store, catalog, identities, retries)
+                .MetaStampsAsync(cancellation)
+                .ConfigureAwait(false);
             var isDatedByUploads = catalog.Chains(-1).Times.Uncertain().Any();
             return FrozenStamps.At(isDatedByUploads ? stamps : [(0, false), .. stamps], time) is not null;
         }

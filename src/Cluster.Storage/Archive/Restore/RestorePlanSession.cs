@@ -10,7 +10,8 @@ namespace Cluster.Storage.Archive.Restore;
 /// Creates restore plans for one archive and remembers damage. An object found damaged during planning or restoring is excluded from all
 /// later plans. Any thread.
 /// </summary>
-public sealed class RestorePlanSession(IObjectStore store, ArchiveCatalog catalog, IReadOnlyList<AgeIdentity> identities, RetryPolicy retries)
+public sealed class RestorePlanSession(
+    IObjectStore store, ArchiveCatalog catalog, IReadOnlyList<AgeIdentity> identities, RetryPolicy retries)
 {
     private const int ListingsMax = 4;
 

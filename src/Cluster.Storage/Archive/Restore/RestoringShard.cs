@@ -43,7 +43,16 @@ internal sealed class RestoringShard : ILogListener, IDisposable
         {
             result._store = ShardStore.Open(new ShardStoreOptions
             {
-                Log = new ShardLogOptions { Folder = folder, Shard = shard, ClusterId = cluster, Environment = environment, Listener = result, BufferBytes = BufferBytes, OpeningCancelled = cancellation },
+                Log = new ShardLogOptions
+                {
+                    Folder = folder,
+                    Shard = shard,
+                    ClusterId = cluster,
+                    Environment = environment,
+                    Listener = result,
+                    BufferBytes = BufferBytes,
+                    OpeningCancelled = cancellation
+                },
                 Hints = isLasting,
                 Merge = new MergeOptions { Enabled = isLasting },
             });

@@ -18,7 +18,8 @@ internal static class S3Probe
         var told = S3Dialect.TagIsMd5(put.Tag, S3ObjectStore.Md5(new MemoryStream(first)));
         try
         {
-            if (!(await ObjectTransfer.ReadAsync(store, name, first.Length, new RetryPolicy(), cancellation).ConfigureAwait(false)).AsSpan().SequenceEqual(first))
+            if (!(await ObjectTransfer.ReadAsync(store, name, first.Length, new RetryPolicy(), cancellation).ConfigureAwait(false)).AsSpan()
+                .SequenceEqual(first))
                 throw new ObjectStoreException(ObjectStoreProblem.Mismatch, "open", name,
                     "the server did not return the test object as it was uploaded");
             var listed = false;

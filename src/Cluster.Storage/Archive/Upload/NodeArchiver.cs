@@ -361,7 +361,16 @@ public sealed class NodeArchiver : IAsyncDisposable
             return;
         _context!.CheckLease();
         var (first, last) = (known.Next, snapshot.Lsn);
-        var range = new ArchiveRange { Shard = led.Source.Shard, First = first, Last = last, Marks = [], Terms = [], FirstTime = 0, LastTime = time };
+        var range = new ArchiveRange
+        {
+            Shard = led.Source.Shard,
+            First = first,
+            Last = last,
+            Marks = [],
+            Terms = [],
+            FirstTime = 0,
+            LastTime = time
+        };
         var gap = _context.Describe(ArchiveObjectKind.Gap, ArchiveNames.Gap(led.Source.Shard, first, last), [], [range]) with
         {
             Encoding = ArchiveEncoding.Plain,

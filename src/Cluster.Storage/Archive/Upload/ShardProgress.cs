@@ -181,6 +181,16 @@ internal sealed class ShardProgress
         Generation = 0,
         Node = default,
         CreatedAt = 0,
-        Ranges = [new ArchiveRange { Shard = Source.Shard, First = at.Lsn, Last = at.Lsn, Marks = [new ArchiveMark(at.Lsn, at.Digest)], Terms = [] }],
+        Ranges =
+        [
+            new ArchiveRange
+            {
+                Shard = Source.Shard,
+                First = at.Lsn,
+                Last = at.Lsn,
+                Marks = [new ArchiveMark(at.Lsn, at.Digest)],
+                Terms = []
+            }
+        ],
     };
 }

@@ -59,7 +59,9 @@ public static class ArchiveVerifier
                 options, cancellation).ConfigureAwait(false);
 
             // An object that vanished after the listing was merged or expired. A new listing shows its replacement.
-            if (round == ListingsMax || !catalog.Objects.Any(value => found.TryGetValue(value.Name, out var findings) && findings.Exists(static finding => finding.Kind == ArchiveFindingKind.Missing)))
+            if (round == ListingsMax
+                || !catalog.Objects.Any(value => found.TryGetValue(value.Name,
+                out var findings) && findings.Exists(static finding => finding.Kind == ArchiveFindingKind.Missing)))
                 break;
         }
 

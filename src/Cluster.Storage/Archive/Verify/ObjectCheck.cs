@@ -65,7 +65,8 @@ internal sealed class ObjectCheck(IObjectStore store, ArchiveRoot root, ArchiveV
     /// <summary>
     /// Checks the content while streaming it. A hash mismatch takes precedence, because it makes the content check meaningless.
     /// </summary>
-    private async Task<(string Hash, long Plain, string? Flaw, bool IsLocked)> ReadAsync(ArchiveObject value, ArchiveFile file, Func<Stream, (long Plain, string? Flaw)>? content, CancellationToken cancellation)
+    private async Task<(string Hash, long Plain, string? Flaw, bool IsLocked)> ReadAsync(
+        ArchiveObject value, ArchiveFile file, Func<Stream, (long Plain, string? Flaw)>? content, CancellationToken cancellation)
     {
         for (var attempt = 1; ; attempt++)
         {

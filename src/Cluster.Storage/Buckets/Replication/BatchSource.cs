@@ -43,7 +43,8 @@ internal sealed class BatchSource(Pager pager, BatchCodec codec)
             if (!snapshot.DescendsFrom(from.Commit))
             {
                 string remedy = from.IsPartial ? "reopen the replica to drop its unfinished transfer" : "start with an empty replica";
-                throw new BucketException(BucketError.OtherGeneration, $"the cursor {from} is not in the history of {pager.Path}; {remedy}");
+                throw new BucketException(
+                    BucketError.OtherGeneration, $"the cursor {from} is not in the history of {pager.Path}; {remedy}");
             }
 
             // A replica must not get a commit that a power failure could still take from the primary.

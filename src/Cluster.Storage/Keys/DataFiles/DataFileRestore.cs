@@ -91,7 +91,8 @@ internal static class DataFileRestore
                 var hash = state.Hash(entry.Key);
                 changes[count++] = entry.Kind == DataEntryKind.Tombstone
                     ? DirectoryOperation.Remove(hash)
-                    : DirectoryOperation.Put(hash, checked((uint)(reader.ValuesOffset + entry.Offset)), entry.OperationLength, entry.HasExpiry, entry.ExpiresAt);
+                    : DirectoryOperation.Put(hash, checked((uint)(reader.ValuesOffset + entry.Offset)), entry.OperationLength,
+                        entry.HasExpiry, entry.ExpiresAt);
                 if (count < ChangesPerCall)
                     continue;
                 state.Directory.Apply(file.Number, changes);

@@ -128,7 +128,14 @@ internal sealed class MergePolicy(MergeOptions options, ShardLog log, KeyState s
 
         while (start > 0 && candidates[0].First <= TakesAllFilesThrough)
             kept += live[--start].Info.Bytes - DeadBytes(live[start]);
-        return new MergePlan { Live = live, Start = start, Count = live.Length - start, Segments = candidates[..count].ToArray(), LiveBytes = (long)kept };
+        return new MergePlan
+        {
+            Live = live,
+            Start = start,
+            Count = live.Length - start,
+            Segments = candidates[..count].ToArray(),
+            LiveBytes = (long)kept
+        };
     }
 
     private MergePlan OfData(DataFile[] live, int at)

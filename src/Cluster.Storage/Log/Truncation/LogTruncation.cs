@@ -64,7 +64,8 @@ internal sealed class LogTruncation(ShardLogOptions options, SegmentTable segmen
             _tail = path;
         }
         catch (Exception error)
-            when (error is WalCorruptException or StorageFailedException { IsTransient: true } or StorageFailedException { Operation: "read" })
+            when (error is WalCorruptException or StorageFailedException { IsTransient: true }
+                or StorageFailedException { Operation: "read" })
         {
             _unsavedBecause = error.Message;
             DeleteUnfinished(path);

@@ -11,7 +11,8 @@ public sealed class FrameSealTests : IDisposable
     private static readonly byte[] Secret = new byte[32];
 
     private readonly LinkTranscript _transcript = new(
-        2, new ClusterLineage(Guid.NewGuid(), 0, Guid.Empty), Guid.NewGuid(), 1, LinkTranscript.NewNonce(), Guid.NewGuid(), 2, LinkTranscript.NewNonce());
+        2, new ClusterLineage(Guid.NewGuid(), 0, Guid.Empty), Guid.NewGuid(), 1, LinkTranscript.NewNonce(), Guid.NewGuid(), 2,
+        LinkTranscript.NewNonce());
 
     private readonly FrameSeal _asker;
     private readonly FrameSeal _answerer;
@@ -69,8 +70,11 @@ public sealed class FrameSealTests : IDisposable
         var proof = secrets.Prove(_transcript.For(Purpose.AskerProof));
         Assert.NotNull(secrets.Verify(_transcript.For(Purpose.AskerProof), proof));
         Assert.Null(secrets.Verify(_transcript.For(Purpose.AnswererProof), proof));
-        Assert.Null(secrets.Verify((_transcript with { Asker = _transcript.Answerer, Answerer = _transcript.Asker }).For(Purpose.AskerProof), proof));
-        Assert.Null(secrets.Verify((_transcript with { Lineage = _transcript.Lineage.Recovered(Guid.NewGuid()) }).For(Purpose.AskerProof), proof));
+        Assert.Null(
+            secrets.Verify(
+                (_transcript with { Asker = _transcript.Answerer, Answerer = _transcript.Asker }).For(Purpose.AskerProof), proof));
+        Assert.Null(
+            secrets.Verify((_transcript with { Lineage = _transcript.Lineage.Recovered(Guid.NewGuid()) }).For(Purpose.AskerProof), proof));
         Assert.Null(secrets.Verify(_transcript.For(Purpose.AskerProof), []));
     }
 

@@ -26,7 +26,8 @@ public sealed class ConformanceSerializer(ExtendedActorSystem system) : Serializ
     public override int Identifier => 4711;
 
     /// <summary>The settings with the assembly that this file was compiled into.</summary>
-    public static string SettingsHere => Settings.Replace("ASSEMBLY", typeof(ConformanceSerializer).Assembly.GetName().Name, StringComparison.Ordinal);
+    public static string SettingsHere =>
+        Settings.Replace("ASSEMBLY", typeof(ConformanceSerializer).Assembly.GetName().Name, StringComparison.Ordinal);
 
     public override string Manifest(object o) => o switch
     {

@@ -12,7 +12,8 @@ namespace Cluster.Actors.Tests.Persistence.Conformance;
 /// </summary>
 public abstract class JournalConformance : Akka.TestKit.Xunit2.TestKit
 {
-    private static readonly Config Patience = ConfigurationFactory.ParseString("akka.test { single-expect-default = 30s, filter-leeway = 30s }");
+    private static readonly Config Patience =
+        ConfigurationFactory.ParseString("akka.test { single-expect-default = 30s, filter-leeway = 30s }");
 
     private readonly string _writer = Guid.NewGuid().ToString();
 
@@ -47,7 +48,8 @@ public abstract class JournalConformance : Akka.TestKit.Xunit2.TestKit
     {
         var other = CreateTestProbe();
         for (int i = 1; i <= 100; i++)
-            Journal.Tell(new WriteMessages([new AtomicWrite(Event(i, "a-" + i, (i % 2 == 0 ? other : Probe).Ref))], Probe.Ref, 1), Probe.Ref);
+            Journal.Tell(
+                new WriteMessages([new AtomicWrite(Event(i, "a-" + i, (i % 2 == 0 ? other : Probe).Ref))], Probe.Ref, 1), Probe.Ref);
         for (int i = 1; i <= 100; i++)
         {
             Probe.ExpectMsg<WriteMessagesSuccessful>();
@@ -140,7 +142,8 @@ public abstract class JournalConformance : Akka.TestKit.Xunit2.TestKit
     public void Each_event_of_a_request_is_acknowledged_in_order_with_the_actor_instance_id()
     {
         Journal.Tell(
-            new WriteMessages([new AtomicWrite(Event(1, "a-1")), new AtomicWrite(ImmutableList.Create(Event(2, "a-2"), Event(3, "a-3")))], Probe.Ref, 7), Probe.Ref);
+            new WriteMessages([new AtomicWrite(Event(1, "a-1")), new AtomicWrite(ImmutableList.Create(Event(2, "a-2"), Event(3, "a-3")))],
+                Probe.Ref, 7), Probe.Ref);
         Probe.ExpectMsg<WriteMessagesSuccessful>();
         foreach (int number in new[] { 1, 2, 3 })
         {
@@ -155,7 +158,8 @@ public abstract class JournalConformance : Akka.TestKit.Xunit2.TestKit
         var bad = new Persistent(new UnwritableEvent(), 3, Pid, writerGuid: _writer, sender: Probe.Ref);
         Journal.Tell(
             new WriteMessages(
-                [new AtomicWrite(Event(1, "a-1")), new AtomicWrite(ImmutableList.Create(Event(2, "a-2"), bad)), new AtomicWrite(Event(4, "a-4"))], Probe.Ref, 1),
+                [new AtomicWrite(Event(1, "a-1")), new AtomicWrite(ImmutableList.Create(Event(2, "a-2"), bad)),
+                    new AtomicWrite(Event(4, "a-4"))], Probe.Ref, 1),
             Probe.Ref);
         Probe.ExpectMsg<WriteMessagesSuccessful>();
         Assert.Equal(1, Probe.ExpectMsg<WriteMessageSuccess>().Persistent.SequenceNr);
@@ -190,7 +194,8 @@ public abstract class JournalConformance : Akka.TestKit.Xunit2.TestKit
         for (int number = 1; number <= 20; number++)
         {
             foreach (var (id, probe) in probes)
-                Journal.Tell(new WriteMessages([new AtomicWrite(Event(number, $"{id}-{number}", probe.Ref, id: id))], probe.Ref, 1), probe.Ref);
+                Journal.Tell(
+                    new WriteMessages([new AtomicWrite(Event(number, $"{id}-{number}", probe.Ref, id: id))], probe.Ref, 1), probe.Ref);
             foreach (var (_, probe) in probes)
             {
                 probe.ExpectMsg<WriteMessagesSuccessful>();
@@ -199,11 +204,15 @@ public abstract class JournalConformance : Akka.TestKit.Xunit2.TestKit
         }
 
         foreach (var (id, _) in probes)
-            Assert.Equal(Enumerable.Range(1, 20).Select(number => $"{id}-{number}"), Texts(Replay(1, long.MaxValue, long.MaxValue, expectedHighest: 20, id: id)));
+            Assert.Equal(
+                Enumerable.Range(1, 20).Select(number => $"{id}-{number}"),
+                Texts(Replay(1, long.MaxValue, long.MaxValue, expectedHighest: 20, id: id)));
     }
 
     protected void Write(int from, int to) =>
-        WriteAll(Pid, _writer, Enumerable.Range(from, to - from + 1).Select(number => (IPersistentRepresentation[])[Event(number, "a-" + number)]));
+        WriteAll(
+            Pid, _writer,
+            Enumerable.Range(from, to - from + 1).Select(number => (IPersistentRepresentation[])[Event(number, "a-" + number)]));
 
     protected void WriteAll(string id, string writer, IEnumerable<IPersistentRepresentation[]> writes)
     {
@@ -242,8 +251,10 @@ public abstract class JournalConformance : Akka.TestKit.Xunit2.TestKit
         }
     }
 
-    protected IPersistentRepresentation Event(long number, string text, IActorRef? sender = null, string? writer = null, string? id = null) =>
+    protected IPersistentRepresentation Event(
+        long number, string text, IActorRef? sender = null, string? writer = null, string? id = null) =>
         new Persistent(new TextEvent(text), number, id ?? Pid, writerGuid: writer ?? _writer, sender: sender ?? Probe.Ref);
 
-    protected static IEnumerable<string> Texts(IEnumerable<IPersistentRepresentation> events) => events.Select(persistent => ((TextEvent)persistent.Payload).Text);
+    protected static IEnumerable<string> Texts(IEnumerable<IPersistentRepresentation> events) =>
+        events.Select(persistent => ((TextEvent)persistent.Payload).Text);
 }

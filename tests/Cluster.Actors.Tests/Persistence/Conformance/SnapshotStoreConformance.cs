@@ -11,7 +11,8 @@ namespace Cluster.Actors.Tests.Persistence.Conformance;
 /// </summary>
 public abstract class SnapshotStoreConformance : Akka.TestKit.Xunit2.TestKit
 {
-    private static readonly Config Patience = ConfigurationFactory.ParseString("akka.test { single-expect-default = 30s, filter-leeway = 30s }");
+    private static readonly Config Patience =
+        ConfigurationFactory.ParseString("akka.test { single-expect-default = 30s, filter-leeway = 30s }");
     private static readonly DateTime Noon = new(2024, 5, 6, 12, 0, 0, DateTimeKind.Utc);
 
     protected SnapshotStoreConformance(string settings)
@@ -55,12 +56,14 @@ public abstract class SnapshotStoreConformance : Akka.TestKit.Xunit2.TestKit
     [InlineData(long.MaxValue, 3, 40, null, 0, 30)]
     [InlineData(long.MaxValue, null, 0, 5, 50, 50)]
     [InlineData(40, null, 0, 5, 0, 40)]
-    public void Snapshots_are_selected_by_number_and_time(long max, int? maxMinute, long min, int? minMinute, int bounded, int withoutLowerBounds)
+    public void Snapshots_are_selected_by_number_and_time(
+        long max, int? maxMinute, long min, int? minMinute, int bounded, int withoutLowerBounds)
     {
         SaveFive();
         var expected = HeedsLowerBounds ? bounded : withoutLowerBounds;
         var criteria = new SnapshotSelectionCriteria(
-            max, maxMinute is { } late ? Noon.AddMinutes(late) : DateTime.MaxValue, min, minMinute is { } early ? Noon.AddMinutes(early) : null);
+            max, maxMinute is { } late ? Noon.AddMinutes(late) : DateTime.MaxValue, min,
+            minMinute is { } early ? Noon.AddMinutes(early) : null);
         Assert.Equal(expected, Load(criteria)?.Metadata.SequenceNr ?? 0);
     }
 

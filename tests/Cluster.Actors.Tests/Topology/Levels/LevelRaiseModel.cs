@@ -75,23 +75,32 @@ internal sealed class LevelRaiseModel
         {
             foreach (var node in _nodes) TakeUp(node, storesIt: true);
             foreach (var node in _nodes) Report(node, lossPercent: 0);
-            Propose(_nodes[0], LevelRules.Finish(_nodes[0].Content, _nodes[0].Heard) ?? LevelRules.Begin(_nodes[0].Content, _nodes[0].Heard).Changed);
+            Propose(
+                _nodes[0],
+                LevelRules.Finish(_nodes[0].Content, _nodes[0].Heard) ?? LevelRules.Begin(_nodes[0].Content, _nodes[0].Heard).Changed);
             Check();
         }
 
         foreach (var node in _nodes) TakeUp(node, storesIt: true);
-        Assert.True(_newest.Level == 3 && _nodes.All(node => node.Runs), $"seed {_seed}: level {_newest.Level}, required {_newest.RequiredLevel}");
+        Assert.True(
+            _newest.Level == 3 && _nodes.All(node => node.Runs), $"seed {_seed}: level {_newest.Level}, required {_newest.RequiredLevel}");
     }
 
-    private static NodeEntry EntryOf(int number) => new(new Guid(number, 0, 0, new byte[8]), $"node-{number}", $"akka.tcp://c@h:{number}", "", "", "");
+    private static NodeEntry EntryOf(int number) =>
+        new(new Guid(number, 0, 0, new byte[8]), $"node-{number}", $"akka.tcp://c@h:{number}", "", "", "");
 
     private void Check()
     {
         int used = _nodes.Where(node => node.Runs).Max(node => (int?)node.Content.Level) ?? 1;
         foreach (var node in _nodes)
         {
-            Assert.True(node.Disk.RequiredLevel >= used, $"seed {_seed}: {node.Entry.Name} may receive what begins at {used}, and its folder requires {node.Disk.RequiredLevel}"); // M9
-            Assert.True(!node.Runs || node.Build.Highest >= used, $"seed {_seed}: {node.Entry.Name} runs at {node.Build}, and {used} is used"); // M10
+            // M9
+            Assert.True(
+                node.Disk.RequiredLevel >= used,
+                $"seed {_seed}: {node.Entry.Name} may receive what begins at {used}, and its folder requires {node.Disk.RequiredLevel}");
+            // M10
+            Assert.True(
+                !node.Runs || node.Build.Highest >= used, $"seed {_seed}: {node.Entry.Name} runs at {node.Build}, and {used} is used");
         }
     }
 
@@ -124,7 +133,8 @@ internal sealed class LevelRaiseModel
     private void Report(Node from, int lossPercent)
     {
         foreach (var to in _nodes)
-            if (to.Runs && (to == from || _random.Next(100) >= lossPercent)) to.Reports[from.Entry.Id] = new NodeLevels(from.Build, from.Disk.RequiredLevel);
+            if (to.Runs && (to == from || _random.Next(100) >= lossPercent))
+                to.Reports[from.Entry.Id] = new NodeLevels(from.Build, from.Disk.RequiredLevel);
     }
 
     private void Start(Node node, FeatureRange build)

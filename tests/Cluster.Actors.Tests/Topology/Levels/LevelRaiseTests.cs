@@ -9,7 +9,8 @@ public sealed class LevelRaiseTests
 {
     private static readonly FeatureRange Old = new(1, 1);
     private static readonly FeatureRange New = new(1, 2);
-    private static readonly NodeEntry[] Nodes = [.. Enumerable.Range(1, 3).Select(i => new NodeEntry(new Guid(i, 0, 0, new byte[8]), $"node-{i}", $"akka.tcp://c@h:{i}", "", "", ""))];
+    private static readonly NodeEntry[] Nodes = [.. Enumerable.Range(1,
+        3).Select(i => new NodeEntry(new Guid(i, 0, 0, new byte[8]), $"node-{i}", $"akka.tcp://c@h:{i}", "", "", ""))];
     private static readonly TopologyContent Content = TopologyContent.Initial(Guid.NewGuid(), 2, 3, Nodes);
 
     [Fact]
@@ -51,8 +52,10 @@ public sealed class LevelRaiseTests
     [Fact]
     public void A_raise_is_rejected_while_a_node_is_older_or_unreachable()
     {
-        Assert.Contains("node-2 runs an older build", LevelRules.Begin(Content, node => new NodeLevels(node == Nodes[1].Id ? Old : New, 1)).Error);
-        Assert.Contains("node-2 is unreachable", LevelRules.Begin(Content, node => node == Nodes[1].Id ? null : new NodeLevels(New, 1)).Error);
+        Assert.Contains(
+            "node-2 runs an older build", LevelRules.Begin(Content, node => new NodeLevels(node == Nodes[1].Id ? Old : New, 1)).Error);
+        Assert.Contains(
+            "node-2 is unreachable", LevelRules.Begin(Content, node => node == Nodes[1].Id ? null : new NodeLevels(New, 1)).Error);
         Assert.Equal(("", null), LevelRules.Begin(Content, _ => new NodeLevels(Old, 1)));
     }
 
@@ -69,7 +72,8 @@ public sealed class LevelRaiseTests
     {
         var state = new BootstrapState(null, [], Content with { RequiredLevel = 2 });
         Assert.Null(state.Refusal("data", Content.ClusterId, New));
-        Assert.Contains("start this node with a build that supports level 2 (see `cluster version`)", state.Refusal("data", Content.ClusterId, Old));
+        Assert.Contains(
+            "start this node with a build that supports level 2 (see `cluster version`)", state.Refusal("data", Content.ClusterId, Old));
         Assert.Contains("`cluster level raise`", state.Refusal("data", Content.ClusterId, new FeatureRange(3, 4)));
     }
 

@@ -40,7 +40,13 @@ internal sealed class PlacementModel(int shards, int replicas, int movesPerNode,
         _nodes.Add(new PlannedNode(id, region, NodeAvailability.Serving));
         if (_nodes.Count > 1) return;
         for (int shard = ShardId.Meta; shard < shards; shard++)
-            _shards.Add(new ModelShard { Shard = shard, Desired = [id], Members = new Configuration(Lsn.None, [new Member(id, 1)], []), Leader = id });
+            _shards.Add(new ModelShard
+            {
+                Shard = shard,
+                Desired = [id],
+                Members = new Configuration(Lsn.None, [new Member(id, 1)], []),
+                Leader = id
+            });
     }
 
     public void Set(int node, NodeAvailability standing)
@@ -67,13 +73,16 @@ internal sealed class PlacementModel(int shards, int replicas, int movesPerNode,
 
     public bool Holds(int node) => _shards.Exists(s => s.Members.TryFind(_nodes[node].Id, out _) || s.Desired.Contains(_nodes[node].Id));
 
-    public IEnumerable<IReadOnlyList<string>> RegionsOfShards() => _shards.Select(s => s.Members.Voters.Select(v => _nodes.Find(n => n.Id == v.Node).Region).ToArray());
+    public IEnumerable<IReadOnlyList<string>> RegionsOfShards() =>
+        _shards.Select(s => s.Members.Voters.Select(v => _nodes.Find(n => n.Id == v.Node).Region).ToArray());
 
     public IEnumerable<(int Shard, int Voters)> VotersOfShards() => _shards.Select(s => (s.Shard, s.Members.Voters.Length));
 
     private PlannerInput Input() => new(
         [.. _nodes],
-        [.. _shards.Select(s => new PlannedShard(s.Shard, s.Desired, [.. s.Members.Voters.Select(v => v.Node)], [.. s.Members.Learners.Select(v => v.Node)], s.Leader))],
+        [.. _shards.Select(s =>
+            new PlannedShard(
+                s.Shard, s.Desired, [.. s.Members.Voters.Select(v => v.Node)], [.. s.Members.Learners.Select(v => v.Node)], s.Leader))],
         replicas,
         movesPerNode);
 
@@ -89,7 +98,9 @@ internal sealed class PlacementModel(int shards, int replicas, int movesPerNode,
             Assert.NotNull(shard.Leader);
             Assert.Distinct(move.Desired);
             if (newcomers.Length + leavers.Length > 0 && !IsSettled(shard))
-                Assert.True(leavers.Length == 1 && !shard.Members.IsVoter(leavers[0]) && StandingOf(leavers[0]) is NodeAvailability.Gone or NodeAvailability.Draining, $"shard {move.Shard}: a second change while one is open");
+                Assert.True(leavers.Length == 1 && !shard.Members.IsVoter(leavers[0])
+                    && StandingOf(leavers[0]) is NodeAvailability.Gone or NodeAvailability.Draining,
+                    $"shard {move.Shard}: a second change while one is open");
             foreach (var node in newcomers)
             {
                 Assert.Equal(NodeAvailability.Serving, StandingOf(node));
@@ -109,7 +120,8 @@ internal sealed class PlacementModel(int shards, int replicas, int movesPerNode,
         var members = shard.Members;
         foreach (var learner in members.Learners[..members.Promoting])
         {
-            if (StandingOf(learner.Node) is NodeAvailability.Away or NodeAvailability.Gone || !(catchesUp || _random.Next(3) == 0)) continue;
+            if (StandingOf(learner.Node) is NodeAvailability.Away or NodeAvailability.Gone || !(catchesUp || _random.Next(3) == 0))
+                continue;
             shard.Members = members.WithVoter(learner.Node);
             return true;
         }
@@ -124,7 +136,9 @@ internal sealed class PlacementModel(int shards, int replicas, int movesPerNode,
             case PlacementStepKind.Remove:
                 shard.Members = members.Without(step.Node);
                 int wanted = shard.Desired.Count(n => StandingOf(n) is NodeAvailability.Serving or NodeAvailability.Draining);
-                Assert.True(LiveVoters(shard) >= Math.Min(before, wanted), $"shard {shard.Shard} has fewer live voters than before, and than it is to have");
+                Assert.True(
+                    LiveVoters(shard) >= Math.Min(before, wanted),
+                    $"shard {shard.Shard} has fewer live voters than before, and than it is to have");
                 break;
             case PlacementStepKind.TransferLeadership:
                 Assert.True(members.IsVoter(step.Node));
@@ -146,7 +160,8 @@ internal sealed class PlacementModel(int shards, int replicas, int movesPerNode,
         else if (shard.Leader is null || !IsLive(shard.Leader.Value)) shard.Leader = shard.Members.Voters.First(v => IsLive(v.Node)).Node;
     }
 
-    private bool IsSettled(ModelShard shard) => shard.Members.Learners.IsEmpty && shard.Members.Voters.Select(v => v.Node).ToHashSet().SetEquals(shard.Desired);
+    private bool IsSettled(ModelShard shard) =>
+        shard.Members.Learners.IsEmpty && shard.Members.Voters.Select(v => v.Node).ToHashSet().SetEquals(shard.Desired);
 
     private int LiveVoters(ModelShard shard) => shard.Members.Voters.Count(v => IsLive(v.Node));
 

@@ -11,14 +11,16 @@ public sealed class PlacementSweepTests
 {
     private readonly Guid[] _ids = [.. Enumerable.Range(1, 4).Select(i => new Guid(i, 0, 0, new byte[8]))];
     private readonly ShardMembersMap _members = new();
-    private readonly PlacementSweep _sweep = new(new MembershipSettings { DownAfter = TimeSpan.FromSeconds(5), ReplaceAfter = TimeSpan.FromSeconds(60) });
+    private readonly PlacementSweep _sweep =
+        new(new MembershipSettings { DownAfter = TimeSpan.FromSeconds(5), ReplaceAfter = TimeSpan.FromSeconds(60) });
     private TopologyContent _content;
     private double _now = 1_000;
     private double _clockError;
 
     public PlacementSweepTests()
     {
-        _content = TopologyContent.Initial(Guid.NewGuid(), 3, 3, _ids.Select((id, i) => new NodeEntry(id, $"n{i}", $"akka.tcp://c@h:{i + 1}", "", "", "")));
+        _content = TopologyContent.Initial(
+            Guid.NewGuid(), 3, 3, _ids.Select((id, i) => new NodeEntry(id, $"n{i}", $"akka.tcp://c@h:{i + 1}", "", "", "")));
         _members.SetCount(3);
     }
 
@@ -61,7 +63,9 @@ public sealed class PlacementSweepTests
         After(30, [2]);
         After(5, []);
         Assert.Equal(0, _content.MarkOf(_ids[2]).AwaySince);
-        Assert.Equal(TopologyContent.Initial(_content.ClusterId, 3, 3, _content.Nodes).Placements.SelectMany(p => p), _content.Placements.SelectMany(p => p));
+        Assert.Equal(
+            TopologyContent.Initial(_content.ClusterId, 3, 3, _content.Nodes).Placements.SelectMany(p => p),
+            _content.Placements.SelectMany(p => p));
     }
 
     [Fact]
@@ -100,13 +104,16 @@ public sealed class PlacementSweepTests
                 _members.Take(new NodeReport(_ids[node], 1, _content.Epoch, 0, (long)_now, led), Micros(_now), (_, _) => { });
             }
 
-            _content = _sweep.Next(_content, _members, Micros(_now), Micros(_now + _clockError)) is { } next ? next with { Epoch = _content.Epoch + 1 } : _content;
+            _content = _sweep.Next(_content, _members, Micros(_now), Micros(_now + _clockError)) is { } next
+                ? next with { Epoch = _content.Epoch + 1 }
+                : _content;
         }
 
         return _content;
     }
 
-    private int LeaderOf(int shard, int[] silent) => Array.IndexOf(_ids, _content.PlacementOf(shard).First(id => !silent.Contains(Array.IndexOf(_ids, id))));
+    private int LeaderOf(int shard, int[] silent) =>
+        Array.IndexOf(_ids, _content.PlacementOf(shard).First(id => !silent.Contains(Array.IndexOf(_ids, id))));
 
     private static long Micros(double seconds) => (long)(seconds * 1e6);
 }

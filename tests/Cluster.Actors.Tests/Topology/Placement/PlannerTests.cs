@@ -72,13 +72,15 @@ public class PlannerTests
     {
         int cases = int.TryParse(Environment.GetEnvironmentVariable("CLUSTER_PLACEMENT_CASES"), out int wanted) ? wanted : 300;
         var lives = Gen.Choose(1, 60).SelectMany(static count => Gen.ArrayOf(Gen.Choose(0, int.MaxValue), count));
-        FsCheck.Check.One(Config.QuickThrowOnFailure.WithMaxTest(cases).WithQuietOnSuccess(true), Prop.ForAll(Arb.From(lives), life => Live(life)));
+        FsCheck.Check.One(
+            Config.QuickThrowOnFailure.WithMaxTest(cases).WithQuietOnSuccess(true), Prop.ForAll(Arb.From(lives), life => Live(life)));
     }
 
     private static void Live(int[] life)
     {
         int first = life[0];
-        var model = new PlacementModel(shards: 1 + first % 20, replicas: 1 + first / 20 % 5, movesPerNode: 1 + first / 100 % 6, seed: first);
+        var model =
+            new PlacementModel(shards: 1 + first % 20, replicas: 1 + first / 20 % 5, movesPerNode: 1 + first / 100 % 6, seed: first);
         bool regions = first / 600 % 3 == 0;
         model.Join(regions ? "r0" : "");
         foreach (int step in life.Skip(1))
@@ -113,9 +115,13 @@ public class PlannerTests
         Settle(model);
 
         int[] serving = [.. Enumerable.Range(0, model.Nodes.Count).Where(n => model.Nodes[n].Standing == NodeAvailability.Serving)];
-        Assert.All(Enumerable.Range(0, model.Nodes.Count).Except(serving), node => Assert.False(model.Holds(node), "a drained node holds something"));
+        Assert.All(
+            Enumerable.Range(0, model.Nodes.Count).Except(serving),
+            node => Assert.False(model.Holds(node), "a drained node holds something"));
         int replicas = 1 + first / 20 % 5;
-        Assert.All(model.VotersOfShards(), shard => Assert.Equal(PlacementPlanner.ReplicasOf(shard.Shard, replicas, serving.Length), shard.Voters));
+        Assert.All(
+            model.VotersOfShards(),
+            shard => Assert.Equal(PlacementPlanner.ReplicasOf(shard.Shard, replicas, serving.Length), shard.Voters));
         if (regions) return;
         Assert.InRange(serving.Max(model.LoadOf) - serving.Min(model.LoadOf), 0, 1);
         Assert.InRange(serving.Max(model.LeadsOf) - serving.Min(model.LeadsOf), 0, 1);

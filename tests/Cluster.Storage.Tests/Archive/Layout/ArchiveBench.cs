@@ -105,7 +105,19 @@ internal sealed class ArchiveBench(MemoryObjectStore store, IReadOnlyDictionary<
         {
             Kind = ArchiveObjectKind.Gap, Name = ArchiveNames.Gap(shard, new Lsn(first), new Lsn(last)), ClusterId = ShardHistory.Cluster,
                 Generation = Root.Generation, Node = NodeA, CreatedAt = 6,
-            Reason = "the archive was too far behind", Ranges = [new ArchiveRange { Shard = shard, First = new Lsn(first), Last = new Lsn(last), Marks = [], Terms = [], FirstTime = 1, LastTime = 2 }],
+            Reason = "the archive was too far behind", Ranges =
+            [
+                new ArchiveRange
+                {
+                    Shard = shard,
+                    First = new Lsn(first),
+                    Last = new Lsn(last),
+                    Marks = [],
+                    Terms = [],
+                    FirstTime = 1,
+                    LastTime = 2
+                }
+            ],
         };
         ArchiveUpload.PutAsync(store, Root.Path, value, [], Retries).GetAwaiter().GetResult();
     }
@@ -123,7 +135,15 @@ internal sealed class ArchiveBench(MemoryObjectStore store, IReadOnlyDictionary<
 
     public void Lease(Guid node, params ArchiveHead[] heads)
     {
-        var lease = new ArchiveLeaseDocument { Node = node, Process = new Guid(8, 8, 8, new byte[8]), Renewal = 4, DurationMs = 30_000, RenewedAt = 8, Heads = heads };
+        var lease = new ArchiveLeaseDocument
+        {
+            Node = node,
+            Process = new Guid(8, 8, 8, new byte[8]),
+            Renewal = 4,
+            DurationMs = 30_000,
+            RenewedAt = 8,
+            Heads = heads
+        };
         store.Place(Root.Path + lease.Name, lease.Encode());
     }
 

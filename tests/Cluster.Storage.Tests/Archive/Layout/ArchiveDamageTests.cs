@@ -72,7 +72,10 @@ public sealed class ArchiveDamageTests
             foreach (var (shard, history) in bench.Shards)
             {
                 if (!ends.TryGetValue(shard, out var end) || end < history.Last)
-                    Assert.True(verified.Findings.Any(static finding => finding.Kind is ArchiveFindingKind.Hole or ArchiveFindingKind.NoStart or ArchiveFindingKind.Unconfirmed), $"{damage} {name}: {shard} ends with {(ends.TryGetValue(shard, out var at) ? at : default)} in silence");
+                    Assert.True(
+                        verified.Findings.Any(static finding =>
+                            finding.Kind is ArchiveFindingKind.Hole or ArchiveFindingKind.NoStart or ArchiveFindingKind.Unconfirmed),
+                                $"{damage} {name}: {shard} ends with {(ends.TryGetValue(shard, out var at) ? at : default)} in silence");
             }
         }
     }

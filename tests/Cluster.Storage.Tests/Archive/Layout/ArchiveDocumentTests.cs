@@ -24,7 +24,12 @@ public sealed class ArchiveDocumentTests
                 changed[random.Next(sealAgain ? changed.Length - 66 : changed.Length)] =
                     (byte)(random.Next(3) == 0 ? random.Next(256) : "0123456789-,[]{}\":x"[random.Next(19)]);
             if (sealAgain)
-                changed = [.. changed[..^65], .. Encoding.ASCII.GetBytes(Convert.ToHexStringLower(System.Security.Cryptography.SHA256.HashData(changed.AsSpan(..^65)))), (byte)'\n'];
+                changed =
+                [
+                    .. changed[..^65],
+                    .. Encoding.ASCII.GetBytes(
+                        Convert.ToHexStringLower(System.Security.Cryptography.SHA256.HashData(changed.AsSpan(..^65)))), (byte)'\n'
+                ];
             if (changed.AsSpan().SequenceEqual(sound))
                 continue;
             try

@@ -34,7 +34,11 @@ public sealed class ArchiveUploadTests
     [Fact]
     public async Task An_interrupted_upload_is_ignored_and_can_be_completed()
     {
-        var store = new MemoryObjectStore { Fault = static (operation, name) => operation == "put" && name.EndsWith(".side", StringComparison.Ordinal) ? StoreFault.Error : StoreFault.None };
+        var store = new MemoryObjectStore
+        {
+            Fault = static (operation, name) =>
+                operation == "put" && name.EndsWith(".side", StringComparison.Ordinal) ? StoreFault.Error : StoreFault.None
+        };
         var bench = new ArchiveBench(store, Shards);
         Assert.Throws<ObjectStoreException>(() => bench.Segment(0, ArchiveBench.NodeA, 1, 50, ArchiveEncoding.Plain));
         Assert.Single(store.Objects);

@@ -180,7 +180,15 @@ public sealed class ChainTests
     private static ArchiveObject FakeSnapshot(long last) => Object(
         ArchiveObjectKind.Snapshot,
         $"shard-0/snapshots/{last:x16}",
-        new ArchiveRange { Shard = 0, First = new Lsn(last), Last = new Lsn(last), Marks = [new ArchiveMark(new Lsn(last), Digest(last))], Terms = [], LastTime = last * 10 });
+        new ArchiveRange
+        {
+            Shard = 0,
+            First = new Lsn(last),
+            Last = new Lsn(last),
+            Marks = [new ArchiveMark(new Lsn(last), Digest(last))],
+            Terms = [],
+            LastTime = last * 10
+        });
 
     private static ArchiveObject Object(ArchiveObjectKind kind, string name, ArchiveRange range) =>
         new() { Kind = kind, Name = name, ClusterId = Guid.Empty, Generation = 0, Node = Guid.Empty, CreatedAt = 0, Ranges = [range] };

@@ -92,7 +92,9 @@ public sealed class ArchiveRestoreTests
         // The restore must not wait forever if the cluster is gone or the time is in the future.
         var late = archive.Now + 60_000_000;
         foreach (var patience in (TimeSpan[])[TimeSpan.Zero, TimeSpan.FromSeconds(30)])
-            await Assert.ThrowsAsync<RestoreRefusedException>(() => ArchiveRestore.RunAsync(options with { Folder = options.Folder + "-late", Patience = patience }, RestoreRequest.AtTime(late)));
+            await Assert.ThrowsAsync<RestoreRefusedException>(() =>
+                ArchiveRestore.RunAsync(
+                    options with { Folder = options.Folder + "-late", Patience = patience }, RestoreRequest.AtTime(late)));
         Assert.Single(told);
     }
 
@@ -175,8 +177,12 @@ public sealed class ArchiveRestoreTests
         using var archive = new RealArchive(new MemoryObjectStore(), ArchiveEncoding.Lz4, -1, 0, 1);
         var moments = Fill(archive, 4);
         var options = archive.Options("half");
-        await Assert.ThrowsAsync<SimulatedCrashException>(() => ArchiveRestore.RunAsync(options with { Environment = options.Environment with { CrashPoints = new CrashAt(12) } }, RestoreRequest.Latest));
-        Assert.Contains("latest", (await Assert.ThrowsAsync<RestoreFolderException>(() => ArchiveRestore.RunAsync(options, RestoreRequest.AtTime(moments[0].Moment)))).Message, StringComparison.Ordinal);
+        await Assert.ThrowsAsync<SimulatedCrashException>(() =>
+            ArchiveRestore.RunAsync(
+                options with { Environment = options.Environment with { CrashPoints = new CrashAt(12) } }, RestoreRequest.Latest));
+        Assert.Contains("latest",
+            (await Assert.ThrowsAsync<RestoreFolderException>(() =>
+                ArchiveRestore.RunAsync(options, RestoreRequest.AtTime(moments[0].Moment)))).Message, StringComparison.Ordinal);
 
         // Records archived after the restore started are not included.
         var model = archive.Model();

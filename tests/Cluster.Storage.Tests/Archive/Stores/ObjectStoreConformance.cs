@@ -96,7 +96,9 @@ public abstract class ObjectStoreConformance
     {
         if (!store.Protections.Creates)
         {
-            Assert.Equal(ObjectStoreProblem.Unsupported, (await Assert.ThrowsAsync<ObjectStoreException>(() => store.PutAsync("if", ObjectContent.FromBytes([1]), PutCondition.IfAbsent))).Problem);
+            Assert.Equal(ObjectStoreProblem.Unsupported,
+                (await Assert.ThrowsAsync<ObjectStoreException>(() =>
+                    store.PutAsync("if", ObjectContent.FromBytes([1]), PutCondition.IfAbsent))).Problem);
             Assert.Contains(store.Protections.Missing, static line => line.Contains("overwrite", StringComparison.Ordinal));
         }
         else
@@ -109,7 +111,9 @@ public abstract class ObjectStoreConformance
         var first = await store.PutAsync("tag", ObjectContent.FromBytes([1]), PutCondition.None);
         if (!store.Protections.Replaces)
         {
-            Assert.Equal(ObjectStoreProblem.Unsupported, (await Assert.ThrowsAsync<ObjectStoreException>(() => store.PutAsync("tag", ObjectContent.FromBytes([2]), PutCondition.IfTag(first.Tag!)))).Problem);
+            Assert.Equal(ObjectStoreProblem.Unsupported,
+                (await Assert.ThrowsAsync<ObjectStoreException>(() =>
+                    store.PutAsync("tag", ObjectContent.FromBytes([2]), PutCondition.IfTag(first.Tag!)))).Problem);
             Assert.Contains(store.Protections.Missing, static line => line.Contains("lease", StringComparison.Ordinal));
             return;
         }
@@ -154,9 +158,15 @@ public abstract class ObjectStoreConformance
 
     private static async Task A_name_leads_out_of_the_store(IObjectStore store)
     {
-        foreach (var name in new[] { "", "/", "/a", "a/", "a//b", "..", "a/../b", ".hidden", "a/.hidden", "a b", "a\\b", "a\0", "ä", new string('a', 201), string.Join('/', Enumerable.Repeat(new string('a', 100), 10)) })
+        foreach (var name in new[]
         {
-            Assert.Equal(ObjectStoreProblem.Invalid, (await Assert.ThrowsAsync<ObjectStoreException>(() => store.PutAsync(name, ObjectContent.FromBytes([1]), PutCondition.None))).Problem);
+            "", "/", "/a", "a/", "a//b", "..", "a/../b", ".hidden", "a/.hidden", "a b", "a\\b", "a\0", "ä", new string('a', 201),
+            string.Join('/', Enumerable.Repeat(new string('a', 100), 10))
+        })
+        {
+            Assert.Equal(ObjectStoreProblem.Invalid,
+                (await Assert.ThrowsAsync<ObjectStoreException>(() =>
+                    store.PutAsync(name, ObjectContent.FromBytes([1]), PutCondition.None))).Problem);
             await Assert.ThrowsAsync<ObjectStoreException>(() => store.OpenAsync(name));
             await Assert.ThrowsAsync<ObjectStoreException>(() => store.DeleteAsync(name));
         }

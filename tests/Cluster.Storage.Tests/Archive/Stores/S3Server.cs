@@ -65,7 +65,10 @@ internal sealed class S3Server : IDisposable
     private (Process Process, int Port) Start(int wanted)
     {
         string[] arguments = ["-d", _folder, "-a", "127.0.0.1", "-p", $"{wanted}", "--no-vhost-buckets", "--configure-bucket", Bucket];
-        var process = new Process { StartInfo = new ProcessStartInfo("s3rver", arguments) { RedirectStandardOutput = true, RedirectStandardError = true } };
+        var process = new Process
+        {
+            StartInfo = new ProcessStartInfo("s3rver", arguments) { RedirectStandardOutput = true, RedirectStandardError = true }
+        };
         var listening = new TaskCompletionSource<int>(TaskCreationOptions.RunContinuationsAsynchronously);
         process.OutputDataReceived += (_, line) =>
         {

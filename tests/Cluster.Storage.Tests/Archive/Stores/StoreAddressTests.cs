@@ -38,7 +38,9 @@ public sealed class StoreAddressTests
         try
         {
             await using var store = StoreAddress.Parse(folder).OpenForReading(new RetryPolicy { Attempts = 1 });
-            Assert.Equal(ObjectStoreProblem.Denied, (await Assert.ThrowsAsync<ObjectStoreException>(() => store.PutAsync("a", ObjectContent.FromBytes([1]), PutCondition.None))).Problem);
+            Assert.Equal(ObjectStoreProblem.Denied,
+                (await Assert.ThrowsAsync<ObjectStoreException>(() =>
+                    store.PutAsync("a", ObjectContent.FromBytes([1]), PutCondition.None))).Problem);
             Assert.Empty(Directory.EnumerateFileSystemEntries(folder));
         }
         finally

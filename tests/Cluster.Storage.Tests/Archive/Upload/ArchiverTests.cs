@@ -222,7 +222,9 @@ public sealed class ArchiverTests
         Assert.Empty(archiver.TakeLosses());
 
         // The side objects remain. Missing content alone must count as a loss.
-        foreach (var name in bench.Store.Objects.Keys.Where(name => name.Contains(".lease", StringComparison.Ordinal) || (name.Contains(lost, StringComparison.Ordinal) && !name.EndsWith(ArchiveNames.SideSuffix, StringComparison.Ordinal))))
+        foreach (var name in bench.Store.Objects.Keys.Where(name =>
+            name.Contains(".lease", StringComparison.Ordinal)
+                || (name.Contains(lost, StringComparison.Ordinal) && !name.EndsWith(ArchiveNames.SideSuffix, StringComparison.Ordinal))))
             bench.Store.Place(name, null);
         await archiver.CheckArchivedAsync(CancellationToken.None);
         var loss = Assert.Single(archiver.TakeLosses());

@@ -16,7 +16,12 @@ internal sealed class ReplicatedShard : IDisposable
     public ReplicatedShard(int seed, int replicas = 2)
     {
         _random = new Random(seed);
-        _replicas = [.. Enumerable.Range(0, replicas).Select(i => new StoreHarness(seed + i, segmentBytes: 3000 + (1100 * i), merge: new MergeOptions { Ratio = 0.2, MinBytes = 1, FileBytes = 3000, BytesPerSecond = 1 << 30 }))];
+        _replicas =
+        [
+            .. Enumerable.Range(0, replicas)
+                .Select(i => new StoreHarness(seed + i, segmentBytes: 3000 + (1100 * i),
+                merge: new MergeOptions { Ratio = 0.2, MinBytes = 1, FileBytes = 3000, BytesPerSecond = 1 << 30 }))
+        ];
         Commit();
     }
 

@@ -101,7 +101,10 @@ public class MergedFolderTests
     {
         using var bench = MergeBench.Merged(release: false).Close();
         var manifest = bench.Store.Manifest!;
-        foreach (var other in new[] { manifest with { RegardedCommit = bench.Store.LastLsn + 5 }, manifest with { Digest = manifest.Digest ^ 1 } })
+        foreach (var other in new[]
+        {
+            manifest with { RegardedCommit = bench.Store.LastLsn + 5 }, manifest with { Digest = manifest.Digest ^ 1 }
+        })
         {
             using var again = new HintBench(new LogBench(2, bench.Bench.Files.Fork(), bench.Bench.Time) { SegmentBytes = 6000 });
             ShardManifestFile.Write(again.Bench.Files, LogBench.Folder, other);

@@ -126,7 +126,7 @@ public static class SnapshotInstall
     /// <summary>
     /// Completes an interrupted installation; returns false if there is none. Called by <see cref="ShardStore.Open"/>. Throws
     /// <see cref="StateFileException"/>, <see cref="StorageFailedException"/>, or <see cref="SnapshotException"/> if the folders do not
-    /// match the intent.
+    /// match the intent. Throws <see cref="ShardFolderException"/> once if both folders are missing.
     /// </summary>
     public static bool FinishInterrupted(StorageEnvironment environment, string shardFolder)
     {
@@ -221,8 +221,13 @@ public static class SnapshotInstall
         files.SyncFolder(parent);
         environment.CrashPoints.Reached("install.in-place");
         if (!files.FolderExists(folder))
-            throw new SnapshotException(SnapshotProblem.InstallPending, folder, 0,
-                "both the shard folder and the snapshot to install are missing");
+        {
+            // The folder was lost after the swap. A remaining intent would make every later opening fail, and prevent a resync.
+            files.Delete(SnapshotFolder.Intent(folder));
+            files.SyncFolder(parent);
+            throw new ShardFolderException(ShardFolderProblem.Missing, folder, $"{folder} and the snapshot to install there are missing.");
+        }
+
         files.Delete(Path.Combine(folder, SnapshotFolder.ReceiveStateName));
         files.Delete(Path.Combine(folder, SnapshotFolder.ManifestName));
         files.SyncFolder(folder);

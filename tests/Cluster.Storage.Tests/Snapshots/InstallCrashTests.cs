@@ -25,6 +25,21 @@ public sealed class InstallCrashTests
         ? lives
         : 100;
 
+    [Fact]
+    public void A_folder_lost_during_an_installation_is_reported_as_missing_and_can_be_restored()
+    {
+        using var source = ReplicaBench.Filled(1, 30);
+        using var lease = source.Lease();
+        using var crashed = ReplicaBench.Empty(2);
+        crashed.Bench.CrashPoints.CrashAt = "install.in-place";
+        Assert.Throws<SimulatedCrashException>(() => crashed.Restore(lease));
+        using var replica = new ReplicaBench(crashed.Bench.Restart(3, powerLoss: true));
+        replica.Bench.Files.DeleteFolder(LogBench.Folder);
+
+        Assert.Equal(ShardFolderProblem.Missing, Assert.Throws<ShardFolderException>(() => replica.Open()).Problem);
+        Assert.Equal(source.State(), replica.Restore(lease).State());
+    }
+
     [Theory]
     [InlineData(true)]
     [InlineData(false)]

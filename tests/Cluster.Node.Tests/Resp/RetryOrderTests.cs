@@ -11,6 +11,9 @@ public sealed class RetryOrderTests
     [InlineData("GET k", "GET k", "010", "-TRYAGAIN")]
     [InlineData("DEL other", "GET k", "010", "-TRYAGAIN")]
     [InlineData("DEL other", "SET k 2", "010", "+OK")]
+    [InlineData("GET k", "DEL k", "010", ":1")]
+    [InlineData("GET k", "DEL other", "010", "-TRYAGAIN")]
+    [InlineData("GET k", "SET k 2 NX", "010", "-TRYAGAIN")]
     public async Task Only_a_read_that_ran_before_the_retry_of_an_earlier_command_is_rejected(
         string first, string second, string dispatches, string secondReply)
     {

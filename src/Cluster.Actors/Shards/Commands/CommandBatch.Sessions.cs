@@ -106,13 +106,28 @@ public sealed partial class CommandBatch
     public void RejectReorderedReads()
     {
         if (_dispatch == 0 || IsAdministrative) return;
-        if (!Session!.Dispatches.HasOvertaken(Shard, _dispatch, _isRetry) && !_followsLaterWrite) return;
+        bool hasOvertaken = Session!.Dispatches.HasOvertaken(Shard, _dispatch, _isRetry);
+        if (!hasOvertaken && !_followsLaterWrite) return;
+
+        // Writes that changed nothing are reads too. A record of this batch would have kept the retry from evaluating anything.
+        bool onlyReads = hasOvertaken && !IsExplicit;
+        for (int i = 0; i < Count; i++) onlyReads &= ChangedNothing(i);
         for (int i = 0; i < Count; i++)
         {
-            if (!_commands[i].IsWrite && ReplyTo(i).Kind is not (ReplyKind.Error or ReplyKind.Deferred))
+            if ((onlyReads || !_commands[i].IsWrite) && ReplyTo(i).Kind is not (ReplyKind.Error or ReplyKind.Deferred))
                 SetError(i, ShardErrors.LeaderChanged);
         }
     }
+
+    /// <summary>Judged by the reply, because the client's node does not see the records.</summary>
+    private bool ChangedNothing(int index) => (_commands[index], ReplyTo(index)) switch
+    {
+        ({ IsWrite: false }, _) or (_, { Kind: ReplyKind.Error or ReplyKind.Deferred }) => true,
+        ({ Kind: CommandKind.Delete or CommandKind.Expire or CommandKind.Persist }, var reply) => reply.Integer == 0,
+        ({ Kind: CommandKind.Set, Flags: var flags }, var reply) when flags.HasFlag(CommandFlags.ReturnOld) =>
+            flags.HasFlag(reply.Kind == ReplyKind.Nil ? CommandFlags.IfPresent : CommandFlags.IfAbsent),
+        (_, var reply) => reply.Kind == ReplyKind.Nil,
+    };
 
     private void ResetSession()
     {

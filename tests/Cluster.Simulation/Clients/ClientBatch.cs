@@ -79,6 +79,10 @@ internal sealed class ClientBatch(SimulatedWorld world, Connection connection, i
 
     public void ConnectionLost() => Done(null);
 
+    public override string ToString() =>
+        $"\n  {connection.Process.Replicas[shard]}: no reply to {batch[0].Kind} of c{connection.Id}, READONLY {batch.ReadOnly}, "
+        + $"submitted at {connection.Process.Node.Clock.ToVirtualTime(batch.Progress.SubmittedAt) / 1e6:F6}";
+
     private void Return()
     {
         connection.Process.Unanswered.Remove(this);

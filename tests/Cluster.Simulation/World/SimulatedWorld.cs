@@ -206,7 +206,11 @@ internal sealed class SimulatedWorld : IDisposable
         while (!Clients.AllServed || !Array.TrueForAll(Shards, static shard => shard.HasConverged))
         {
             if (Faults.QuietMicros >= RecoveryMicros)
-                Fail($"no recovery after the faults stopped (clients served: {Clients.AllServed}){string.Concat<ShardGroup>(Shards)}");
+            {
+                string unanswered = string.Concat(Nodes.SelectMany(static node => node.Process?.Unanswered ?? []));
+                Fail($"no recovery after the faults stopped{string.Concat<ShardGroup>(Shards)}{unanswered}");
+            }
+
             RunUntil(Loop.Now + 100_000);
         }
     }

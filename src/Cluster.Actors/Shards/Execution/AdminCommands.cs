@@ -1,4 +1,5 @@
 using Cluster.Actors.Shards.Core;
+using Cluster.Storage;
 
 namespace Cluster.Actors.Shards;
 
@@ -10,6 +11,20 @@ internal sealed class AdminCommands(
     private const int NodeIdBytes = 16;
 
     public void Execute(CommandBatch batch, long now)
+    {
+        try
+        {
+            Route(batch, now);
+        }
+        catch (StorageFailedException)
+        {
+            // The log failed before its notification arrived. No part holds the batch yet, so none would reply to it.
+            batch.Reject(ShardErrors.Failed);
+            throw;
+        }
+    }
+
+    private void Route(CommandBatch batch, long now)
     {
         var kind = batch[0].Kind;
         if (kind == CommandKind.Bookmark) waiting.Add(batch, ReplyDependency.Look(bookmarks.Issue(batch)));

@@ -24,6 +24,8 @@ internal sealed class StatusPublisher(ReplicaContext context, ReplicaRegistry re
         _cell.AppendedLsn = _store.LastLsn.Value;
         _cell.DurableLsn = _store.FlushedLsn.Value;
         (_cell.Keys, _cell.ExpiringKeys) = (_store.Count, _store.ExpiringCount);
+        // A leader's status does not show that its node is leaving. The next leader must know at once, or it may transfer back.
+        if (_nodeLeaves && _cell.State == ShardState.Leading && State != ShardState.Leading) Broadcast(context.Clock.Now);
         _cell.State = State;
     }
 

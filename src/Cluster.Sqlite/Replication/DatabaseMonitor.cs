@@ -25,6 +25,8 @@ internal sealed class DatabaseMonitor(
     /// <summary>A transaction id keeps its meaning while this count stays the same.</summary>
     public int Rebases { get; private set; }
 
+    public bool IsMissing => _isMissing;
+
     public bool IsOpen => _capture is not null;
 
     /// <summary>Every commit from before this time is staged or uploaded. Null: none is known to be.</summary>

@@ -73,12 +73,12 @@ internal sealed class ReplicaMaintenance
         if (failed is not null) await failed.ConfigureAwait(false);
     }
 
-    /// <summary>At the start and after a rebase the replica may have a gap. A full copy at level 0 does not bridge it.</summary>
+    /// <summary>At the start and after a rebase the replica may have a gap or a damaged file. Only a snapshot bridges those.</summary>
     public async Task AuditAfterRebaseAsync(CancellationToken cancellation)
     {
         int rebases = _monitor.Rebases;
         if (rebases == _auditedRebases || _monitor.CapturedAt is null) return;
-        await AuditAsync(cancellation).ConfigureAwait(false);
+        await (_uploader.HasUnverifiedHistory ? SnapshotAsync(cancellation) : AuditAsync(cancellation)).ConfigureAwait(false);
         _auditedRebases = rebases;
     }
 
@@ -102,8 +102,11 @@ internal sealed class ReplicaMaintenance
         }
     }
 
-    public async Task EnforceRetentionAsync(CancellationToken cancellation)
+    /// <summary>Files expire only behind a snapshot, so one that is due is written first.</summary>
+    public async Task EnforceRetentionAsync(TxId replicated, CancellationToken cancellation)
     {
+        _replicated = replicated;
+        await SnapshotIfDueAsync(cancellation).ConfigureAwait(false);
         await ExpireLevel0Async(cancellation).ConfigureAwait(false);
         await ExpireSnapshotsAsync(cancellation).ConfigureAwait(false);
     }

@@ -24,6 +24,12 @@ internal sealed class ReplicaUploader(
     /// <summary>I2. Its holder must not wait for an upload.</summary>
     public SemaphoreSlim RebaseLock { get; } = new(1);
 
+    /// <summary>What the replicator itself restored the database to, if it did.</summary>
+    public TxId? RestoredTxId { get; set; }
+
+    /// <summary>The last rebase continued files that this process has not read.</summary>
+    public bool HasUnverifiedHistory { get; private set; }
+
     public DateTimeOffset? LastSyncAt => Volatile.Read(ref _syncedTicks) is > 0 and var ticks ? new(ticks, TimeSpan.Zero) : null;
 
     public async Task CheckStoreAsync(CancellationToken cancellation)
@@ -92,8 +98,15 @@ internal sealed class ReplicaUploader(
                 if (staging.Position is { } local)
                 {
                     options.Logger.LogWarning(
-                        "{Path}: {Replica} ends at {Newest}, not with the last upload ({TxId}). It lost files or has a second writer",
+                        "{Path}: {Replica} lost files or has a second writer: its newest file ({Newest}) is not the last upload ({TxId})",
                         path, store.Address, newest?.MaxTxId ?? TxId.Zero, local.ReplicatedTxId);
+                }
+                else if (newest is not null && newest.MaxTxId != RestoredTxId)
+                {
+                    options.Logger.LogWarning(
+                        "{Path}: {Replica} already has a history, and this database becomes its latest state. If it was not restored "
+                        + "from there, get the previous state with `sqlite restore -txid {TxId}` before that transaction id expires",
+                        path, store.Address, newest.MaxTxId);
                 }
 
                 await RebaseAsync(cancellation).ConfigureAwait(false);
@@ -151,6 +164,7 @@ internal sealed class ReplicaUploader(
         using var scope = await SemaphoreScope.EnterAsync(RebaseLock, cancellation).ConfigureAwait(false);
         var newest = await FindNewestAsync(LtxFileInfo.SnapshotLevel, cancellation).ConfigureAwait(false);
         var time = newest is null ? DateTimeOffset.UnixEpoch : await store.GetTimestampAsync(newest, cancellation).ConfigureAwait(false);
+        HasUnverifiedHistory = newest is not null && newest.MaxTxId != RestoredTxId;
         monitor.Rebase(newest?.MaxTxId ?? TxId.Zero, time.ToUnixTimeMilliseconds());
     }
 

@@ -63,6 +63,8 @@ public sealed class SqliteReplicator : IAsyncDisposable
     /// <summary>False while the database does not exist.</summary>
     internal bool IsOpen => _monitor.IsOpen;
 
+    internal bool IsDeleted => _monitor.IsMissing && _uploader.LastSyncAt is not null;
+
     internal ReplicationCounters Counters { get; } = new();
 
     /// <summary>Starts to replicate to a folder, a file:// URL or an s3:// URL. The database need not exist yet.</summary>
@@ -169,7 +171,8 @@ public sealed class SqliteReplicator : IAsyncDisposable
 
     internal Task SnapshotAsync(CancellationToken cancellation) => WriteAsync(_maintenance.SnapshotAsync, cancellation);
 
-    internal Task EnforceRetentionAsync(CancellationToken cancellation) => WriteAsync(_maintenance.EnforceRetentionAsync, cancellation);
+    internal Task EnforceRetentionAsync(CancellationToken cancellation) =>
+        WriteAsync(token => _maintenance.EnforceRetentionAsync(Status.ReplicatedTxId, token), cancellation);
 
     /// <summary>Returns the time until the next job is due.</summary>
     internal async Task<TimeSpan> MaintainAsync()
@@ -221,6 +224,7 @@ public sealed class SqliteReplicator : IAsyncDisposable
         {
             if (Status.TxId > Status.ReplicatedTxId) await _uploader.UploadAsync(compare: true, token).ConfigureAwait(false);
             var plan = await SqliteRestore.RestoreAsync(store, _path, new() { IfReplicaExists = true }, token).ConfigureAwait(false);
+            _uploader.RestoredTxId = plan?.TxId;
             if (plan is not null) _options.Logger.LogInformation("{Path}: restored transaction {TxId}", _path, plan.TxId);
         }
     }

@@ -90,6 +90,16 @@ public class ReplicatorRecoveryTests : ReplicatorTestBase
     }
 
     [Fact]
+    public async Task The_sync_after_a_reset_does_not_depend_on_a_damaged_file()
+    {
+        await using (var first = await StartAsync()) await WriteAsync(first, 2);
+        Directory.Delete(Meta, recursive: true);
+        File.WriteAllBytes(Level0File(2), File.ReadAllBytes(Level0File(2))[..^9]);
+        await (await StartAsync()).StopAsync();
+        await AssertRestoresAsync();
+    }
+
+    [Fact]
     public async Task An_upload_whose_reply_was_lost_causes_no_full_copy()
     {
         await using var store = new UnreliableStore(Replica);

@@ -15,7 +15,7 @@ internal sealed class ReplicateVerb
     private readonly Option<bool> _restore = new("--restore-if-db-not-exists") { Description = "First restores missing databases." };
     private readonly Option<bool> _once = new("--once") { Description = "Syncs once and exits." };
     private readonly Option<bool> _snapshot = new("--force-snapshot") { Description = "With -once: also writes a snapshot." };
-    private readonly Option<bool> _retention = new("--enforce-retention") { Description = "With -once: also deletes expired files." };
+    private readonly Option<bool> _retention = new("--enforce-retention") { Description = "With -once: also applies retention." };
     private readonly Command _command;
     private readonly ConfigOptions _config;
 
@@ -49,12 +49,24 @@ internal sealed class ReplicateVerb
         return code;
     }
 
+    private static void WarnOfUnusedKeys(SqliteConfig config, ILogger log)
+    {
+        string[] variables = ["REPLICATE_AGE_RECIPIENT", "REPLICATE_AGE_IDENTITY"];
+        if (Array.Find(variables, name => Environment.GetEnvironmentVariable(name) is not null) is not { } variable) return;
+        foreach (var (path, replica, _) in config.Databases.Concat(config.Folders.Select(folder => folder.Root)))
+        {
+            if (replica is { AgeRecipients: [], AgeIdentities: [] })
+                log.LogWarning("{Path}: the replica is not encrypted. A configuration uses its age keys, not {Variable}", path, variable);
+        }
+    }
+
     private async Task<int> RunAsync(ParseResult parsed)
     {
         var config = Configure(parsed);
         var streams = parsed.InvocationConfiguration;
         using var output = new ServerOutput(config.LogsToStandardError ? streams.Error : streams.Output, streams.Error);
         var log = new ReplicationLog(output, config.LogLevel, config.LogsJson);
+        WarnOfUnusedKeys(config, log);
         using var garbage = GarbageLimit.Start();
         using var signals = new ShutdownSignals();
         try

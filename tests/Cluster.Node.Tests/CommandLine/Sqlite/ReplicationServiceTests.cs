@@ -121,12 +121,39 @@ public sealed class ReplicationServiceTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_database_is_healthy_only_once_it_exists()
+    public async Task A_database_is_healthy_only_while_it_exists()
     {
         await StartAsync(OneDatabase.Replace("a.db", "b.db"));
         Assert.Contains("replicate_healthy{db='@/b.db'} 0", await SendAsync("metrics"));
         Write("@/b.db");
         await UntilAsync("metrics", "replicate_healthy{db='@/b.db'} 1");
+        await UntilAsync("list", "last_sync_at");
+        File.Delete(Expand("@/b.db"));
+        await UntilAsync("health/ready", "503 not ready: @/b.db: the database was deleted");
+    }
+
+    [Fact]
+    public async Task A_link_within_a_folder_is_not_a_second_database()
+    {
+        File.CreateSymbolicLink(Expand("@/current.db"), "a.db");
+        File.WriteAllText(Expand("@/c.yml"), Expand("dbs: [{ dir: @, pattern: '*.db', replica: { path: @/r } }]"));
+        Assert.EndsWith("location\n@/a.db  file     @/r/a.db\n", await RunAsync("databases -config @/c.yml"));
+    }
+
+    [Fact]
+    public async Task Enforcing_retention_writes_a_snapshot_that_is_due()
+    {
+        Assert.Contains("wrote a snapshot", await RunAsync("replicate -once -enforce-retention -log-level info @/a.db @/r"));
+        Assert.DoesNotContain("wrote a snapshot", await RunAsync("replicate -once -enforce-retention -log-level info @/a.db @/r"));
+    }
+
+    [Fact]
+    public async Task Continuing_the_replica_of_another_database_warns()
+    {
+        Write("@/b.db");
+        Assert.DoesNotContain("history", await RunAsync("replicate -once @/a.db @/r"));
+        Assert.Contains("restore -txid 0000000000000001", await RunAsync("replicate -once -log-level warn @/b.db @/r"));
+        Assert.DoesNotContain("history", await RunAsync("replicate -once -restore-if-db-not-exists @/c.db @/r"));
     }
 
     [Theory]

@@ -50,7 +50,7 @@ internal sealed partial record FolderConfig(DatabaseConfig Root, Regex Pattern, 
         var options = new EnumerationOptions { RecurseSubdirectories = Recursive, AttributesToSkip = FileAttributes.None };
         return new FileSystemEnumerable<string>(Root.Path, static (ref entry) => entry.ToFullPath(), options)
         {
-            ShouldIncludePredicate = (ref entry) => !entry.IsDirectory && Matches(entry.FileName),
+            ShouldIncludePredicate = (ref entry) => !entry.IsDirectory && Matches(entry.FileName) && !IsAlias(ref entry),
             ShouldRecursePredicate = static (ref entry) =>
                 !(entry.IsHidden && entry.FileName.EndsWith("-replicate")) && !entry.Attributes.HasFlag(FileAttributes.ReparsePoint),
         }.Order(StringComparer.Ordinal);
@@ -71,6 +71,10 @@ internal sealed partial record FolderConfig(DatabaseConfig Root, Regex Pattern, 
         if (Root.Options.MetaPath is { } meta) options = options with { MetaPath = options.MetaPathOf(Path.Join(meta, relative)) };
         return new DatabaseConfig(path, Root.Replica.Below(relative), options);
     }
+
+    /// <summary>A link to another database of this folder. Two replicators of one file keep its WAL from restarting.</summary>
+    private bool IsAlias(ref FileSystemEntry entry) => entry.ToFileSystemInfo().LinkTarget is { } target
+        && Covers(Path.GetFullPath(target, entry.Directory.ToString()));
 
     /// <summary>SQLite's side files are never opened: closing a -shm file would drop this process's locks on it.</summary>
     private bool Matches(ReadOnlySpan<char> name) =>

@@ -19,9 +19,9 @@ internal sealed class DatabaseRegistry(ILogger log)
     public string[] Problems =>
     [
         .. from database in All
-           let error = database.Replicator?.Status.Error
+           let error = database.Replicator is { IsDeleted: true } ? "the database was deleted" : database.Replicator?.Status.Error?.Message
            where error is not null
-           select $"{database.Config.Path}: {error.Message}",
+           select $"{database.Config.Path}: {error}",
         .. WatchErrors.Select(error => $"{error.Key}: {error.Value}"),
     ];
 

@@ -185,7 +185,7 @@ public sealed class SqliteReplicator : IAsyncDisposable
     private async Task PrepareAsync(IReplicaStore store, CancellationToken cancellation)
     {
         if (_lease is not null) _loops.Add(_lease.KeepAsync(_closing.Token));
-        if (_options.RestoreIfMissing && !SqliteRestore.Exists(_path)) await RestoreAsync(store, cancellation).ConfigureAwait(false);
+        if (_options.RestoreIfMissing && !SqliteRestore.HasContent(_path)) await RestoreAsync(store, cancellation).ConfigureAwait(false);
         try
         {
             await _uploader.CheckStoreAsync(cancellation).ConfigureAwait(false);
@@ -223,7 +223,8 @@ public sealed class SqliteReplicator : IAsyncDisposable
         async Task Restore(CancellationToken token)
         {
             if (Status.TxId > Status.ReplicatedTxId) await _uploader.UploadAsync(compare: true, token).ConfigureAwait(false);
-            var plan = await SqliteRestore.RestoreAsync(store, _path, new() { IfReplicaExists = true }, token).ConfigureAwait(false);
+            var options = new SqliteRestoreOptions { IfReplicaExists = true, IfDatabaseNotExists = true };
+            var plan = await SqliteRestore.RestoreAsync(store, _path, options, token).ConfigureAwait(false);
             _uploader.RestoredTxId = plan?.TxId;
             if (plan is not null) _options.Logger.LogInformation("{Path}: restored transaction {TxId}", _path, plan.TxId);
         }

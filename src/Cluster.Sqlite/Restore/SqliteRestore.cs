@@ -24,6 +24,14 @@ public static class SqliteRestore
         (options ??= new()).Validate();
         try
         {
+            if (options.IfDatabaseNotExists && Exists(outputPath) && !HasContent(outputPath))
+            {
+                // Images often ship an empty placeholder. It stays if there is nothing to restore.
+                await PlanAsync(store, options, cancellation).ConfigureAwait(false);
+                if (!HasContent(outputPath))
+                    File.Delete(FullPath(outputPath));
+            }
+
             return await new RestoreJob(store, FullPath(outputPath), options, cancellation).RunAsync().ConfigureAwait(false);
         }
         catch (SqliteRestoreException error) when ((error.Problem == SqliteRestoreProblem.NoBackup && options.IfReplicaExists)

@@ -106,7 +106,8 @@ internal sealed partial class SqliteRestoreVerb
         using var signals = new InterruptSignals(cancellation);
         try
         {
-            if (options.IfDatabaseNotExists && path is not null && SqliteRestore.Exists(path))
+            if (options.IfDatabaseNotExists && path is not null
+                && (parsed.GetValue(_follow) ? SqliteRestore.Exists(path) : SqliteRestore.HasContent(path)))
                 output.WriteLine("database already exists, skipping");
             else if (parsed.GetValue(_dryRun))
                 WritePlan(output, await SqliteRestore.PlanAsync(store, options, signals.Token).ConfigureAwait(false));

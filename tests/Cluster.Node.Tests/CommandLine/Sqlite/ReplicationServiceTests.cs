@@ -147,6 +147,19 @@ public sealed class ReplicationServiceTests : IAsyncLifetime
         Assert.DoesNotContain("wrote a snapshot", await RunAsync("replicate -once -enforce-retention -log-level info @/a.db @/r"));
     }
 
+    [Theory]
+    [InlineData("replicate -restore-if-db-not-exists -exec true @/empty.db file://@/r")]
+    [InlineData("restore -if-db-not-exists -if-replica-exists -o @/empty.db file://@/r")]
+    public async Task An_empty_file_is_replaced_once_there_is_something_to_restore(string line)
+    {
+        File.WriteAllBytes(Expand("@/empty.db"), []);
+        Assert.StartsWith("0 ", await RunAsync(line));
+        Assert.True(File.Exists(Expand("@/empty.db")));
+        Assert.StartsWith("0 ", await RunAsync("replicate -once @/a.db @/r"));
+        Assert.StartsWith("0 ", await RunAsync(line));
+        Assert.True(SqliteConnection.IsDatabase(Expand("@/empty.db")));
+    }
+
     [Fact]
     public async Task Continuing_the_replica_of_another_database_warns()
     {

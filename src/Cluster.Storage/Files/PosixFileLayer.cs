@@ -59,6 +59,12 @@ public sealed class PosixFileLayer : IFileLayer
     {
         if (Path.GetDirectoryName(path) is { Length: > 0 } parent && !FolderExists(parent))
             CreateFolder(parent);
+        CreateChildFolder(path);
+    }
+
+    /// <summary>Fails if the parent is missing, so that it never recreates the folders of a volume that was unmounted.</summary>
+    internal void CreateChildFolder(string path)
+    {
         if (Libc.MakeFolder(path, NewFolderMode) == 0)
             return;
         var errno = Marshal.GetLastPInvokeError();

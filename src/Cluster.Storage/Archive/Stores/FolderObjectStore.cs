@@ -53,11 +53,11 @@ public sealed class FolderObjectStore : IObjectStore
             if (!files.FolderExists(Path.GetDirectoryName(root) ?? root))
                 throw new ObjectStoreException(ObjectStoreProblem.NotFound, "open", root,
                     "the parent folder does not exist; is it mounted?");
-            files.CreateFolder(root);
+            files.CreateChildFolder(root);
             var temporary = Path.Combine(root, TemporaryFolder);
             if (!files.FolderExists(temporary))
             {
-                files.CreateFolder(temporary);
+                files.CreateChildFolder(temporary);
                 ArchiveFileModes.Share(root, temporary);
             }
 
@@ -245,7 +245,7 @@ public sealed class FolderObjectStore : IObjectStore
             var folder = Path.Combine(_root, name[..slash]);
             if (_files.FolderExists(folder))
                 continue;
-            _files.CreateFolder(folder);
+            _files.CreateChildFolder(folder);
             ArchiveFileModes.Share(_root, folder);
             _files.SyncFolder(Path.GetDirectoryName(folder)!);
         }

@@ -59,6 +59,7 @@ public sealed partial class Bucket
     }
 
     /// <summary>The same for a callback that blocks. Null stops replication.</summary>
+    [System.Runtime.CompilerServices.OverloadResolutionPriority(1)] // for a literal null
     public void SetReplicationCallback(Func<ReplicationBatch, ReplicationResult>? callback, ReplicationOptions? options = null)
     {
         if (callback is null) Interlocked.Exchange(ref _sender, null)?.Dispose();

@@ -37,6 +37,8 @@ public class LocalPlanTests
 
             // Lists and secrets are compared by reference.
             Assert.Equal(example.HttpAllowedHosts, settings.HttpAllowedHosts);
+            Assert.Equal(example.Sqlite.Databases, settings.Sqlite.Databases);
+            example = example with { Sqlite = example.Sqlite with { Databases = settings.Sqlite.Databases } };
             example = example with { HttpAllowedHosts = settings.HttpAllowedHosts };
             Assert.Equal(
                 example with { SeedNodes = [], Secret = settings.Secret, RespPassword = settings.RespPassword },

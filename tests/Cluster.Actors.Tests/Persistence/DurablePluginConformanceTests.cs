@@ -14,7 +14,8 @@ public sealed class DurableJournalConformanceTests : JournalConformance
 
     protected override void AfterAll()
     {
-        base.AfterAll();
+        // TestKit calls this while the system and its plugin still run.
+        Shutdown(TimeSpan.FromMinutes(1), verifySystemShutdown: true);
         _folder.Dispose();
     }
 }
@@ -31,7 +32,8 @@ public sealed class DurableSnapshotStoreConformanceTests : SnapshotStoreConforma
 
     protected override void AfterAll()
     {
-        base.AfterAll();
+        // TestKit calls this while the system and its plugin still run.
+        Shutdown(TimeSpan.FromMinutes(1), verifySystemShutdown: true);
         _folder.Dispose();
     }
 }

@@ -36,8 +36,9 @@ public class GrowthScenarios(ITestOutputHelper output)
                 using var client = all[2].Connect();
                 Assert.Equal("OK", (await client.AnswerAsync("CLUSTER", "DRAIN", "node-2")).Text);
                 // The verb ends when the node is empty.
-                using var drain = NodeProcess.Start(new NodeLog("drain"), "drain", "node-1", "--at", $"127.0.0.1:{all[3].RespPort}");
-                Assert.Equal(0, await drain.ExitCodeAsync());
+                var log = new NodeLog("drain");
+                using var drain = NodeProcess.Start(log, "drain", "node-1", "--at", $"127.0.0.1:{all[3].RespPort}");
+                Assert.True(await drain.ExitCodeAsync() == 0, log.Tail());
                 await cluster.IsSettledOnAsync(all[2..]);
             });
             await Step("they have left for good", async () =>
@@ -66,6 +67,22 @@ public class GrowthScenarios(ITestOutputHelper output)
         {
             output.WriteLine(cluster.Logs());
             throw;
+        }
+    }
+
+    [Fact]
+    public async Task A_node_shows_a_drain_and_its_cancellation_as_soon_as_it_has_confirmed_them()
+    {
+        using var cluster = new GrowingCluster(nodes: 3);
+        foreach (var node in cluster.All) await node.StartAsync();
+        await cluster.IsSettledOnAsync(cluster.All);
+        using var client = cluster.All[1].Connect();
+        for (int round = 0; round < 100; round++)
+        {
+            Assert.Equal("OK", (await client.AnswerAsync("CLUSTER", "DRAIN", "node-2")).Text);
+            Assert.Contains("duty=draining", (await client.AnswerAsync("CLUSTER", "PLACEMENT", "node-2")).Text);
+            Assert.Equal("OK", (await client.AnswerAsync("CLUSTER", "DRAIN", "node-2", "CANCEL")).Text);
+            Assert.DoesNotContain("duty=draining", (await client.AnswerAsync("CLUSTER", "PLACEMENT", "node-2")).Text);
         }
     }
 

@@ -1,6 +1,7 @@
 using System.Text;
 using Akka.Actor;
 using Akka.Event;
+using Cluster.Actors.Membership;
 using Cluster.Actors.Shards;
 
 namespace Cluster.Actors.Topology;
@@ -93,10 +94,19 @@ public sealed partial class TopologyActor
             content => order.Verb == AdminOperation.RaiseLevel
                 ? LevelRules.Begin(content, LevelsOf)
                 : AdminRules.Apply(content, order, node => _sweep.IsHere(_node.Members, node, _clock.Now), _node.Members),
-            error => asker.Tell(
-                new AdminReply(order.Number, error.Length == 0 && order.Verb == AdminOperation.RaiseLevel && _content.IsBeingRaised
-                    ? LevelRules.WaitingText(_content, LevelsOf)
-                    : error), Self));
+            error => Reply(asker, order, error));
+    }
+
+    /// <summary>The asker's own meta replica may learn of the commit later, so the topology goes ahead of the reply (T3).</summary>
+    private void Reply(IActorRef asker, AdminRequest order, string error)
+    {
+        if (error.Length == 0)
+        {
+            asker.Tell(new TopologyCommitted(_content), Self);
+            if (order.Verb == AdminOperation.RaiseLevel && _content.IsBeingRaised) error = LevelRules.WaitingText(_content, LevelsOf);
+        }
+
+        asker.Tell(new AdminReply(order.Number, error), Self);
     }
 
     private void OnAdminReply(AdminReply done)

@@ -20,6 +20,7 @@ using AkkaCluster = Akka.Cluster.Cluster;
 /// Invariants:
 /// T1 A topology is adopted only if its epoch is newer.
 /// T2 A proposal names the latest committed record, so it fails rather than overwrite an unseen change.
+/// T3 A node publishes an administrative change before it replies OK to its client.
 /// A restart keeps only the published topology.
 /// </summary>
 public sealed partial class TopologyActor : ReceiveActor, IWithTimers
@@ -61,6 +62,7 @@ public sealed partial class TopologyActor : ReceiveActor, IWithTimers
         _version = node.Topology?.Version ?? 0;
         Receive<Tick>(_ => OnTick());
         Receive<TopologyKnown>(m => TakeUp(m.Content));
+        Receive<TopologyCommitted>(m => TakeUp(m.Content));
         Receive<AddressesChanged>(_ => TellPeers());
         Receive<TopologyRecordCommitted>(OnRecord);
         Receive<TopologyProposed>(OnProposed);

@@ -15,6 +15,7 @@ namespace Cluster.Sqlite.Capture;
 ///     the previous WAL was captured to its end.
 /// I3. Only frames that the wal-index lists are read. A killed writer can leave a valid commit after them, which SQLite overwrites.
 /// I4. A position from before the first pin is used only if the WAL proves that no commit was missed. Otherwise a full copy follows.
+/// I5. No delta follows a write to the database file that is seen to come from outside SQLite. A checkpoint can hide such a write.
 /// </summary>
 internal sealed class DatabaseCapture : IDisposable
 {
@@ -29,6 +30,9 @@ internal sealed class DatabaseCapture : IDisposable
     private SqliteConnection? _writer;
     private CapturePosition? _position;
     private WalIndex _index;
+    private DatabaseStamp? _stamp;
+    private bool _isModified;
+    private bool _isOverwritten;
     private bool _isPinned;
     private bool _isPinAhead;
 
@@ -62,8 +66,16 @@ internal sealed class DatabaseCapture : IDisposable
 
     public long DatabaseBytes => (long)(_position?.Pages ?? 0) * PageSize;
 
-    /// <summary>One of the database's files was deleted or replaced. This instance would see no further change.</summary>
-    public bool IsReplaced => ReadInodes() != _inodes;
+    /// <summary>One of the database's files was deleted, replaced or overwritten. This instance can only be abandoned.</summary>
+    public bool IsReplaced
+    {
+        get
+        {
+            if (ReadInodes() != _inodes) return true;
+            CompareStamp();
+            return _isOverwritten;
+        }
+    }
 
     /// <summary>Switches the database to WAL mode.</summary>
     public static DatabaseCapture Open(string path, TimeSpan busyTimeout, CapturePosition? resume = null) => new(path, busyTimeout, resume);
@@ -74,7 +86,8 @@ internal sealed class DatabaseCapture : IDisposable
         // The header is read first, so that it cannot be that of a later WAL.
         var found = OrphanedWal.At(_pin.FilePath + "-wal");
         var (database, wal, _) = ReadInodes();
-        return database != _inodes.Database && wal == _inodes.Wal ? found : null;
+        bool isOld = database != _inodes.Database || (_isOverwritten && found?.Salt == _index.Salt);
+        return isOld && wal == _inodes.Wal ? found : null;
     }
 
     /// <summary>Declares that the target has the present content.</summary>
@@ -90,6 +103,8 @@ internal sealed class DatabaseCapture : IDisposable
         {
             uint framesBefore = _spare.File.ReadWalIndex()?.Frames ?? 0;
             BeginRead();
+            var stamp = CompareStamp();
+            if (_isOverwritten) throw new InvalidDataException($"{_path} was overwritten outside SQLite");
             var change = FindChange();
             if (change is not null)
             {
@@ -99,6 +114,7 @@ internal sealed class DatabaseCapture : IDisposable
 
             (_pin, _spare, _isPinned, _isPinAhead) = (_spare, _pin, true, false); // I1
             _pinnedFrames = Math.Min(framesBefore, _index.Frames);
+            (_stamp, _isModified) = (stamp, false);
             return change is not null;
         }
         finally
@@ -180,9 +196,12 @@ internal sealed class DatabaseCapture : IDisposable
 
             // Our connections kept the WAL of a replaced database alive, and SQLite would apply it to the new file.
             // It is emptied into the old file, unless it has new commits, which may be the new database's.
+            // An overwritten file is the new database, so no frame may be copied into it.
             var now = ReadInodes();
-            if (now.Database == _inodes.Database || now.Wal != _inodes.Wal) return;
+            bool isSameFile = now.Database == _inodes.Database;
+            if ((isSameFile && !_isOverwritten) || now.Wal != _inodes.Wal) return;
             if (_spare.File.ReadWalIndex() is not { } index || (index.Salt, index.Frames) != (_index.Salt, _index.Frames)) return;
+            if (isSameFile && !IsComplete(index)) return;
             _pin.Rollback();
             _spare.Execute("PRAGMA wal_checkpoint(TRUNCATE)");
         }
@@ -200,6 +219,15 @@ internal sealed class DatabaseCapture : IDisposable
     /// <summary>An inode is not reused while its file is open.</summary>
     private (ulong Database, ulong Wal, ulong Index) ReadInodes() =>
         (FileStatus.Of(_path).Inode, FileStatus.Of(_pin.FilePath + "-wal").Inode, FileStatus.Of(_pin.FilePath + "-shm").Inode);
+
+    /// <summary>I5. A new time alone may come from `touch`, so it costs only a full copy. Returns the present stamp.</summary>
+    private DatabaseStamp? CompareStamp()
+    {
+        var now = DatabaseStamp.Read(_spare);
+        _isModified |= _stamp?.IsModifiedOutsideSqlite(now) == true;
+        _isOverwritten |= _stamp?.IsResizedOutsideSqlite(now) == true;
+        return now;
+    }
 
     private bool BackfillWithWritersBlocked(bool waitForReaders, Action<DatabaseChange> store)
     {
@@ -263,6 +291,7 @@ internal sealed class DatabaseCapture : IDisposable
     {
         if (_position is not { } last) return FullCopy("there is no earlier position");
         if (last.Inode != _inodes.Database) return FullCopy("the database file was replaced");
+        if (_isModified) return FullCopy("the database file was modified outside SQLite"); // I5
         if (!_isPinned && !CanResume(last)) return FullCopy("the WAL was reset while the database was not being replicated"); // I4
         if (WalFrames > 0 && WalFileBytes < SqliteWalReader.OffsetAfter(_index.Frames, PageSize))
             throw new InvalidDataException($"{_pin.FilePath}-wal was truncated outside SQLite");

@@ -10,7 +10,8 @@ namespace Cluster.Sqlite.Capture;
 /// <param name="Checksum">The running checksum of the last committed frame.</param>
 /// <param name="Pages">The size of the database. It is only set if there are frames.</param>
 /// <param name="Backfilled">The frames that checkpoints have copied to the database file.</param>
-internal readonly record struct WalIndex(ulong Salt, uint Frames, ulong Checksum, uint Pages, uint Backfilled);
+/// <param name="MayBeBackfilling">A checkpoint has begun and not finished. SQLite also assumes so after it has rebuilt the index.</param>
+internal readonly record struct WalIndex(ulong Salt, uint Frames, ulong Checksum, uint Pages, uint Backfilled, bool MayBeBackfilling);
 
 /// <summary>
 /// Reads the database file and the wal-index through a connection's sqlite3_file.
@@ -28,6 +29,7 @@ internal readonly unsafe struct DatabaseFile(nint file, string path)
 
     private const int IndexRegionBytes = 32768;
     private const int IndexHeaderBytes = 48;
+    private const int BackfillAttemptedAt = 128;
 
     public long Length
     {
@@ -60,14 +62,15 @@ internal readonly unsafe struct DatabaseFile(nint file, string path)
         Span<byte> header = stackalloc byte[IndexHeaderBytes];
         new ReadOnlySpan<byte>(region, IndexHeaderBytes).CopyTo(header);
         Interlocked.MemoryBarrier();
-        uint backfilled = *(uint*)(region + (2 * IndexHeaderBytes));
+        uint backfilled = *(uint*)(region + (2 * IndexHeaderBytes)), attempted = *(uint*)(region + BackfillAttemptedAt);
         Interlocked.MemoryBarrier();
         if (header[12] == 0 || !header.SequenceEqual(new ReadOnlySpan<byte>(region + IndexHeaderBytes, IndexHeaderBytes))) return null;
         if (SqliteWalReader.Extend(0, header[..40], bigEndian: false) != ReadChecksum(header[40..])) return null;
 
         uint frames = BitConverter.ToUInt32(header[16..]), pages = BitConverter.ToUInt32(header[20..]);
         ulong salt = BinaryPrimitives.ReadUInt64BigEndian(header[32..]);
-        return new WalIndex(salt, frames, ReadChecksum(header[24..]), pages, Math.Min(backfilled, frames));
+        return new WalIndex(
+            salt, frames, ReadChecksum(header[24..]), pages, Math.Min(backfilled, frames), attempted != backfilled || backfilled > frames);
     }
 
     private static ulong ReadChecksum(ReadOnlySpan<byte> words) => ulong.RotateLeft(BitConverter.ToUInt64(words), 32);

@@ -101,10 +101,10 @@ internal sealed class DatabaseMonitor(
                 catch (Exception e) when (e is InvalidDataException || (e is SqliteException { IsDamage: true } && _capture is not null))
                 {
                     _orphanedWal = _capture?.FindOrphanedWal();
+                    if (e is InvalidDataException) staging.ForgetWal();
 
                     // SQLite rebuilds the wal-index once all connections are closed.
                     Interlocked.Exchange(ref _capture, null)?.Abandon();
-                    if (e is InvalidDataException) staging.ForgetWal();
                     if (isRetry) throw;
                     options.Logger.LogWarning("{Path}: {Reason}; reopening the database", path, e.Message);
                 }

@@ -1,0 +1,94 @@
+using Cluster.Storage.Tests.Archive;
+using Xunit;
+
+namespace Cluster.Sqlite.Tests;
+
+/// <summary>Another program writes to the database file, which keeps its inode.</summary>
+public class OverwrittenDatabaseTests : ReplicatorTestBase
+{
+    private SqliteReplicatorOptions Checkpointing => Manual with { CheckpointPages = 1 };
+
+    [Theory]
+    [InlineData("UPDATE t SET v = zeroblob(3000)")]
+    [InlineData("DELETE FROM t WHERE id > 1; VACUUM")]
+    [InlineData("UPDATE t SET v = zeroblob(30000)")]
+    public async Task A_file_that_is_copied_over_an_idle_database_is_replicated_whole(string difference)
+    {
+        await using var replicator = await StartAsync(Checkpointing);
+        await WriteAsync(replicator, 2);
+        Assert.True(replicator.CheckpointIfDue());
+        string other = Overwrite(difference);
+
+        await replicator.SyncAsync();
+        Database.AssertEquals(other);
+        await WriteAsync(replicator);
+        await AssertRestoresAsync();
+    }
+
+    [Fact]
+    public async Task A_write_that_follows_the_copy_at_once_is_not_replicated_as_a_delta()
+    {
+        await using var replicator = await StartAsync(Checkpointing);
+        await WriteAsync(replicator, 2);
+        Assert.True(replicator.CheckpointIfDue());
+        Overwrite("DELETE FROM t WHERE id > 3; UPDATE t SET v = zeroblob(3000); VACUUM");
+        await WriteAsync(replicator);
+        await AssertRestoresAsync();
+    }
+
+    [Fact]
+    public async Task Frames_of_the_old_database_are_not_checkpointed_into_the_copy()
+    {
+        await using var replicator = await StartAsync(Checkpointing);
+        await WriteAsync(replicator, 2);
+        string other = Overwrite("UPDATE t SET v = zeroblob(30000)");
+        Assert.Contains("-wal", Assert.Throws<IOException>(() => replicator.CheckpointIfDue()).Message);
+
+        File.Delete(Database.Path + "-wal");
+        File.Delete(Database.Path + "-shm");
+        await replicator.SyncAsync();
+        Database.AssertEquals(other);
+        await AssertRestoresAsync();
+    }
+
+    [Fact]
+    public async Task A_snapshot_of_an_emptied_database_does_not_hide_the_last_state()
+    {
+        var replicator = await StartAsync(Checkpointing);
+        await WriteAsync(replicator, 2);
+        Assert.True(replicator.CheckpointIfDue());
+        Database.Close();
+        Tool.Run("truncate", [], "-s", "0", Database.Path);
+        await replicator.SnapshotAsync(default);
+        await replicator.AbortAsync();
+
+        Database.Delete();
+        await using var restoring = await StartAsync(Manual with { RestoreIfMissing = true });
+        Assert.Equal("6", Database.Run("SELECT count(*) FROM t"));
+    }
+
+    [Fact]
+    public async Task Touching_the_database_does_not_interrupt_replication()
+    {
+        await using var replicator = await StartAsync();
+        await WriteAsync(replicator);
+        File.SetLastWriteTimeUtc(Database.Path, DateTime.UnixEpoch);
+        await WriteAsync(replicator, 3);
+        Assert.Equal(2, replicator.Counters.FullCopies);
+        await AssertRestoresAsync();
+    }
+
+    /// <summary>Copies a changed backup over the database, and returns the backup's path.</summary>
+    private string Overwrite(string difference)
+    {
+        string other = Database.PathOf("other.db");
+        Database.Close();
+        LiveDatabase.Shell(Database.Path, $".backup {other}");
+        LiveDatabase.Shell(other, difference);
+
+        // The file system's clock may not have advanced since the checkpoint.
+        File.SetLastWriteTimeUtc(other, DateTime.UnixEpoch);
+        Tool.Run("cp", [], "-p", other, Database.Path);
+        return other;
+    }
+}

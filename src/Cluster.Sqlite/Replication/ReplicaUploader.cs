@@ -98,7 +98,7 @@ internal sealed class ReplicaUploader(
                 if (staging.Position is { } local)
                 {
                     options.Logger.LogWarning(
-                        "{Path}: {Replica} lost files or has a second writer: its newest file ({Newest}) is not the last upload ({TxId})",
+                        "{Path}: {Replica} is damaged or has a second writer: its newest file ({Newest}) is not the last upload ({TxId})",
                         path, store.Address, newest?.MaxTxId ?? TxId.Zero, local.ReplicatedTxId);
                 }
                 else if (newest is not null && newest.MaxTxId != RestoredTxId)
@@ -138,7 +138,7 @@ internal sealed class ReplicaUploader(
 
     private async Task<bool> HasTimestampAsync(LtxFileInfo file, long millis, CancellationToken cancellation)
     {
-        long stored = (await store.GetTimestampAsync(file, cancellation).ConfigureAwait(false)).ToUnixTimeMilliseconds();
+        if (await store.FindMillisAsync(file, cancellation).ConfigureAwait(false) is not { } stored) return false;
         if (stored == millis) return true;
 
         // Some file systems round times to one or two seconds, and some copies lose them. The header has the exact one.
@@ -163,9 +163,9 @@ internal sealed class ReplicaUploader(
     {
         using var scope = await SemaphoreScope.EnterAsync(RebaseLock, cancellation).ConfigureAwait(false);
         var newest = await FindNewestAsync(LtxFileInfo.SnapshotLevel, cancellation).ConfigureAwait(false);
-        var time = newest is null ? DateTimeOffset.UnixEpoch : await store.GetTimestampAsync(newest, cancellation).ConfigureAwait(false);
+        long? millis = newest is null ? null : await store.FindMillisAsync(newest, cancellation).ConfigureAwait(false);
         HasUnverifiedHistory = newest is not null && newest.MaxTxId != RestoredTxId;
-        monitor.Rebase(newest?.MaxTxId ?? TxId.Zero, time.ToUnixTimeMilliseconds());
+        monitor.Rebase(newest?.MaxTxId ?? TxId.Zero, millis ?? 0);
     }
 
     /// <summary>Among equals the lowest level wins, because a snapshot has a timestamp of its own.</summary>

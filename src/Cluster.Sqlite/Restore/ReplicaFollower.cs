@@ -99,7 +99,7 @@ internal sealed class ReplicaFollower(IReplicaStore store, string path, SqliteFo
         files.RemoveAll(file => file.MaxTxId != end);
         foreach (var file in files)
         {
-            var millis = await ReadMillisAsync(file, cancellation).ConfigureAwait(false);
+            var millis = await store.FindMillisAsync(file, cancellation).ConfigureAwait(false);
             if (end == Position ? millis == _positionMillis : millis <= _positionMillis)
             {
                 _anchor = end == Position ? files[0] : null;
@@ -108,19 +108,6 @@ internal sealed class ReplicaFollower(IReplicaStore store, string path, SqliteFo
         }
 
         return TxId.Zero;
-    }
-
-    /// <summary>Null for a damaged file.</summary>
-    private async Task<long?> ReadMillisAsync(LtxFileInfo file, CancellationToken cancellation)
-    {
-        try
-        {
-            return (await store.GetTimestampAsync(file, cancellation).ConfigureAwait(false)).ToUnixTimeMilliseconds();
-        }
-        catch (Exception error) when (FileDamage.Is(error))
-        {
-            return null;
-        }
     }
 
     private void Apply(LtxFileInfo[] chain, CancellationToken cancellation)

@@ -26,8 +26,12 @@ internal abstract class ObjectReplicaStore(ReplicaKeys keys) : IReplicaStore
     {
         await ConnectAsync(cancellation).ConfigureAwait(false);
         var files = await this.ListAllAsync(cancellation).ConfigureAwait(false);
-        foreach (var level in files.GroupBy(file => file.Level))
-            await BlockingWork.RunAsync(() => CheckKeys(level.Last(), cancellation), cancellation).ConfigureAwait(false);
+        foreach (var newestFirst in files.GroupBy(file => file.Level).Select(level => level.Reverse()))
+        {
+            await BlockingWork.RunAsync(() => newestFirst.Any(file => TryCheckKeys(file, cancellation)), cancellation)
+                .ConfigureAwait(false);
+        }
+
         if (keys.Fingerprint is { } fingerprint)
             await RecordRecipientsAsync(fingerprint, mayChange: CanRead || files.Count == 0, cancellation).ConfigureAwait(false);
     }
@@ -101,15 +105,25 @@ internal abstract class ObjectReplicaStore(ReplicaKeys keys) : IReplicaStore
 
     protected string NameOf(LtxFileInfo file) => FolderOf(file.Level) + LtxFormat.FileName(file.MinTxId, file.MaxTxId);
 
-    private void CheckKeys(LtxFileInfo file, CancellationToken cancellation)
+    /// <summary>Throws if the keys do not fit the file. False for a damaged file, which proves nothing about them.</summary>
+    private bool TryCheckKeys(LtxFileInfo file, CancellationToken cancellation)
     {
-        if (CanRead)
-            keys.Decrypt(OpenObject(NameOf(file), cancellation)).Dispose();
-        if (!keys.Encrypts || file.Bytes < LtxHeader.Bytes)
-            return;
-        using var stored = OpenObject(NameOf(file), cancellation);
-        if (!ReplicaKeys.IsEncrypted(stored))
+        bool isEncrypted;
+        using (var stored = OpenObject(NameOf(file), cancellation)) isEncrypted = ReplicaKeys.IsEncrypted(stored);
+        if (isEncrypted && !CanRead) return true;
+        try
+        {
+            using var content = keys.Decrypt(OpenObject(NameOf(file), cancellation));
+            LtxHeader.Read(content);
+        }
+        catch (Exception error) when (FileDamage.Is(error))
+        {
+            return false;
+        }
+
+        if (keys.Encrypts && !isEncrypted)
             throw new AgeException(AgeProblem.Header, $"{Address} has the unencrypted {file}; give an encrypted replica a new path");
+        return true;
     }
 
     /// <summary>An age file does not name its recipients. Without an identity, only this record reveals a changed key.</summary>

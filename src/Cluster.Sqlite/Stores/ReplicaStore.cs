@@ -30,6 +30,19 @@ public static class ReplicaStore
         return files;
     }
 
+    /// <summary>The timestamp in Unix milliseconds. Null if the file's header is damaged.</summary>
+    internal static async Task<long?> FindMillisAsync(this IReplicaStore store, LtxFileInfo file, CancellationToken cancellation)
+    {
+        try
+        {
+            return (await store.GetTimestampAsync(file, cancellation).ConfigureAwait(false)).ToUnixTimeMilliseconds();
+        }
+        catch (Exception error) when (FileDamage.Is(error))
+        {
+            return null;
+        }
+    }
+
     /// <summary>Copies a local LTX file to the store. Uploading the same file again succeeds.</summary>
     /// <exception cref="ReplicaConflictException">A built-in store has a different level-0 file of that name.</exception>
     internal static async Task<LtxFileInfo> UploadAsync(

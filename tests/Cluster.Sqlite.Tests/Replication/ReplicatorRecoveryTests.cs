@@ -38,6 +38,7 @@ public class ReplicatorRecoveryTests : ReplicatorTestBase
     [InlineData("pending file deleted")]
     [InlineData("replica deleted")]
     [InlineData("replica lost its last file")]
+    [InlineData("last file emptied")]
     [InlineData("replica lost a middle and its last file")]
     [InlineData("another writer added a file")]
     [InlineData("database replaced")]
@@ -157,6 +158,7 @@ public class ReplicatorRecoveryTests : ReplicatorTestBase
             case "pending file damaged": File.WriteAllBytes(pending, File.ReadAllBytes(pending)[..^1]); break;
             case "pending file deleted": File.Delete(pending); break;
             case "replica deleted": Directory.Delete(Replica, recursive: true); break;
+            case "last file emptied": File.WriteAllBytes(Level0File(last), []); break;
             case "replica lost its last file": File.Delete(Level0File(last)); break;
             case "replica lost a middle and its last file":
                 File.Delete(Level0File(last));

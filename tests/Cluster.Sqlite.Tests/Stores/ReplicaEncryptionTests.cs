@@ -94,6 +94,22 @@ public sealed class ReplicaEncryptionTests : IDisposable
         Assert.Contains("unencrypted", (await Assert.ThrowsAsync<AgeException>(() => Open([Recipient], []).CheckAsync())).Message);
     }
 
+    [Theory]
+    [InlineData(0, 0)]
+    [InlineData(40, 0)]
+    [InlineData(0, 4096)]
+    public async Task A_damaged_newest_file_neither_rejects_the_right_keys_nor_admits_wrong_ones(int keptBytes, int zeros)
+    {
+        await Open([], [Identity]).CheckAsync();
+        await _history.WriteAsync(Open([], [Identity]), 2);
+        string newest = _replica.PathOf(0, 2, 2);
+        File.WriteAllBytes(newest, [.. File.ReadAllBytes(newest).Take(keptBytes), .. new byte[zeros]]);
+        await Open([], [Identity]).CheckAsync();
+        await Open([Recipient], []).CheckAsync();
+        await Assert.ThrowsAsync<AgeException>(() => Open([], []).CheckAsync());
+        await Assert.ThrowsAsync<AgeException>(() => Open([], [AgeIdentity.Generate().ToSecretText()]).CheckAsync());
+    }
+
     private IReplicaStore Open(string[] recipients, string[] identities) =>
         ReplicaStore.Open(new ReplicaOptions { Path = _replica.Store.Address, AgeRecipients = recipients, AgeIdentities = identities });
 }

@@ -16,11 +16,11 @@ internal sealed class DatabaseSnapshot(DatabaseChange pages, IDisposable reader)
     /// <summary>The value of <see cref="DatabaseMonitor.Rebases"/> for which the transaction id holds.</summary>
     public required int Rebases { get; init; }
 
-    public void WriteTo(Stream to, string temporaryFolder, CancellationToken cancellation)
+    public void WriteTo(Stream to, DateTimeOffset time, string temporaryFolder, CancellationToken cancellation)
     {
         lock (_reading)
         {
-            using (reader) pages.WriteLtx(to, TxId.First.Value, TxId.Value, Time, temporaryFolder, Observe);
+            using (reader) pages.WriteLtx(to, TxId.First.Value, TxId.Value, time, temporaryFolder, Observe);
         }
 
         void Observe(uint number, ReadOnlySpan<byte> page) => cancellation.ThrowIfCancellationRequested();

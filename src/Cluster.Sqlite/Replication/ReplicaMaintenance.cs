@@ -93,12 +93,13 @@ internal sealed class ReplicaMaintenance
             using var scope = await SemaphoreScope.EnterAsync(_uploader.RebaseLock, cancellation).ConfigureAwait(false);
             if (snapshot.Rebases != _monitor.Rebases) continue;
 
-            var file = await _store.WriteAsync(LtxFileInfo.SnapshotLevel, TxId.First, snapshot.TxId, snapshot.Time, Write, cancellation)
+            var time = await TimeOfAsync(snapshot, cancellation).ConfigureAwait(false);
+            var file = await _store.WriteAsync(LtxFileInfo.SnapshotLevel, TxId.First, snapshot.TxId, time, Write, cancellation)
                 .ConfigureAwait(false);
             _options.Logger.LogInformation("{Path}: wrote a snapshot at {TxId}, {Bytes} bytes", _path, file.MaxTxId, file.Bytes);
             return;
 
-            void Write(Stream to) => snapshot.WriteTo(to, _options.MetaPathOf(_path), cancellation);
+            void Write(Stream to) => snapshot.WriteTo(to, time, _options.MetaPathOf(_path), cancellation);
         }
     }
 
@@ -109,6 +110,19 @@ internal sealed class ReplicaMaintenance
         await SnapshotIfDueAsync(cancellation).ConfigureAwait(false);
         await ExpireLevel0Async(cancellation).ConfigureAwait(false);
         await ExpireSnapshotsAsync(cancellation).ConfigureAwait(false);
+    }
+
+    /// <summary>A snapshot that replaces one of the same TXID keeps its time, because restores to every later time start there.</summary>
+    private async Task<DateTimeOffset> TimeOfAsync(DatabaseSnapshot snapshot, CancellationToken cancellation)
+    {
+        if (await _store.ListAsync(LtxFileInfo.SnapshotLevel, cancellation).ConfigureAwait(false) is not [.., var newest]
+            || newest.MaxTxId != snapshot.TxId
+            || await _store.FindMillisAsync(newest, cancellation).ConfigureAwait(false) is not { } millis)
+        {
+            return snapshot.Time;
+        }
+
+        return DateTimeOffset.FromUnixTimeMilliseconds(Math.Min(millis, snapshot.Time.ToUnixTimeMilliseconds()));
     }
 
     private bool IsIdle(Job job) =>

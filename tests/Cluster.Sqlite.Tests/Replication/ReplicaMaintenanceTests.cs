@@ -42,6 +42,22 @@ public class ReplicaMaintenanceTests : ReplicatorTestBase
     }
 
     [Fact]
+    public async Task A_repeated_snapshot_of_an_idle_database_keeps_earlier_times_restorable()
+    {
+        await using var replicator = await StartAsync();
+        for (int day = 0; day < 2; day++)
+        {
+            await WriteAsync(replicator);
+            await AfterAsync(replicator, TimeSpan.FromHours(25));
+        }
+
+        await AfterAsync(replicator, TimeSpan.FromHours(25));
+        await replicator.SnapshotAsync(default);
+        await using var store = ReplicaStore.Open(Replica);
+        Assert.Equal(2ul, (await SqliteRestore.PlanAsync(store, new() { Timestamp = Time.GetUtcNow().AddHours(-1) })).TxId.Value);
+    }
+
+    [Fact]
     public async Task Files_from_a_clock_that_was_ahead_do_not_stop_retention()
     {
         await using var replicator = await StartAsync(Manual with { Levels = [TimeSpan.FromMinutes(1)] });

@@ -223,7 +223,12 @@ public sealed class SqliteReplicator : IAsyncDisposable
         async Task Restore(CancellationToken token)
         {
             if (Status.TxId > Status.ReplicatedTxId) await _uploader.UploadAsync(compare: true, token).ConfigureAwait(false);
-            var options = new SqliteRestoreOptions { IfReplicaExists = true, IfDatabaseNotExists = true };
+            var options = new SqliteRestoreOptions
+            {
+                IfReplicaExists = true,
+                IfDatabaseNotExists = true,
+                Warning = reason => _options.Logger.LogWarning("{Path}: {Reason}", _path, reason),
+            };
             var plan = await SqliteRestore.RestoreAsync(store, _path, options, token).ConfigureAwait(false);
             _uploader.RestoredTxId = plan?.TxId;
             if (plan is not null) _options.Logger.LogInformation("{Path}: restored transaction {TxId}", _path, plan.TxId);

@@ -18,6 +18,9 @@ internal sealed class RestoreJob(IReplicaStore store, string path, SqliteRestore
     /// <summary>Runs on the finished database, before it gets its name.</summary>
     public Action<IDataFile, SqliteRestorePlan>? BeforePublish { get; init; }
 
+    /// <summary>Null: only the owner has access.</summary>
+    public UnixFileMode? Mode { get; init; }
+
     public async Task<SqliteRestorePlan> RunAsync()
     {
         if (Path.Exists(path))
@@ -75,8 +78,9 @@ internal sealed class RestoreJob(IReplicaStore store, string path, SqliteRestore
             CheckIntegrity(output.Content.Path);
         cancellation.ThrowIfCancellationRequested();
         if (Path.Exists(path))
-            throw OutputExists();
+            throw new SqliteRestoreException(SqliteRestoreProblem.OutputExists, $"another process created {path} during the restore");
         ClearSideFiles();
+        if (Mode is { } mode && !OperatingSystem.IsWindows()) File.SetUnixFileMode(output.Content.Path, mode);
         BeforePublish?.Invoke(output.Content, plan);
         if (!output.Publish(replace: false))
             throw OutputExists();

@@ -22,20 +22,23 @@ public static class SqliteRestore
         IReplicaStore store, string outputPath, SqliteRestoreOptions? options = null, CancellationToken cancellation = default)
     {
         (options ??= new()).Validate();
+        if (options.IfDatabaseNotExists && HasContent(outputPath)) return null;
         try
         {
-            if (options.IfDatabaseNotExists && Exists(outputPath) && !HasContent(outputPath))
+            UnixFileMode? mode = null;
+            if (options.IfDatabaseNotExists && Exists(outputPath))
             {
                 // Images often ship an empty placeholder. It stays if there is nothing to restore.
                 await PlanAsync(store, options, cancellation).ConfigureAwait(false);
+                mode = new FileInfo(FullPath(outputPath)).UnixFileMode;
                 if (!HasContent(outputPath))
                     File.Delete(FullPath(outputPath));
             }
 
-            return await new RestoreJob(store, FullPath(outputPath), options, cancellation).RunAsync().ConfigureAwait(false);
+            var job = new RestoreJob(store, FullPath(outputPath), options, cancellation) { Mode = mode };
+            return await job.RunAsync().ConfigureAwait(false);
         }
-        catch (SqliteRestoreException error) when ((error.Problem == SqliteRestoreProblem.NoBackup && options.IfReplicaExists)
-            || (error.Problem == SqliteRestoreProblem.OutputExists && options.IfDatabaseNotExists && Exists(outputPath)))
+        catch (SqliteRestoreException error) when (error.Problem == SqliteRestoreProblem.NoBackup && options.IfReplicaExists)
         {
             return null;
         }

@@ -29,7 +29,7 @@ public sealed record SqliteRestoreOptions
 
     public IntegrityCheck IntegrityCheck { get; init; }
 
-    /// <summary>An existing output skips the restore instead of failing it.</summary>
+    /// <summary>An output that exists at the start skips the restore instead of failing it. One of 0 bytes is replaced.</summary>
     public bool IfDatabaseNotExists { get; init; }
 
     /// <summary>An empty replica skips the restore instead of failing it.</summary>

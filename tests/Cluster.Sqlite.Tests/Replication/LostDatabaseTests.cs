@@ -1,3 +1,4 @@
+using Cluster.Storage.Tests.Archive;
 using Microsoft.Extensions.Logging;
 using Xunit;
 
@@ -68,6 +69,39 @@ public class LostDatabaseTests : ReplicatorTestBase
         Assert.Equal("new", Database.Run("SELECT v FROM u"));
         Assert.Contains("-wal", Assert.IsType<IOException>(error).Message);
         await AssertRestoresAsync();
+    }
+
+    [Fact]
+    public async Task A_database_that_is_created_during_a_restore_fails_it()
+    {
+        await using (var first = await StartAsync()) await WriteAsync(first);
+        Database.Delete();
+        await using var store = ReplicaStore.Open(Replica);
+        var options = new SqliteRestoreOptions { IfDatabaseNotExists = true, Progress = (_, _) => Database.Run("PRAGMA user_version=1") };
+        var error = await Assert.ThrowsAsync<SqliteRestoreException>(() => SqliteRestore.RestoreAsync(store, Database.Path, options));
+        Assert.Contains("during the restore", error.Message);
+    }
+
+    [Fact]
+    public async Task A_restore_at_the_start_reports_the_WAL_that_it_moves_aside()
+    {
+        await using (var first = await StartAsync()) await WriteAsync(first);
+        Database.Delete();
+        File.WriteAllText(Database.Path + "-wal", "the last commits");
+        var log = new WarningSignal();
+        await using var restoring = await StartAsync(Manual with { RestoreIfMissing = true, Logger = log });
+        Assert.True(log.Warned.IsCompleted);
+    }
+
+    [Fact]
+    public async Task A_restored_database_keeps_the_mode_of_its_empty_placeholder()
+    {
+        await using (var first = await StartAsync()) await WriteAsync(first);
+        Database.Delete();
+        Tool.Run("install", [], "-m", "660", "/dev/null", Database.Path);
+        await using var restoring = await StartAsync(Manual with { RestoreIfMissing = true });
+        Assert.Equal("3", Database.Run("SELECT count(*) FROM t"));
+        Assert.Equal("660", Convert.ToString((int)new FileInfo(Database.Path).UnixFileMode, 8));
     }
 
     private sealed class WarningSignal : ILogger

@@ -28,6 +28,10 @@ internal sealed class ReplicaArgument
         _config = new ConfigOptions(addTo);
     }
 
+    /// <summary>A database of the cluster is never empty, because its creation is a transaction.</summary>
+    public static SettingsException NoSuchDatabase(PageLogStore store) =>
+        new($"{store.Address}: the cluster has no database of that name; GET {SqliteEndpoint.Path} lists those of a node");
+
     public IReplicaStore Open(ParseResult parsed, out string? databasePath)
     {
         string source = parsed.GetRequiredValue(_source);

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Cluster.Node.Configuration;
+using Cluster.Node.SqliteCluster;
 using Cluster.Sqlite;
 
 namespace Cluster.Node.CommandLine.Sqlite;
@@ -17,6 +18,8 @@ internal static class SqliteLtxVerb
         {
             await using var store = source.Open(parsed, out _);
             if (store.Type == "file" && !Path.Exists(store.Address)) throw new SettingsException($"{store.Address} does not exist");
+            if (store is PageLogStore log && await log.ListAsync(0, cancellation).ConfigureAwait(false) is [])
+                throw ReplicaArgument.NoSuchDatabase(log);
             WriteTable(parsed.InvocationConfiguration.Output, (parsed.GetValue(level) ?? "0").Trim().ToLowerInvariant() switch
             {
                 "all" => await store.ListAllAsync(cancellation).ConfigureAwait(false),

@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Globalization;
 using System.Text.RegularExpressions;
 using Cluster.Node.Configuration;
+using Cluster.Node.SqliteCluster;
 using Cluster.Sqlite;
 using Cluster.Storage.Sqlite;
 
@@ -117,6 +118,10 @@ internal sealed partial class SqliteRestoreVerb
         catch (SqliteRestoreException e) when (e.Problem == SqliteRestoreProblem.NoBackup && options.IfReplicaExists)
         {
             output.WriteLine("no matching backups found");
+        }
+        catch (SqliteRestoreException e) when (e.Problem == SqliteRestoreProblem.NoBackup && store is PageLogStore log)
+        {
+            throw ReplicaArgument.NoSuchDatabase(log);
         }
         catch (OperationCanceledException) when (signals.Token.IsCancellationRequested)
         {

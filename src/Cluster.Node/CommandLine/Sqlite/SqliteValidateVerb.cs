@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Cluster.Node.Configuration;
+using Cluster.Node.SqliteCluster;
 using Cluster.Sqlite;
 
 namespace Cluster.Node.CommandLine.Sqlite;
@@ -18,6 +19,7 @@ internal static class SqliteValidateVerb
             using var garbageLimit = GarbageLimit.Start();
             await using var store = source.Open(parsed, out _);
             var position = await store.GetPositionAsync(cancellation).ConfigureAwait(false);
+            if (position.IsZero && store is PageLogStore log) throw ReplicaArgument.NoSuchDatabase(log);
             if (position.IsZero) throw new SettingsException($"no LTX files in {store.Address}");
             var findings = await ReplicaValidator.ValidateAsync(store, !parsed.GetValue(quick), cancellation).ConfigureAwait(false);
             parsed.InvocationConfiguration.Output.WriteLine(parsed.GetValue(json) ? Json(findings)

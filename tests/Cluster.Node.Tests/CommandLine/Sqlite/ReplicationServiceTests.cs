@@ -258,6 +258,28 @@ public sealed class ReplicationServiceTests : IAsyncLifetime
         Task Count(HttpContext context) => context.Response.WriteAsync($"{++beats}");
     }
 
+    [Fact]
+    public async Task The_service_is_not_ready_until_it_has_started()
+    {
+        Assert.Equal(["starting"], new ReplicationService(NullLogger.Instance).Databases.Problems);
+        await StartAsync("");
+        Assert.Equal("200 ready\n", await SendAsync("health/ready"));
+    }
+
+    [Theory]
+    [InlineData("restore -o @/out.db", "1 cluster: .*/typo: the cluster has no database of that name")]
+    [InlineData("ltx", "1 cluster: .*/typo: the cluster has no database of that name")]
+    [InlineData("validate", "1 cluster: .*/typo: the cluster has no database of that name")]
+    [InlineData("restore -if-replica-exists -o @/out.db", "0 no matching backups")]
+    public async Task An_unknown_database_of_a_cluster_is_reported_as_such(string verb, string expected)
+    {
+        var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+        socket.Bind(new IPEndPoint(IPAddress.Loopback, 0));
+        await using var node = await SmallHttpServer.StartAsync(
+            socket.LocalEndPoint!, context => context.Response.WriteAsync(Expand("{'files':[]}")), _ => socket);
+        Assert.Matches(expected, await RunAsync($"{verb} cluster://{socket.LocalEndPoint}/typo"));
+    }
+
     private string Expand(string text) => text.Replace("@", _folder).Replace('\'', '"');
 
     private string Shorten(string text) => text.Replace(_folder, "@").Replace('"', '\'');

@@ -13,10 +13,13 @@ internal sealed class DatabaseRegistry(ILogger log)
     /// <summary>Why a watched folder, or a database in it, is not replicated.</summary>
     public ConcurrentDictionary<string, string> WatchErrors { get; } = [];
 
+    /// <summary>Until the configured databases are restored and started. An application must not create them meanwhile.</summary>
+    public bool IsStarting { get; set; } = true;
+
     public ManagedDatabase[] All => [.. _databases.Values.OrderBy(database => database.Config.Path, StringComparer.Ordinal)];
 
     /// <summary>One line for each failure. Empty: the service is healthy.</summary>
-    public string[] Problems =>
+    public string[] Problems => IsStarting ? ["starting"] :
     [
         .. from database in All
            let error = database.Replicator is { IsDeleted: true } ? "the database was deleted" : database.Replicator?.Status.Error?.Message

@@ -2,10 +2,11 @@ using System.Buffers.Binary;
 using Cluster.Actors.PageLogs;
 using Cluster.Storage.Checksums;
 using Xunit;
+using Xunit.Abstractions;
 
 namespace Cluster.Node.Tests.PageLogs;
 
-public class PageLogFormatTests
+public class PageLogFormatTests(ITestOutputHelper output)
 {
     private static readonly PageLogHead Head =
         new PageLogHead { Revision = 20, ClearedIn = 1, Generation = 3, Nonce = 77, Holder = new("00010203-0405-0607-0809-0a0b0c0d0e0f") }
@@ -48,29 +49,45 @@ public class PageLogFormatTests
         }
     }
 
-    [Fact]
-    public void Damage_under_a_valid_checksum_gives_a_sound_value_or_the_typed_error()
+    /// <summary>CLUSTER_FUZZ_INPUTS sets the number of inputs for each decoder.</summary>
+    [Theory]
+    [InlineData("head")]
+    [InlineData("entry")]
+    [InlineData("request")]
+    public void Damage_under_a_valid_checksum_gives_a_sound_value_or_the_typed_error(string kind)
     {
         int inputs = int.TryParse(Environment.GetEnvironmentVariable("CLUSTER_FUZZ_INPUTS"), out int given) ? given : 3000;
         var random = new Random(1);
+        byte[] golden = Golden(kind);
+        int rejected = 0;
         for (int i = 0; i < inputs; i++)
         {
-            bool isHead = i % 2 == 0;
-            byte[] value = isHead ? PageLogFormat.Write(Head) : PageLogFormat.Write(Entry);
+            byte[] value = [.. golden];
             if (random.Next(8) == 0) Array.Resize(ref value, 5 + 8 * random.Next(30));
-            value[random.Next(value.Length)] = (byte)random.Next(256);
+            for (int bytes = random.Next(1, 5); bytes > 0; bytes--) value[random.Next(value.Length)] = (byte)random.Next(256);
             BinaryPrimitives.WriteUInt32LittleEndian(value.AsSpan(^4), Crc32C.Compute(value.AsSpan(..^4)));
             try
             {
-                if (isHead) Assert.True(PageLogFormat.ReadHead(value).Levels.All(level => level.Start <= level.End));
-                else Assert.Equal(value, PageLogFormat.Write(PageLogFormat.ReadEntry(0, value)));
+                if (!IsSound(kind, value)) Assert.Fail($"input {i}: {Convert.ToHexString(value)}");
             }
             catch (PageLogException e)
             {
                 Assert.Equal(PageLogProblem.Unreadable, e.Problem);
+                rejected++;
             }
         }
+
+        output.WriteLine($"{inputs} inputs, {rejected} rejected");
+        Assert.InRange(rejected, inputs / 10, inputs - (inputs / 10));
     }
+
+    private static bool IsSound(string kind, byte[] value) => kind switch
+    {
+        "head" => PageLogFormat.ReadHead(value) is var head && head.Levels.All(level => level.Start <= level.End)
+            && PageLogFormat.ReadHead(PageLogFormat.Write(head)).Levels.SequenceEqual(head.Levels),
+        "entry" => PageLogFormat.Write(PageLogFormat.ReadEntry(0, value)).SequenceEqual(value),
+        _ => PageLogFormat.WriteRequest(PageLogFormat.ReadRequest(value)).SequenceEqual(value),
+    };
 
     private static byte[] Golden(string name) => File.ReadAllBytes(Repository.Path("tests", "fixtures", "page-log-v1", name + ".bin"));
 }

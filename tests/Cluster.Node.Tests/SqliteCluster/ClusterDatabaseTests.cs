@@ -13,6 +13,8 @@ namespace Cluster.Node.Tests.SqliteCluster;
 public sealed class ClusterDatabaseTests : IAsyncLifetime, IAsyncDisposable
 {
     private const string Table = "CREATE TABLE t(v)";
+    private const string LargeInsert = "INSERT INTO t SELECT randomblob(700000) FROM (VALUES(1), (2), (3))";
+    private const string Count = "SELECT count(*) FROM t";
     private const string Values = "SELECT group_concat(v) FROM t";
 
     private readonly LiveShards _shards = new(1);
@@ -55,6 +57,92 @@ public sealed class ClusterDatabaseTests : IAsyncLifetime, IAsyncDisposable
         await first.UntilAsync(() => !File.Exists(writer.Path));
         Assert.Equal("1,2", Run((await first.TakeOverAsync()).Path, Values));
         Assert.Equal(0, first.Database.SetAsideCount);
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(4)]
+    public async Task A_takeover_between_the_parts_of_a_large_sync_shows_none_of_it(int stagedParts)
+    {
+        var keys = new ObservedKeys(_shards.Backend.Router);
+        await using TestDatabase first = new(new PageLog(keys, Log.Name)), second = new(Log);
+        var deposed = await first.TakeOverAsync();
+        Run(deposed.Path, Table, "INSERT INTO t VALUES('acked')");
+        await deposed.SyncAsync();
+        var resume = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        keys.OnWrite = async send =>
+        {
+            if (deposed.Head.Levels[0].StagedParts == stagedParts) await resume.Task;
+            return await send();
+        };
+        Run(deposed.Path, LargeInsert);
+        var sync = deposed.SyncAsync();
+        await first.UntilAsync(() => deposed.Head.Levels[0].StagedParts == stagedParts);
+
+        var writer = await second.TakeOverAsync();
+        Assert.Equal("1", Run(writer.Path, Count));
+
+        // The new writer uses the same transaction id, and so the same keys as the delayed part.
+        Run(writer.Path, LargeInsert, LargeInsert);
+        long? position = await writer.SyncAsync();
+        resume.SetResult();
+        Assert.Null(await sync);
+        Assert.Equal("7", await first.QueryReplicaAsync(position, Count));
+        Assert.Empty(await ReplicaValidator.ValidateAsync(new PageLogStore(Log), readFiles: true));
+    }
+
+    [Fact]
+    public async Task A_leadership_transfer_waits_for_a_large_sync_under_way()
+    {
+        var keys = new ObservedKeys(_shards.Backend.Router);
+        await using TestDatabase first = new(new PageLog(keys, Log.Name)), second = new(Log, reachesOthers: true);
+        var leaving = await first.TakeOverAsync();
+        keys.OnWrite = async send =>
+        {
+            if (leaving.Head.Levels[0].StagedParts == 2) await first.UntilAsync(() => leaving.IsEnding);
+            return await send();
+        };
+        Run(leaving.Path, Table, LargeInsert);
+        var sync = leaving.SyncAsync();
+        await first.UntilAsync(() => leaving.Head.Levels[0].StagedParts == 2);
+
+        var writer = await second.TakeOverAsync();
+        Assert.Equal(writer.Head.Position, await sync);
+        Assert.Equal(("3", "ok"), (Run(writer.Path, Count), Run(writer.Path, "PRAGMA integrity_check")));
+    }
+
+    [Fact]
+    public async Task A_large_transaction_that_is_open_during_a_transfer_is_neither_acknowledged_nor_visible()
+    {
+        await using TestDatabase first = new(Log), second = new(Log, reachesOthers: true);
+        var deposed = await first.TakeOverAsync();
+        using var application = SqliteConnection.Open(deposed.Path, Patience);
+        foreach (string sql in (string[])[Table, "INSERT INTO t VALUES(1)", "PRAGMA cache_size=1", "BEGIN", LargeInsert])
+            application.Execute(sql);
+
+        var writer = await second.TakeOverAsync();
+        application.Execute("COMMIT");
+        Assert.Null(await deposed.SyncAsync());
+        Assert.Equal(("1", "ok"), (Run(writer.Path, Count), Run(writer.Path, "PRAGMA integrity_check")));
+        await first.UntilAsync(() => first.Database.SetAsideCount == 1);
+        Assert.Equal("4", Run(first.SetAside.Single(), Count));
+    }
+
+    [Fact]
+    public async Task A_file_that_is_copied_over_the_writer_file_ends_the_lease_and_changes_nothing()
+    {
+        await using TestDatabase first = new(Log), second = new(Log);
+        var creator = await first.TakeOverAsync();
+        Run(creator.Path, Table, "INSERT INTO t VALUES('acked')");
+        await creator.SyncAsync();
+        var overwritten = await second.TakeOverAsync();
+        string other = overwritten.Path + ".other";
+        File.WriteAllBytes(other, []);
+        Run(other, "PRAGMA journal_mode=wal", Table, LargeInsert);
+        File.WriteAllBytes(overwritten.Path, File.ReadAllBytes(other));
+        Assert.Null(await overwritten.SyncAsync());
+        await second.UntilAsync(() => second.Database.SetAsideCount == 1);
+        Assert.Equal("acked", Run((await second.TakeOverAsync()).Path, Values));
     }
 
     [Fact]

@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text;
 using Cluster.Storage;
 using Cluster.Storage.Archive.Age;
 using Cluster.Storage.Sqlite;
@@ -51,6 +52,19 @@ public sealed class LtxPropertyTests(ITestOutputHelper output)
         });
 
         static byte[] Armor(byte[] content) => System.Security.Cryptography.PemEncoding.WriteUtf8("AGE ENCRYPTED FILE"u8, content);
+    }
+
+    [Fact]
+    public void The_age_header_parser_accepts_only_text_that_the_MAC_covers()
+    {
+        byte[] file = Fixtures.Read("age-cli/empty.age");
+        Run<AgeException>([file[..^32]], (_, input) =>
+        {
+            var header = new AgeHeaderParser(new MemoryStream(input).ReadByte);
+            header.Parse();
+            byte[] canonical = [.. header.Text, .. Encoding.ASCII.GetBytes($" {Convert.ToBase64String(header.Mac).TrimEnd('=')}\n")];
+            Assert.True(input.AsSpan().StartsWith(canonical));
+        });
     }
 
     private static byte[] Damage(byte[] bytes, Random random)

@@ -175,6 +175,17 @@ public class SqliteReplicatorTests : ReplicatorTestBase
     }
 
     [Fact]
+    public async Task One_call_replicates_to_the_target_in_the_environment()
+    {
+        // No other test reads this variable.
+        Environment.SetEnvironmentVariable("REPLICATE_URL", Replica);
+        var starting = SqliteReplicator.StartFromEnvironmentAsync(Database.Path, Manual);
+        Environment.SetEnvironmentVariable("REPLICATE_URL", null);
+        await using (await starting) Database.Insert();
+        await AssertRestoresAsync();
+    }
+
+    [Fact]
     public void The_environment_names_the_target_or_turns_replication_off()
     {
         Dictionary<string, string> variables = new() { ["REPLICATE_S3_ENDPOINT"] = " " };

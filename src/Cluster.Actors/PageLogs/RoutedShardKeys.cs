@@ -50,7 +50,7 @@ internal sealed class RoutedShardKeys(ShardRouter router, int shard) : IShardKey
         batch.Policy = WritePolicy.Quorum;
         try
         {
-            if (!router.Submit(shard, batch)) throw Unavailable("its queue is full, or it is not running");
+            if (!router.QueueOf(shard).Submit(batch)) throw Unavailable("its queue is full, or it is not running");
             await call.Task.ConfigureAwait(false);
             var replies = new byte[]?[batch.Count];
             for (int i = 0; i < replies.Length; i++)

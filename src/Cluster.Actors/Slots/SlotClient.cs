@@ -21,7 +21,7 @@ public sealed class SlotClient(ShardRouter router)
         batch.Add(CommandKind.ReplicationSlot, Encoding.UTF8.GetBytes(name), value);
         var call = new Call();
         batch.Owner = call;
-        if (router.Submit(shard, batch)) return call.Task;
+        if (router.QueueOf(shard).Submit(batch)) return call.Task;
         batch.Release();
         return Task.FromResult(new SlotReply("TRYAGAIN the shard cannot accept commands right now", 0));
     }

@@ -5,6 +5,11 @@ using Cluster.Storage.Sessions;
 namespace Cluster.Storage;
 
 /// <summary>Appends. Owner only, and never during a truncation.</summary>
+/// <remarks>
+/// A client's record carries its session, sequence number and reply (R11), so every replica derives the session table from its log.
+/// Recovery starts from the table in the shard manifest and applies the unmerged records or their hints. Records after the commit LSN
+/// that the log proves are pending. A snapshot contains the manifest and the records, and hence the table.
+/// </remarks>
 public sealed partial class ShardStore
 {
     /// <summary>
@@ -13,6 +18,11 @@ public sealed partial class ShardStore
     /// whose commit the log had not yet stored are pending again.
     /// </summary>
     public const int FollowerShare = 8;
+
+    /// <summary>
+    /// The committed session table and its pending changes. A leader consults it before appending; only the store changes it.
+    /// </summary>
+    public ShardSessions Sessions => _state.Sessions;
 
     /// <summary>Appends the write of one key; <paramref name="expiresAt"/> in µs since 1970, 0 for never.</summary>
     public AppendResult AppendPut(
@@ -98,6 +108,20 @@ public sealed partial class ShardStore
         return AppendResult.At(lsn);
     }
 
+    /// <summary>Records the reply to a write that changed nothing, as a stamped no-op, so that its sequence number is in the log.</summary>
+    public AppendResult AppendReply(Term term, long timestamp, scoped in SessionWrite write)
+    {
+        Invariant.Check(write.IsPresent, "only a session's reply is stored");
+        var refusal = Judge(operations: 1, 0);
+        // These records change no keys, so the overlay does not count them.
+        if (refusal == AppendRefusal.None && _state.Sessions.PendingCount >= _options.PendingOperationsMax)
+            refusal = AppendRefusal.PendingFull;
+        if (refusal != AppendRefusal.None)
+            return AppendResult.Refused(refusal);
+        Begin(RecordKind.NoOp, term, timestamp, write, 0, out var opening);
+        return AppendResult.At(Commit(write, opening, out _));
+    }
+
     /// <summary>Control records are never rejected for lack of room. Throws if the log has failed.</summary>
     public Lsn AppendNoOp(Term term, long timestamp) => AppendControl(RecordKind.NoOp, term, timestamp, default, out _);
 
@@ -164,6 +188,25 @@ public sealed partial class ShardStore
         return refusal == AppendRefusal.None
             ? AppendResult.At(Log.AppendPrepared(prepared, expectedDigest, _state))
             : AppendResult.Refused(refusal);
+    }
+
+    private Span<byte> Begin(RecordKind kind, Term term, long timestamp, scoped in SessionWrite write, int payloadLength, out Lsn opening)
+    {
+        opening = Lsn.None;
+        if (!write.IsPresent)
+            return Log.Append(kind, term, timestamp, payloadLength);
+        opening = _state.Sessions.OpeningOf(write.Stamp.Id);
+        Span<byte> stamp = stackalloc byte[RecordStamp.BytesMax];
+        var length = RecordStamp.Write(stamp, LastLsn.Next, write, opening);
+        return Log.Append(kind, term, timestamp, payloadLength, stamp[..length]);
+    }
+
+    private Lsn Commit(scoped in SessionWrite write, Lsn opening, out RecordLocation record)
+    {
+        var lsn = Log.Commit(out record);
+        if (write.IsPresent)
+            _state.Sessions.Appended(lsn, Log.LastTimestamp + ExpiryOffset, write, opening);
+        return lsn;
     }
 
     private Lsn AppendControl(RecordKind kind, Term term, long timestamp, ReadOnlySpan<byte> payload, out long written)

@@ -39,7 +39,7 @@ public sealed class CongestionTests : ShardTestKit
             batch.AddSetMany();
             for (int i = 0; i < 20_000; i++) batch.AddPair(BitConverter.GetBytes(i), "v"u8);
         })))));
-        Assert.True(node.Router.Submit(0, trigger));
+        Assert.True(node.Router.QueueOf(0).Submit(trigger));
 
         Assert.All(await await replies.Task.WaitAsync(Patience), reply => Assert.Equal("OK", reply));
     }

@@ -45,7 +45,7 @@ internal sealed class TestClient(ShardRouter router) : IBatchOwner
             _waiting.Add(batch.OwnerTag, done);
         }
 
-        if (router.Submit(shard, batch)) return done.Task.WaitAsync(Patience);
+        if (router.QueueOf(shard).Submit(batch)) return done.Task.WaitAsync(Patience);
         batch.Release();
         return Task.FromResult<string[]>(["TRYAGAIN the shard takes no commands"]);
     }

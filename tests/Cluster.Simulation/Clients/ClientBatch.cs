@@ -47,7 +47,7 @@ internal sealed class ClientBatch(SimulatedWorld world, Connection connection, i
 
     public override void Run()
     {
-        if (!connection.Process.MayRun(this) || connection.Process.Router.Submit(shard, batch))
+        if (!connection.Process.MayRun(this) || connection.Process.Router.QueueOf(shard).Submit(batch))
             return;
         batch.RefuseUnanswered("TRYAGAIN the shard's queue is full"u8);
         batch.Complete();

@@ -69,7 +69,7 @@ public sealed partial class CommandBatch
     /// <summary>The batch holds one command that the replica handles itself, not a key command.</summary>
     public bool IsAdministrative => Count == 1 && _commands[0].Kind >= CommandKind.Transfer;
 
-    /// <summary>The shard it was submitted to. Set by <see cref="ShardRouter.Submit"/>.</summary>
+    /// <summary>The shard it was submitted to. Set by <see cref="ShardQueue.Submit"/>.</summary>
     public int Shard { get; internal set; }
 
     /// <summary>The shard's bookkeeping while it holds the batch.</summary>

@@ -5,7 +5,7 @@ namespace Cluster.Actors.Shards;
 
 /// <summary>Routes commands about the shard itself. They reach the leader like writes, each in a batch of its own.</summary>
 internal sealed class AdminCommands(
-    LeaderLog log, WaitingBatches waiting, Bookmarks bookmarks, LocalReads reads, ReplicaSlots slots, LeadershipTransfer transfer,
+    Action<long> announce, WaitingBatches waiting, Bookmarks bookmarks, LocalReads reads, ReplicaSlots slots, LeadershipTransfer transfer,
     Membership membership)
 {
     private const int NodeIdBytes = 16;
@@ -34,7 +34,7 @@ internal sealed class AdminCommands(
         else
         {
             // These two call the core in the middle of a burst.
-            log.Announce(now);
+            announce(now);
             var node = new Guid(batch.Key(0), bigEndian: true);
             if (kind == CommandKind.Transfer) transfer.Execute(batch, node, now);
             else membership.Execute(batch, node, now);

@@ -3,13 +3,33 @@ using Cluster.Storage;
 
 namespace Cluster.Actors.Shards;
 
-/// <summary>The second half of every turn: executes the core's effects in order and passes them to the parts that they concern.</summary>
+/// <summary>The second half of every turn: announces appends to the core, then executes its effects in order.</summary>
 internal sealed class EffectExecutor(
     ReplicaContext context, ReplicaParts parts, LocalShard local, ShardProxy proxy, MetaRequests? meta, EffectObserver? observer)
 {
     private readonly ReplicaCore _core = context.Core;
     private readonly ShardStore _store = context.Store;
     private readonly Leadership _leadership = context.Leadership;
+
+    /// <summary>
+    /// One notice to the core and one flush request for everything after the core's last LSN. Parts append without notifying anything.
+    /// Invariant: the core gets no input that depends on the log's end while records are unannounced.
+    /// </summary>
+    public void Announce(long now)
+    {
+        if (!_core.IsLeading || _store.LastLsn <= _core.Last) return;
+        parts.Parking.NoteWork(now);
+        _core.LeaderAppended(_store.LastLsn, now);
+        _store.RequestFlush();
+    }
+
+    /// <summary>For records that no client asked for. The shard may park again as soon as they are committed.</summary>
+    public void AnnounceHousekeeping(long now)
+    {
+        long activeAt = parts.Parking.ActiveAt;
+        Announce(now);
+        parts.Parking.NoteActivity(activeAt);
+    }
 
     public void Settle(long now)
     {
@@ -117,10 +137,10 @@ internal sealed class EffectExecutor(
                 local.Truncate(effect.Lsn);
                 break;
             case EffectKind.AppendNoOp:
-                parts.Log.OpenTerm(effect.Term, parts.Clock, now);
+                OpenTerm(effect.Term, now);
                 break;
             case EffectKind.AppendConfiguration:
-                parts.Log.AppendConfiguration(effect.Term, effect.Configuration!, now);
+                AppendConfiguration(effect.Term, effect.Configuration!, now);
                 break;
             case EffectKind.ConfigurationCommitted:
                 context.Journal.Info($"configuration of LSN {effect.Configuration!.Lsn.Value} is committed: "
@@ -151,6 +171,25 @@ internal sealed class EffectExecutor(
             default:
                 throw new InvariantViolatedException($"effect {effect.Kind} has no handler");
         }
+    }
+
+    private void OpenTerm(Term term, long now)
+    {
+        // A clock record opens a term as well as a no-op does.
+        var lsn = parts.Clock.AppendIfDue(term) ?? _store.AppendNoOp(term, context.Stamp());
+        _store.RequestFlush();
+        _core.NoOpAppended(lsn, now);
+    }
+
+    private void AppendConfiguration(Term term, Configuration configuration, long now)
+    {
+        if (!_core.IsLeading || _core.Term != term) return;
+        byte[] payload = new byte[ConfigurationCodec.Size(configuration)];
+        ConfigurationCodec.Write(configuration, payload);
+        var lsn = _store.AppendConfiguration(term, context.Stamp(), payload);
+        _core.ConfigurationAppended(configuration.At(lsn));
+        _core.LeaderAppended(lsn, now);
+        _store.RequestFlush();
     }
 
     private void CommitAdvanced(Lsn commit, long now)

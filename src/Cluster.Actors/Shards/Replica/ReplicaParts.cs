@@ -5,7 +5,9 @@ namespace Cluster.Actors.Shards;
 /// <summary>Builds the parts of a replica. Each part knows only parts that are built before it. No part knows this class.</summary>
 internal sealed class ReplicaParts
 {
-    public ReplicaParts(ReplicaContext context, ShardServices services, LocalShard local, ShardProxy proxy, Action<long> executeEffects)
+    public ReplicaParts(
+        ReplicaContext context, ShardServices services, LocalShard local, ShardProxy proxy, Action<long> announce,
+        Action<long> executeEffects)
     {
         var (shard, store, options, mailbox, journal) = (context.Shard, context.Store, local.Options, context.Mailbox, context.Journal);
         var evaluator = new CommandEvaluator(store, services.Hybrid, services.Settings.CommitPolicy)
@@ -24,7 +26,6 @@ internal sealed class ReplicaParts
         Status = new StatusPublisher(context, Registry, Resync);
         Parking = new ReplicaParking(context, services.Parking, Registry, Freshness);
 
-        Log = new LeaderLog(context, Parking);
         Sender = new RecordSender(context, Registry, largeRecords, new LearnerThrottle(services.Transfers.Throttle));
         Receiver = new RecordReceiver(context, Freshness, Resync);
         Divergence = new Divergence(context, local);
@@ -46,7 +47,7 @@ internal sealed class ReplicaParts
         Transfer = new LeadershipTransfer(context, services.Directory, Registry, Parking, Executor, proxy.Receiver);
         Placement = new PlacementDriver(context, Transfer, Registry, Parking, services.Transfers.LeadershipThrottle);
         Membership = new Membership(context, Waiting, Parking, executeEffects);
-        var admin = new AdminCommands(Log, Waiting, Bookmarks, Reads, Slots, Transfer, Membership);
+        var admin = new AdminCommands(announce, Waiting, Bookmarks, Reads, Slots, Transfer, Membership);
         Intake = new CommandIntake(context, services.QueueOf(shard), services.Hybrid, proxy, Executor, Reads, admin, LargeValues, Parking);
     }
 
@@ -67,8 +68,6 @@ internal sealed class ReplicaParts
     public StatusPublisher Status { get; }
 
     public ReplicaParking Parking { get; }
-
-    public LeaderLog Log { get; }
 
     public RecordSender Sender { get; }
 

@@ -41,7 +41,7 @@ internal sealed class ShardReplica
         Core = ReplicaParts.StartCore(services, local, new MonotonicClock(services.Time).Now);
         _context = new ReplicaContext(local.Shard, services, local.Store, Core, mailbox, journal);
         _leadership = _context.Leadership;
-        _parts = new ReplicaParts(_context, services, local, proxy, now => _effects!.ExecuteAll(now));
+        _parts = new ReplicaParts(_context, services, local, proxy, now => _effects!.Announce(now), now => _effects!.ExecuteAll(now));
         _effects = new EffectExecutor(_context, _parts, local, proxy, meta, services.EffectObserver);
         _inDoubt = local.Store.Recovery.MayHaveLostAcknowledged && Core.Incarnation < 0;
         _parts.Divergence.RestoreMark();
@@ -92,10 +92,10 @@ internal sealed class ShardReplica
         }
 
         // A wake-up only extends the burst. A failed log cannot flush it.
-        if (message is not (Wake or FlushFailed)) _parts.Log.Announce(now);
+        if (message is not (Wake or FlushFailed)) _effects.Announce(now);
         if (Core.Parked) UnparkFor(message, now);
         bool handled = Route(message, now);
-        _parts.Log.Announce(now);
+        _effects.Announce(now);
         _effects.Settle(now);
         if (message is ShardInbound) _parts.Receiver.EndAnswer(now);
         else if (message is ShardTick && _parts.Parking.LeaderMayPark(now) && IsIdle) Park(now);
@@ -362,7 +362,7 @@ internal sealed class ShardReplica
         var parts = _parts;
         Core.FlushLag(_context.Store.Log.UnflushedBytes, now);
         parts.Clock.Tick(_leadership, now);
-        parts.Log.Announce(now);
+        _effects.Announce(now);
 
         if (parts.Clock.Judge(Core, now) is { } isWrong && parts.Status.SetClockWrong(isWrong)) BroadcastHealth(now);
         Core.Tick(now);
@@ -371,10 +371,10 @@ internal sealed class ShardReplica
         parts.Executor.Tick(now);
         parts.Intake.Tick(now);
         if (parts.Throttle.Update(_leadership.CanAppend ? parts.Source.PaceAt(now) : null, now)) parts.Executor.ResumeHeld();
-        parts.Log.Announce(now);
+        _effects.Announce(now);
 
         if (_leadership.CanAppend) parts.TimeRecords.Tick(_leadership.Term, now);
-        parts.Log.AnnounceHousekeeping(now);
+        _effects.AnnounceHousekeeping(now);
 
         parts.Transfer.Tick(now);
         if (parts.Placement.WatchDisk(now)) BroadcastHealth(now);
@@ -383,7 +383,7 @@ internal sealed class ShardReplica
         {
             parts.Status.Tick(parts.Waiting.Count, now);
             parts.Slots.Tick(now);
-            parts.Log.AnnounceHousekeeping(now);
+            _effects.AnnounceHousekeeping(now);
             parts.Retention.Tick(now);
         }
 

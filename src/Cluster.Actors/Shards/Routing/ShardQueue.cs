@@ -6,9 +6,10 @@ namespace Cluster.Actors.Shards;
 /// The bounded queue in front of one shard: many connections put batches, the shard's actor on this node takes them.
 /// The actor is woken once per burst: by the put that finds no wake pending. Order is kept per putting thread.
 /// </summary>
-public sealed class ShardQueue(int shard, int batchesMax, long bytesMax)
+public sealed class ShardQueue(int shard, int batchesMax, long bytesMax, TimeProvider time)
 {
     private readonly ConcurrentQueue<CommandBatch> _batches = new();
+    private readonly MonotonicClock _clock = new(time);
     private Action? _wake;
     private int _count;
     private long _bytes;
@@ -21,9 +22,14 @@ public sealed class ShardQueue(int shard, int batchesMax, long bytesMax)
 
     public int Count => Volatile.Read(ref _count);
 
-    /// <summary>Returns false if the queue is full or has no consumer. The caller then keeps the batch.</summary>
-    public bool TryPut(CommandBatch batch)
+    /// <summary>
+    /// Thread-safe. On true the batch belongs to the shard until <see cref="IBatchOwner.Completed"/>. On false the queue is full or has
+    /// no consumer: nothing was appended, and the caller replies `-TRYAGAIN`.
+    /// </summary>
+    public bool Submit(CommandBatch batch)
     {
+        if (batch.Owner is null || batch.Count == 0) throw new InvalidOperationException("a batch needs an owner and a command");
+        batch.Progress.SubmittedAt = _clock.Now;
         // A rejected batch needs it too: an unknown outcome names its shard.
         batch.Shard = Shard;
         if (!IsServed) return false;
@@ -42,7 +48,7 @@ public sealed class ShardQueue(int shard, int batchesMax, long bytesMax)
         }
         _batches.Enqueue(batch);
         if (Interlocked.Exchange(ref _wakePending, 1) == 0) Volatile.Read(ref _wake)?.Invoke();
-        RefuseIfAbandoned(); // the actor may have ended since the first look
+        RefuseIfAbandoned(); // the actor may have ended since the first check
         return true;
     }
 

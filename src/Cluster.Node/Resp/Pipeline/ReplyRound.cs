@@ -166,7 +166,7 @@ internal sealed partial class ReplyRound(ConnectionLane lane) : IBatchOwner
         {
             var batch = _batches[i];
             if (!batch.IsExplicit && !batch.IsAdministrative) batch.Allowance = allowance;
-            if (router is not null && router.Submit(_shards[i], batch)) continue;
+            if (router is not null && router.QueueOf(_shards[i]).Submit(batch)) continue;
             metrics.BatchRefused();
             Refuse(batch, QueueFull);
         }

@@ -104,7 +104,7 @@ internal sealed class TailKeeper(UploadContext context)
             if (through <= from.Lsn)
                 continue;
             shards.Add(shard);
-            ranges.Add(RangeWriter.Write(plain, plain.Length, shard.Source, from, through, long.MaxValue, context.Stamp(),
+            ranges.Add(shard.Source.CopyTo(plain, plain.Length, from, through, long.MaxValue, context.Stamp(),
                 shard.SnapshotEnds, out var end));
             ends.Add(end);
             plain.Flush();

@@ -112,8 +112,8 @@ internal sealed class TailUploader(UploadContext context, TailKeeper keeper)
             var offset = _plain.Length;
             try
             {
-                var range = RangeWriter.Write(
-                    _plain, offset, shard.Source, from, committed, BytesMax - offset, context.Stamp(), shard.SnapshotEnds, out var end);
+                var range = shard.Source.CopyTo(
+                    _plain, offset, from, committed, BytesMax - offset, context.Stamp(), shard.SnapshotEnds, out var end);
                 parts.Add((shard, from, end, range));
                 more |= end.Lsn < committed;
                 shard.TailProblem = null;

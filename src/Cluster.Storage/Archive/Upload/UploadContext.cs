@@ -82,3 +82,7 @@ internal sealed class UploadContext
             await Store.DeleteAsync(Root.Path + file.Name, cancellation).ConfigureAwait(false);
     }
 }
+
+/// <param name="Id">A random file id.</param>
+/// <param name="CreatedAt">µs since 1970.</param>
+internal readonly record struct FileStamp(Guid Cluster, ulong Id, long CreatedAt);

@@ -18,7 +18,7 @@ public sealed class EndOfLeadershipTests : PartTestKit
         Core.LeaderAppended(Store.AppendNoOp(Core.Term, timestamp: 1), Now);
         Store.RequestFlush();
         Node.Services.Router.QueueOf(0).Attach(static () => { });
-        Node.Services.Router.Submit(0, Batch(CommandKind.RemoveVoter, Third.ToByteArray(bigEndian: true)));
+        Node.Services.Router.QueueOf(0).Submit(Batch(CommandKind.RemoveVoter, Third.ToByteArray(bigEndian: true)));
 
         Assert.Throws<StorageFailedException>(() => Parts.Intake.Drain(Now));
 

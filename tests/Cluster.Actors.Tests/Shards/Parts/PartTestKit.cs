@@ -10,8 +10,6 @@ public abstract class PartTestKit : IDisposable, IBatchOwner
 {
     private protected static readonly Guid Self = ManualNode.Self, Second = ManualNode.Second, Third = ManualNode.Third;
 
-    private readonly EffectExecutor _effects;
-
     protected PartTestKit(ShardSettings? settings = null)
     {
         Node = new ManualNode(settings);
@@ -22,13 +20,15 @@ public abstract class PartTestKit : IDisposable, IBatchOwner
         Core = ReplicaParts.StartCore(Node.Services, Node.Local, Now);
         var context = new ReplicaContext(0, Node.Services, Store, Core, Node, Node);
         var proxy = new ShardProxy(Node.Services, Node.Local);
-        Parts = new ReplicaParts(context, Node.Services, Node.Local, proxy, now => _effects!.ExecuteAll(now));
-        _effects = new EffectExecutor(context, Parts, Node.Local, proxy, meta: null, observer: null);
+        Parts = new ReplicaParts(context, Node.Services, Node.Local, proxy, now => Effects!.Announce(now), now => Effects!.ExecuteAll(now));
+        Effects = new EffectExecutor(context, Parts, Node.Local, proxy, meta: null, observer: null);
     }
 
     private protected ManualNode Node { get; }
 
     private protected ReplicaParts Parts { get; }
+
+    private protected EffectExecutor Effects { get; }
 
     protected ReplicaCore Core { get; }
 
@@ -62,14 +62,14 @@ public abstract class PartTestKit : IDisposable, IBatchOwner
     /// <summary>Also completes the saves and flushes that the turn started.</summary>
     protected void EndTurn()
     {
-        Parts.Log.Announce(Now);
-        _effects.Settle(Now);
+        Effects.Announce(Now);
+        Effects.Settle(Now);
         while (Node.Mailbox.TryDequeue(out object? message))
         {
             if (message is StateSaved saved) Core.StatePersisted(saved.State, Now);
             else if (message is FlushMoved) Core.FlushedThrough(Node.Local.TakeFlushed(), Now);
             else Posted.Add(message);
-            _effects.Settle(Now);
+            Effects.Settle(Now);
         }
     }
 

@@ -25,8 +25,8 @@ public sealed class ReplicaParkingTests : PartTestKit
         Assert.True(Parts.Parking.TryPark(Now));
         Node.Advance(seconds: 10);
         Store.AppendTime(Core.Term, timestamp: 1);
-        if (isHousekeeping) Parts.Log.AnnounceHousekeeping(Now);
-        else Parts.Log.Announce(Now);
+        if (isHousekeeping) Effects.AnnounceHousekeeping(Now);
+        else Effects.Announce(Now);
         Assert.False(Core.Parked);
         Assert.Empty(Node.VouchedTo);
         Commit();

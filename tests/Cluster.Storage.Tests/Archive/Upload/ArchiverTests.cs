@@ -351,8 +351,8 @@ public sealed class ArchiverTests
             var from = shard.Source.PointAt(new Lsn(first))!.Value;
             var through = new Lsn(first + 1 + (first * 5 % 60));
             using var target = new MemoryStream();
-            var said = RangeWriter.Write(
-                target, 0, shard.Source, from, through, long.MaxValue, new FileStamp(ReplicatedShard.Cluster, 5, 6),
+            var said = shard.Source.CopyTo(
+                target, 0, from, through, long.MaxValue, new FileStamp(ReplicatedShard.Cluster, 5, 6),
                 new HashSet<Lsn> { new(first + 3) }, out var end);
             Assert.Equal(shard.Source.PointAt(through), end);
             target.Position = 0;

@@ -36,8 +36,6 @@ public sealed class NodePeers(TimeProvider time, LinkDirectory links) : IShardPe
     /// <summary>Delivers the shard's incoming messages to this actor as <see cref="ShardInbound"/>.</summary>
     public void Register(int shard, IActorRef actor) => _shards[shard] = actor;
 
-    public void Unregister(int shard, IActorRef actor) => _shards.TryRemove(new KeyValuePair<int, IActorRef>(shard, actor));
-
     internal IActorRef? ShardActor(int shard) => _shards.GetValueOrDefault(shard);
 
     internal void Open(Guid node, LinkPort port) => _links[node] = port;

@@ -46,7 +46,6 @@ public sealed class NodeClocks(HybridClock hybrid, long process)
     private volatile bool _agreed;
     private volatile bool _recordsAllowed;
     private long _recordsNeededUntil;
-    private long _wallError;
 
     public HybridClock Hybrid => hybrid;
 
@@ -59,9 +58,6 @@ public sealed class NodeClocks(HybridClock hybrid, long process)
     public ClockVerdict Verdict => _verdict;
 
     public bool IsWrong => _verdict == ClockVerdict.Wrong;
-
-    /// <summary>The local wall clock minus the agreed time of day, µs.</summary>
-    public long WallError => Volatile.Read(ref _wallError);
 
     /// <summary>The cluster's feature level allows clock records.</summary>
     public bool RecordsAllowed => _recordsAllowed;
@@ -231,7 +227,6 @@ public sealed class NodeClocks(HybridClock hybrid, long process)
         if (Planted == PlantedBug.LeadsBeforeClocksAgree && !_agreed) Learn(own, own, now);
         if (!_agreed) Learn(winner ?? (TrustsOwnClock && waited ? own : null), own, now);
         if (_agreed) Keep(winner, own, now);
-        Volatile.Write(ref _wallError, own - hybrid.Offset - hybrid.Leaps.Sum);
     }
 
     private long? Vote(ImmutableArray<Guid> nodes, long own, long now)

@@ -1,4 +1,29 @@
+using System.Buffers.Binary;
+
 namespace Cluster.Storage;
 
 /// <summary>A copy of a configuration or topology record. Such records are rare and small.</summary>
-public sealed record ControlRecord(RecordKind Kind, Lsn Lsn, Term Term, long Timestamp, ReadOnlyMemory<byte> Payload);
+public sealed record ControlRecord(RecordKind Kind, Lsn Lsn, Term Term, long Timestamp, ReadOnlyMemory<byte> Payload)
+{
+    /// <summary>Shard manifests and snapshot manifests store a head of this length before the payload.</summary>
+    internal const int HeadBytes = 32;
+
+    internal static ControlRecord Read(ReadOnlySpan<byte> head, ReadOnlySpan<byte> payload) => new(
+        (RecordKind)head[0],
+        new Lsn(BinaryPrimitives.ReadInt64LittleEndian(head[8..])),
+        new Term(BinaryPrimitives.ReadInt64LittleEndian(head[16..])),
+        BinaryPrimitives.ReadInt64LittleEndian(head[24..]),
+        payload.ToArray());
+
+    /// <summary>Writes the head and the payload into zeroed memory, and returns their length.</summary>
+    internal int Write(Span<byte> target)
+    {
+        target[0] = (byte)Kind;
+        BinaryPrimitives.WriteInt32LittleEndian(target[4..], Payload.Length);
+        BinaryPrimitives.WriteInt64LittleEndian(target[8..], Lsn.Value);
+        BinaryPrimitives.WriteInt64LittleEndian(target[16..], Term.Value);
+        BinaryPrimitives.WriteInt64LittleEndian(target[24..], Timestamp);
+        Payload.Span.CopyTo(target[HeadBytes..]);
+        return HeadBytes + Payload.Length;
+    }
+}

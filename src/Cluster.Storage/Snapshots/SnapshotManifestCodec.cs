@@ -20,7 +20,6 @@ internal static class SnapshotManifestCodec
 
     private const int TermBytes = 16;
     private const int FileBytes = 16;
-    private const int ControlBytes = 32;
     private const int SectionBytes = 8;
 
     public static byte[] Encode(SnapshotManifest manifest)
@@ -30,7 +29,7 @@ internal static class SnapshotManifestCodec
         foreach (var file in manifest.Files)
             length += FileBytes + Encoding.UTF8.GetByteCount(file.Name);
         foreach (var control in controls)
-            length += ControlBytes + control.Payload.Length;
+            length += ControlRecord.HeadBytes + control.Payload.Length;
         foreach (var section in manifest.Sections)
             length += SectionBytes + section.Content.Length;
         if (length > BytesMax)
@@ -72,15 +71,7 @@ internal static class SnapshotManifestCodec
         }
 
         foreach (var control in controls)
-        {
-            at[0] = (byte)control.Kind;
-            BinaryPrimitives.WriteInt32LittleEndian(at[4..], control.Payload.Length);
-            BinaryPrimitives.WriteInt64LittleEndian(at[8..], control.Lsn.Value);
-            BinaryPrimitives.WriteInt64LittleEndian(at[16..], control.Term.Value);
-            BinaryPrimitives.WriteInt64LittleEndian(at[24..], control.Timestamp);
-            control.Payload.Span.CopyTo(at[ControlBytes..]);
-            at = at[(ControlBytes + control.Payload.Length)..];
-        }
+            at = at[control.Write(at)..];
 
         foreach (var section in manifest.Sections)
         {

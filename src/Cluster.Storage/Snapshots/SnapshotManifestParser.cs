@@ -102,15 +102,10 @@ internal ref struct SnapshotManifestParser(ReadOnlySpan<byte> bytes, string path
         Require(count is >= 0 and <= 2, "it has too many control records");
         for (var i = 0; i < count; i++)
         {
-            var entry = Take(32);
+            var entry = Take(ControlRecord.HeadBytes);
             var kind = (RecordKind)entry[0];
             var length = BinaryPrimitives.ReadInt32LittleEndian(entry[4..]);
-            var record = new ControlRecord(
-                kind,
-                new Lsn(BinaryPrimitives.ReadInt64LittleEndian(entry[8..])),
-                new Term(BinaryPrimitives.ReadInt64LittleEndian(entry[16..])),
-                BinaryPrimitives.ReadInt64LittleEndian(entry[24..]),
-                Take(length).ToArray());
+            var record = ControlRecord.Read(entry, Take(length));
             Require(
                 entry[1..4].IndexOfAnyExcept((byte)0) < 0 && record.Lsn.Value > 0 && record.Lsn <= last && record.Term.Value > 0,
                 "a control record cannot be read");

@@ -12,14 +12,13 @@ public static class ShardManifestCodec
     public const int HeadBytes = 96;
     public const int FileBytes = 56;
     public const int TermBytes = 16;
-    public const int ControlHeadBytes = 32;
     public const int SectionHeadBytes = 8;
 
     public static byte[] Encode(ShardManifest manifest)
     {
         var length = HeadBytes + (manifest.Files.Count * FileBytes) + (manifest.Terms.Count * TermBytes);
         foreach (var control in manifest.Controls)
-            length += ControlHeadBytes + control.Payload.Length;
+            length += ControlRecord.HeadBytes + control.Payload.Length;
         foreach (var section in manifest.Sections)
             length += SectionHeadBytes + section.Content.Length;
         var bytes = new byte[length];
@@ -45,15 +44,7 @@ public static class ShardManifestCodec
         }
 
         foreach (var control in manifest.Controls)
-        {
-            at[0] = (byte)control.Kind;
-            BinaryPrimitives.WriteInt32LittleEndian(at[4..], control.Payload.Length);
-            BinaryPrimitives.WriteInt64LittleEndian(at[8..], control.Lsn.Value);
-            BinaryPrimitives.WriteInt64LittleEndian(at[16..], control.Term.Value);
-            BinaryPrimitives.WriteInt64LittleEndian(at[24..], control.Timestamp);
-            control.Payload.Span.CopyTo(at[ControlHeadBytes..]);
-            at = at[(ControlHeadBytes + control.Payload.Length)..];
-        }
+            at = at[control.Write(at)..];
 
         foreach (var section in manifest.Sections)
         {
@@ -76,7 +67,7 @@ public static class ShardManifestCodec
             throw new StateFileException(path, $"its content is {content.Length} bytes long");
         var files = Count(content, 76, FileBytes, path);
         var terms = Count(content, 80, TermBytes, path);
-        var controls = Count(content, 84, ControlHeadBytes, path);
+        var controls = Count(content, 84, ControlRecord.HeadBytes, path);
         var sections = Count(content, 88, SectionHeadBytes, path);
         var at = content[HeadBytes..];
         var manifest = new ShardManifest
@@ -173,15 +164,10 @@ public static class ShardManifestCodec
         var controls = new ControlRecord[count];
         for (var i = 0; i < count; i++)
         {
-            var head = Take(ref rest, ControlHeadBytes, path);
+            var head = Take(ref rest, ControlRecord.HeadBytes, path);
             if (head[1] != 0 || head[2] != 0 || head[3] != 0)
                 throw new StateFileException(path, "reserved bytes are set");
-            controls[i] = new ControlRecord(
-                (RecordKind)head[0],
-                new Lsn(BinaryPrimitives.ReadInt64LittleEndian(head[8..])),
-                new Term(BinaryPrimitives.ReadInt64LittleEndian(head[16..])),
-                BinaryPrimitives.ReadInt64LittleEndian(head[24..]),
-                Take(ref rest, BinaryPrimitives.ReadUInt32LittleEndian(head[4..]), path).ToArray());
+            controls[i] = ControlRecord.Read(head, Take(ref rest, BinaryPrimitives.ReadUInt32LittleEndian(head[4..]), path));
         }
 
         return controls;

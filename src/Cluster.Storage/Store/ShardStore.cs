@@ -142,15 +142,6 @@ public sealed partial class ShardStore : IDisposable
     /// <summary>The newest pending record that changes keys, none if all such records are committed. Owner only.</summary>
     public Lsn LastPendingLsn => _state.Overlay.LastLsn;
 
-    /// <summary>The newest pending record that emptied the whole shard, or none. Owner only.</summary>
-    public Lsn PendingWholeShardLsn => _state.Overlay.WholeShardLsn;
-
-    /// <summary>The number of uncommitted key operations. Owner only.</summary>
-    public int PendingOperations => _state.Overlay.Operations;
-
-    /// <summary>The size of the uncommitted records. Owner only.</summary>
-    public long PendingBytes => _state.Overlay.Bytes;
-
     /// <summary>Unmanaged memory of the key directory, in bytes. Owner only.</summary>
     public long DirectoryBytes => _state.Directory.AllocatedBytes;
 
@@ -217,13 +208,6 @@ public sealed partial class ShardStore : IDisposable
     public ValueReadOutcome ReadRangeFromDisk(
         ValueLocation location, ReadOnlySpan<byte> key, int offset, Span<byte> part, out int copied, long now = 0, ValuePin? pin = null) =>
         ValueReader.ReadRange(_files, location, key, offset, part, out copied, now, mayBlock: true, pin);
-
-    /// <summary>
-    /// Opens a value for copying in chunks. Its file stays pinned until the stream is disposed, even if the key changes.
-    /// <paramref name="value"/> is set if the outcome is Copied. Blocks. Any thread.
-    /// </summary>
-    public ValueReadOutcome OpenValue(ValueLocation location, ReadOnlySpan<byte> key, out ValueStream? value, long now = 0) =>
-        ValueReader.Open(_files, location, key, now, out value);
 
     /// <summary>
     /// Identifies the scan order. Each process hashes with its own secret, so a cursor from another epoch is meaningless and its scan

@@ -223,14 +223,7 @@ public sealed partial class PeerLinkTests : IAsyncLifetime
     {
         var a = Start(Guid.NewGuid(), 0, ClusterId, secrets: ours);
         var b = Start(Guid.NewGuid(), 0, ClusterId, secrets: theirs);
-        var refusal = b.Warning("rejected the link");
-        a.Know(b);
-        b.Know(a);
-        Assert.Contains(refused, await refusal.WaitAsync(Limit));
-        a.Peers.Send(b.Node, 7, Ack(1));
-        b.Peers.Send(a.Node, 7, Ack(1));
-        Assert.False(a.Events.Reader.TryRead(out _));
-        Assert.False(b.Events.Reader.TryRead(out _));
+        await AssertNoLinkAsync(a, b, refused);
     }
 
     [Theory]
@@ -241,14 +234,7 @@ public sealed partial class PeerLinkTests : IAsyncLifetime
     {
         var a = Start(Guid.NewGuid(), 0, Recovered(ours));
         var b = Start(Guid.NewGuid(), 0, Recovered(theirs));
-        var refusal = b.Warning("rejected the link");
-        a.Know(b);
-        b.Know(a);
-        Assert.Contains(refused, await refusal.WaitAsync(Limit));
-        a.Peers.Send(b.Node, 7, Ack(1));
-        b.Peers.Send(a.Node, 7, Ack(1));
-        Assert.False(a.Events.Reader.TryRead(out _));
-        Assert.False(b.Events.Reader.TryRead(out _));
+        await AssertNoLinkAsync(a, b, refused);
     }
 
     [Fact]
@@ -370,5 +356,17 @@ public sealed partial class PeerLinkTests : IAsyncLifetime
         }
 
         public override void Release() => Released++;
+    }
+
+    private static async Task AssertNoLinkAsync(Side a, Side b, string refused)
+    {
+        var refusal = b.Warning("rejected the link");
+        a.Know(b);
+        b.Know(a);
+        Assert.Contains(refused, await refusal.WaitAsync(Limit));
+        a.Peers.Send(b.Node, 7, Ack(1));
+        b.Peers.Send(a.Node, 7, Ack(1));
+        Assert.False(a.Events.Reader.TryRead(out _));
+        Assert.False(b.Events.Reader.TryRead(out _));
     }
 }

@@ -149,7 +149,7 @@ public sealed class RepeatedEvaluationTests : IDisposable
     public void The_expiry_of_a_watched_key_aborts_the_transaction()
     {
         var client = CommandBatch.Rent();
-        client.AddExpiring("lock"u8, -20_000, "mine"u8, CommandFlags.None);
+        client.AddWithNumber(CommandKind.Set, "lock"u8, -20_000, "mine"u8, CommandFlags.Expires);
         client.Add(CommandKind.Watch, "lock"u8);
         Evaluate(client, 0);
         var token = WatchToken.Read(client.ReplyBytes(1));

@@ -46,7 +46,7 @@ public sealed partial class ResyncTests
         await shards.Nodes[0].Client().SetUntilAcknowledged(0, "first", "before");
         var away = await FollowerOf(shards);
         await Until(() => away.Cell.State is ShardState.Replicating);
-        long before = away.Cell.PartialResyncs;
+        long before = away.Cell.Resyncs.Partial;
         shards.Network.Isolate(away.Id);
         await Until(() => away.Cell.Leadership.Leader is null);
         await shards.Nodes.First(n => n != away).Client().SetUntilAcknowledged(0, "first", "while it was away");
@@ -58,7 +58,7 @@ public sealed partial class ResyncTests
                 || from != away.Id;
         shards.Network.Reconnect(away.Id);
         Sys.EventStream.Publish(new Cluster.Actors.Peers.PeerUp(leader.Id, ProcessId: 1));
-        await Until(() => away.Cell.PartialResyncs > before || away.Cell.State == ShardState.Leading);
+        await Until(() => away.Cell.Resyncs.Partial > before || away.Cell.State == ShardState.Leading);
         Assert.Equal(0, away.Cell.FullResyncs);
     }
 

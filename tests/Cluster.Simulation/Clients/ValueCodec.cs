@@ -26,7 +26,8 @@ internal static class ValueCodec
             OperationKind.Increment => batch.AddWithNumber(CommandKind.Increment, key, 1),
             OperationKind.Append => batch.Add(CommandKind.Append, key, value),
             OperationKind.CompareAndSet => AddTransaction(batch, key, value, operation.Watch!.Value),
-            _ when operation.LivesFor > 0 => batch.AddExpiring(key, -operation.LivesFor, value, flags),
+            _ when operation.LivesFor > 0 =>
+                batch.AddWithNumber(CommandKind.Set, key, -operation.LivesFor, value, flags | CommandFlags.Expires),
             _ => batch.Add(CommandKind.Set, key, value, flags),
         };
     }

@@ -1,6 +1,7 @@
 using Cluster.Actors.Shards.Core;
 using Cluster.Storage;
 using Xunit;
+using static Cluster.Simulation.CoreTests.TestMessages;
 
 namespace Cluster.Simulation.CoreTests;
 
@@ -30,7 +31,7 @@ public sealed class ElectionTests
     {
         TestReplica voter = Rested(new TestReplica(Three, 1));
         voter.HoldSaves = true;
-        voter.Do(core => core.Receive(TestReplica.Id(0), Request(1), voter.Now));
+        voter.Do(core => core.Receive(TestReplica.Id(0), VoteRequest(1), voter.Now));
         Assert.Empty(voter.Sent<VoteReply>());
         voter.Release();
         Assert.True(voter.Last<VoteReply>().Granted);
@@ -40,10 +41,10 @@ public sealed class ElectionTests
     public void One_term_gets_one_vote_only()
     {
         TestReplica voter = Rested(new TestReplica(Three, 1));
-        voter.Do(core => core.Receive(TestReplica.Id(0), Request(1), voter.Now));
-        voter.Do(core => core.Receive(TestReplica.Id(2), Request(1), voter.Now));
+        voter.Do(core => core.Receive(TestReplica.Id(0), VoteRequest(1), voter.Now));
+        voter.Do(core => core.Receive(TestReplica.Id(2), VoteRequest(1), voter.Now));
         Assert.False(voter.Last<VoteReply>().Granted);
-        voter.Do(core => core.Receive(TestReplica.Id(0), Request(1), voter.Now));
+        voter.Do(core => core.Receive(TestReplica.Id(0), VoteRequest(1), voter.Now));
         Assert.True(voter.Last<VoteReply>().Granted);
     }
 
@@ -52,7 +53,7 @@ public sealed class ElectionTests
     {
         var state = new ReplicaState(new Term(1), TestReplica.Id(0), 1);
         TestReplica voter = Rested(new TestReplica(Three, 1, state: state));
-        voter.Do(core => core.Receive(TestReplica.Id(2), Request(1), voter.Now));
+        voter.Do(core => core.Receive(TestReplica.Id(2), VoteRequest(1), voter.Now));
         Assert.False(voter.Last<VoteReply>().Granted);
     }
 
@@ -60,11 +61,11 @@ public sealed class ElectionTests
     public void A_longer_log_of_an_older_term_gets_no_vote()
     {
         TestReplica voter = Rested(new TestReplica(Three, 1, TestReplica.Timeline((1, 1), (2, 5)), new Lsn(5)));
-        voter.Do(core => core.Receive(TestReplica.Id(0), Request(3, lastLsn: 9, lastTerm: 1), voter.Now));
+        voter.Do(core => core.Receive(TestReplica.Id(0), VoteRequest(3, lastLsn: 9, lastTerm: 1), voter.Now));
         Assert.Empty(voter.Sent<VoteReply>());
-        voter.Do(core => core.Receive(TestReplica.Id(0), Request(3, lastLsn: 9, lastTerm: 1), voter.Now));
+        voter.Do(core => core.Receive(TestReplica.Id(0), VoteRequest(3, lastLsn: 9, lastTerm: 1), voter.Now));
         Assert.False(voter.Last<VoteReply>().Granted);
-        voter.Do(core => core.Receive(TestReplica.Id(2), Request(3, lastLsn: 5, lastTerm: 2), voter.Now));
+        voter.Do(core => core.Receive(TestReplica.Id(2), VoteRequest(3, lastLsn: 5, lastTerm: 2), voter.Now));
         Assert.True(voter.Last<VoteReply>().Granted);
     }
 
@@ -73,9 +74,9 @@ public sealed class ElectionTests
     {
         var voter = new TestReplica(Three, 1);
         voter.Now += TestReplica.ElectionTimeout - 1;
-        voter.Do(core => core.Receive(TestReplica.Id(0), Request(1), voter.Now));
+        voter.Do(core => core.Receive(TestReplica.Id(0), VoteRequest(1), voter.Now));
         Assert.Empty(voter.Effects);
-        voter.Do(core => core.Receive(TestReplica.Id(0), Request(0, preVote: true), voter.Now));
+        voter.Do(core => core.Receive(TestReplica.Id(0), VoteRequest(0, preVote: true), voter.Now));
         Assert.False(voter.Last<VoteReply>().Granted);
         Assert.Equal(Term.None, voter.Core.Term);
     }
@@ -86,10 +87,10 @@ public sealed class ElectionTests
         TestReplica voter = Rested(new TestReplica(Three, 1));
         voter.Do(core => core.Receive(TestReplica.Id(0), new LeaderNotice { Term = new Term(1), SentAt = 1 }, voter.Now));
         voter.Now += TestReplica.ElectionTimeout - 1;
-        voter.Do(core => core.Receive(TestReplica.Id(2), Request(2), voter.Now));
+        voter.Do(core => core.Receive(TestReplica.Id(2), VoteRequest(2), voter.Now));
         Assert.Equal(new Term(1), voter.Core.Term);
         voter.Now += 1;
-        voter.Do(core => core.Receive(TestReplica.Id(2), Request(2), voter.Now));
+        voter.Do(core => core.Receive(TestReplica.Id(2), VoteRequest(2), voter.Now));
         Assert.True(voter.Last<VoteReply>().Granted);
     }
 
@@ -100,7 +101,7 @@ public sealed class ElectionTests
         voter.Do(core => core.Receive(TestReplica.Id(0), new LeaderNotice { Term = new Term(1), SentAt = 1 }, voter.Now));
         voter.Do(core => core.Receive(TestReplica.Id(0), new LeaderNotice { Term = new Term(1), SentAt = 2, Resigned = true }, voter.Now));
         Assert.True(voter.Core.NextTickAt <= voter.Now + TestReplica.ElectionTimeout / 8);
-        voter.Do(core => core.Receive(TestReplica.Id(2), Request(2), voter.Now));
+        voter.Do(core => core.Receive(TestReplica.Id(2), VoteRequest(2), voter.Now));
         Assert.True(voter.Last<VoteReply>().Granted);
     }
 
@@ -113,7 +114,7 @@ public sealed class ElectionTests
         var refusal = new PullAnswer { Number = pull.Number, Term = new Term(1), Outcome = PullOutcome.NotLeader };
         voter.Do(core => core.Receive(TestReplica.Id(0), refusal, voter.Now));
         Assert.Null(voter.Core.Leader);
-        voter.Do(core => core.Receive(TestReplica.Id(2), Request(2), voter.Now));
+        voter.Do(core => core.Receive(TestReplica.Id(2), VoteRequest(2), voter.Now));
         Assert.True(voter.Last<VoteReply>().Granted);
     }
 
@@ -191,14 +192,4 @@ public sealed class ElectionTests
         replica.Now += TestReplica.ElectionTimeout;
         return replica;
     }
-
-    private static VoteRequest Request(long term, long lastLsn = 0, long lastTerm = 0, bool preVote = false) => new()
-    {
-        PreVote = preVote,
-        Term = new Term(term),
-        Incarnation = 1,
-        Round = 1,
-        LastLsn = new Lsn(lastLsn),
-        LastTerm = new Term(lastTerm),
-    };
 }

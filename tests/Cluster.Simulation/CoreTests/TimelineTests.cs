@@ -13,13 +13,7 @@ public sealed class TimelineTests
         var random = new SimulationRandom(1);
         for (int i = 0; i < 20_000; i++)
         {
-            // Two branches of one history: a common stem, then terms that only one of them has.
-            List<long> stem = Grow([], random, odd: null);
-            List<long> own = Grow([.. stem], random, odd: true);
-            List<long> leader = Grow([.. stem], random, odd: false);
-            int common = 0;
-            while (common < Math.Min(own.Count, leader.Count) && own[common] == leader[common])
-                common++;
+            var (own, leader, common) = Branches(random);
             TermStart[] entries = Timeline.EntriesThrough(TableOf(leader), new Lsn(Math.Min(own.Count, leader.Count)), 1024);
             Assert.Equal(new Lsn(common), Timeline.CommonPoint(TableOf(own), new Lsn(own.Count), entries, new Lsn(leader.Count)));
         }
@@ -31,12 +25,7 @@ public sealed class TimelineTests
         var random = new SimulationRandom(2);
         for (int i = 0; i < 20_000; i++)
         {
-            List<long> stem = Grow([], random, odd: null);
-            List<long> own = Grow([.. stem], random, odd: true);
-            List<long> leader = Grow([.. stem], random, odd: false);
-            int common = 0;
-            while (common < Math.Min(own.Count, leader.Count) && own[common] == leader[common])
-                common++;
+            var (own, leader, common) = Branches(random);
             TermStart[] entries = Timeline.EntriesThrough(TableOf(leader), new Lsn(Math.Min(own.Count, leader.Count)), 1);
             Lsn keep = Timeline.CommonPoint(TableOf(own), new Lsn(own.Count), entries, new Lsn(leader.Count));
             Assert.True(keep >= new Lsn(common), $"{keep} cuts common records up to {common}");
@@ -82,5 +71,17 @@ public sealed class TimelineTests
         for (int i = 0; i < terms.Count; i++)
             table.Append(new Term(terms[i]), new Lsn(i + 1));
         return table;
+    }
+
+    /// <summary>Two branches of one history: a common stem, then terms that only one of them has.</summary>
+    private static (List<long> Own, List<long> Leader, int Common) Branches(SimulationRandom random)
+    {
+        List<long> stem = Grow([], random, odd: null);
+        List<long> own = Grow([.. stem], random, odd: true);
+        List<long> leader = Grow([.. stem], random, odd: false);
+        int common = 0;
+        while (common < Math.Min(own.Count, leader.Count) && own[common] == leader[common])
+            common++;
+        return (own, leader, common);
     }
 }

@@ -73,7 +73,7 @@ public class ShardStoreTests
         var lookup = harness.Store.Find(Alpha);
         Assert.False(lookup.Found);
         Assert.Equal(new Lsn(2), lookup.PendingLsn);
-        Assert.Equal(new Lsn(2), harness.Store.PendingWholeShardLsn);
+        Assert.Equal(new Lsn(2), harness.Store.Find("never written"u8).PendingLsn);
     }
 
     [Fact]

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Cluster.Storage.Tests.Log;
 using FsCheck;
 using FsCheck.Fluent;
 using Xunit;
@@ -18,11 +19,7 @@ public sealed class StoreLifeTests(ITestOutputHelper output)
     /// <summary>All crash points of a store.</summary>
     public static readonly string[] Points =
     [
-        "folder.filled", "folder.created", "segment.created", "batch.written",
-        "seal.truncated", "seal.synced", "seal.state-saved", "seal.renamed",
-        "cut.tail-saved", "cut.intent.written", "cut.intent.synced", "cut.intent.renamed", "cut.intent.durable",
-        "cut.synced-lowered", "cut.segment-unlinked", "cut.header-written", "cut.truncated", "cut.synced", "cut.renamed", "cut.done",
-        "open.torn-tail-cut", "open.settled", "doubtful.copied", "cut.replacement-renamed",
+        .. CrashTests.Points,
         "hint.written", "hint.renamed",
         "shard.manifest.written", "shard.manifest.synced", "shard.manifest.renamed", "shard.manifest.durable",
         "merge.data-durable", "merge.data-renamed", "merge.data-synced", "merge.data-written", "merge.section-written",

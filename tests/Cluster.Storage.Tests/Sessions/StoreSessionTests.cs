@@ -305,19 +305,7 @@ public sealed class StoreSessionTests
 
         public void Dispose() => _bench.Dispose();
 
-        private void Crash(bool powerLoss)
-        {
-            var dead = _bench.Bench;
-            var disk = powerLoss ? dead.Files.AfterPowerLoss(_random) : dead.Files.AfterProcessDeath();
-            Store.Dispose();
-            dead.Files.Halt();
-            _restarts++;
-            _bench = new HintBench(new LogBench(_restarts, disk, dead.Time)
-            {
-                SegmentBytes = dead.SegmentBytes,
-                BootId = powerLoss ? new Guid(_restarts, 1, 1, [0, 0, 0, 0, 0, 0, 0, 1]) : dead.BootId,
-            });
-        }
+        private void Crash(bool powerLoss) => _bench = _bench.Crash(powerLoss, _random, ++_restarts);
 
         private void Open()
         {

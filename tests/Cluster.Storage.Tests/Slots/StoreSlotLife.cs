@@ -92,15 +92,7 @@ internal sealed class StoreSlotLife : IDisposable
         if (dead.Files.IsHalted && dead.CrashPoints.CrashAt is { } point)
             CrashedAt.Add(point);
         var powerLoss = _random.Next(2) == 0;
-        var disk = powerLoss ? dead.Files.AfterPowerLoss(_random) : dead.Files.AfterProcessDeath();
-        Store.Dispose();
-        dead.Files.Halt();
-        _restarts++;
-        _bench = new HintBench(new LogBench(_restarts, disk, dead.Time)
-        {
-            SegmentBytes = dead.SegmentBytes,
-            BootId = powerLoss ? new Guid(_restarts, 1, 1, [0, 0, 0, 0, 0, 0, 0, 1]) : dead.BootId,
-        });
+        _bench = _bench.Crash(powerLoss, _random, ++_restarts);
         Open();
         Check();
     }

@@ -116,10 +116,6 @@ public sealed partial class CommandBatch
         return Count - 1;
     }
 
-    /// <summary>Appends a Set with an expiry in µs: since 1970 or, if negative, relative to the leader's clock.</summary>
-    public int AddExpiring(ReadOnlySpan<byte> key, long expiry, ReadOnlySpan<byte> value, CommandFlags flags) =>
-        AddWithNumber(CommandKind.Set, key, expiry, value, flags | CommandFlags.Expires);
-
     /// <summary>Appends a command whose value begins with a number.</summary>
     public int AddWithNumber(
         CommandKind kind, ReadOnlySpan<byte> key, long number, ReadOnlySpan<byte> value = default, CommandFlags flags = CommandFlags.None)

@@ -49,27 +49,6 @@ public static class ChainBuilder
         };
     }
 
-    /// <summary>
-    /// Whether deleting the object would shorten no chain and create no hole. Check each of its shards, one object at a time, before any
-    /// deletion, so that neither merging nor retention breaks a chain.
-    /// </summary>
-    public static bool CanSpare(int shard, IReadOnlyCollection<ArchiveObject> objects, ArchiveObject candidate)
-    {
-        var with = Build(shard, objects);
-        var without = Build(shard, objects.Where(value => value.Name != candidate.Name));
-        if (without.Holes.Count > with.Holes.Count)
-            return false;
-        foreach (var chain in with.Chains)
-        {
-            if (chain.Start == candidate)
-                continue;
-            if (!without.Chains.Any(other => other.StartMark == chain.StartMark && other.Start == chain.Start && other.End >= chain.End))
-                return false;
-        }
-
-        return true;
-    }
-
     private static int Compare((ArchiveObject Object, ArchiveRange Range) left, (ArchiveObject Object, ArchiveRange Range) right)
     {
         var order = left.Range.Last != right.Range.Last

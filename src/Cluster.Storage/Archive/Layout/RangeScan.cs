@@ -40,10 +40,10 @@ public static class RangeScan
         using var scanner = new BatchScanner(file, header);
         while (true)
         {
-            var (digest, term) = (scanner.Digest, scanner.Term);
+            var digest = scanner.Digest;
             if (!scanner.TryNext(out _, out var batch))
                 break;
-            scan.Batch(batch, digest, term);
+            scan.Batch(batch, digest);
         }
 
         if (scanner.Damage is { } damage)
@@ -66,19 +66,15 @@ public static class RangeScan
     {
         private readonly List<Lsn> _positions = ArchiveMarks.Positions(header.First - 1, last, also);
         private readonly List<ArchiveMark> _marks = [new(header.First - 1, header.DigestBefore)];
-        private readonly List<TermStart> _terms = [];
-        private readonly RangeTimes _times = new();
+        private readonly RangeBuilder _range = new(header);
 
-        public void Batch(ReadOnlySpan<byte> batch, ulong digest, Term term)
+        public void Batch(ReadOnlySpan<byte> batch, ulong digest)
         {
             for (var rest = batch[BatchHeader.Bytes..]; rest.Length > 0;)
             {
                 var record = RecordView.FromTrusted(rest[..RecordView.LengthAt(rest)]);
                 digest = XxHash64.Compute(record.Bytes, digest);
-                if (_terms.Count == 0 || record.Term != term)
-                    _terms.Add(new TermStart(record.Term, record.Lsn));
-                term = record.Term;
-                _times.Add(record);
+                _range.Add(record);
                 if (_marks.Count < _positions.Count && record.Lsn == _positions[_marks.Count])
                     _marks.Add(new ArchiveMark(record.Lsn, digest));
                 visitor?.Invoke(record);
@@ -86,20 +82,6 @@ public static class RangeScan
             }
         }
 
-        public ArchiveRange Result(long bytes, long offset) => new()
-        {
-            Shard = header.Shard,
-            First = header.First,
-            Last = last,
-            Marks = _marks,
-            TermBefore = header.TermBefore,
-            Terms = _terms,
-            FirstTime = _times.First,
-            LastTime = _times.Last,
-            Jumps = _times.Jumps,
-            ExpiryOffsets = _times.ExpiryOffsets,
-            Offset = offset,
-            Bytes = bytes,
-        };
+        public ArchiveRange Result(long bytes, long offset) => _range.Build(last, _marks, offset, bytes);
     }
 }

@@ -9,7 +9,6 @@ public sealed class ArchiveCounters
     private long _snapshots;
     private long _bytes;
     private long _failures;
-    private long _deleted;
     private long _lastLag;
 
     public long Tails => Volatile.Read(ref _tails);
@@ -24,8 +23,6 @@ public sealed class ArchiveCounters
     public long Bytes => Volatile.Read(ref _bytes);
 
     public long Failures => Volatile.Read(ref _failures);
-
-    public long Deleted => Volatile.Read(ref _deleted);
 
     /// <summary>The time from write to upload for the oldest record of the newest tail.</summary>
     public TimeSpan LastLag => TimeSpan.FromMicroseconds(Volatile.Read(ref _lastLag));
@@ -43,8 +40,6 @@ public sealed class ArchiveCounters
     }
 
     public void Failed() => Interlocked.Increment(ref _failures);
-
-    public void Removed() => Interlocked.Increment(ref _deleted);
 
     public void Lag(long micros)
     {

@@ -100,8 +100,7 @@ public sealed class ArchiveSource(ShardStore store, Term term)
         var header = new SegmentHeader(Shard, stamp.Id, from.Lsn.Next, from.Digest, from.Term, stamp.Cluster, stamp.CreatedAt);
         using var writer = new RecordFileWriter(target, header);
         var marks = new MarkCollector(new ArchiveMark(from.Lsn, from.Digest), also);
-        var terms = new List<TermStart>();
-        var times = new RangeTimes();
+        var range = new RangeBuilder(header);
         while (writer.Last < through && writer.Bytes < bytesMax)
         {
             using var slice = Read(writer.Last, (int)Math.Min(SliceBytes, bytesMax))
@@ -111,11 +110,9 @@ public sealed class ArchiveSource(ShardStore store, Term term)
                 for (var rest = slice.Range(i); rest.Length > 0 && writer.Last < through;)
                 {
                     var record = RecordView.FromTrusted(rest[..RecordView.LengthAt(rest)]);
-                    if (terms.Count == 0 || record.Term != writer.Term)
-                        terms.Add(new TermStart(record.Term, record.Lsn));
                     writer.Append(record);
                     marks.Add(record.Lsn, writer.Digest);
-                    times.Add(record);
+                    range.Add(record);
                     rest = rest[record.Length..];
                 }
             }
@@ -123,21 +120,7 @@ public sealed class ArchiveSource(ShardStore store, Term term)
 
         writer.Finish();
         end = new LogPoint(writer.Last, writer.Digest, writer.Term);
-        return new ArchiveRange
-        {
-            Shard = Shard,
-            First = from.Lsn.Next,
-            Last = end.Lsn,
-            Marks = marks.Take(),
-            TermBefore = from.Term,
-            Terms = terms,
-            FirstTime = times.First,
-            LastTime = times.Last,
-            Jumps = times.Jumps,
-            ExpiryOffsets = times.ExpiryOffsets,
-            Offset = offset,
-            Bytes = writer.Bytes,
-        };
+        return range.Build(end.Lsn, marks.Take(), offset, writer.Bytes);
     }
 
     /// <summary>

@@ -11,8 +11,6 @@ internal sealed class ArchivingShard(ArchiveSource source)
     /// <summary>The result of the last inspection of the archive.</summary>
     public TakeoverResult? Found { get; set; }
 
-    public bool IsSnapshotUnderWay { get; set; }
-
     /// <summary>In µs since 1970; 0 if there is none.</summary>
     public long NewestSnapshot { get; set; }
 

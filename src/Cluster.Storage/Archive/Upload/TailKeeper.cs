@@ -67,7 +67,6 @@ internal sealed class TailKeeper(UploadContext context)
                 _tails.Remove(tail);
             foreach (var shard in tail.Shards)
                 shard.Gone(tail.Object);
-            context.Counters.Removed();
         }
 
         TrimShards();

@@ -17,24 +17,21 @@ internal readonly record struct DataFileHeader(int Shard, ulong Id, Lsn First, G
     {
         target = target[..Bytes];
         target.Clear();
-        BinaryPrimitives.WriteUInt32LittleEndian(target, Magic);
         BinaryPrimitives.WriteUInt16LittleEndian(target[8..], Version);
         BinaryPrimitives.WriteUInt16LittleEndian(target[10..], Bytes);
         BinaryPrimitives.WriteInt32LittleEndian(target[12..], Shard);
         BinaryPrimitives.WriteUInt64LittleEndian(target[16..], Id);
         BinaryPrimitives.WriteInt64LittleEndian(target[24..], First.Value);
         MemoryMarshal.Write(target[32..], ClusterId);
-        BinaryPrimitives.WriteUInt32LittleEndian(target[4..], Crc32C.Compute(target[8..]));
+        ChecksummedBlock.Seal(target, Magic);
     }
 
     public static bool TryRead(ReadOnlySpan<byte> source, out DataFileHeader header)
     {
         header = default;
-        if (source.Length < Bytes
-            || BinaryPrimitives.ReadUInt32LittleEndian(source) != Magic
+        if (!ChecksummedBlock.IsIntact(source, Magic, Bytes)
             || BinaryPrimitives.ReadUInt16LittleEndian(source[8..]) != Version
-            || BinaryPrimitives.ReadUInt16LittleEndian(source[10..]) != Bytes
-            || BinaryPrimitives.ReadUInt32LittleEndian(source[4..]) != Crc32C.Compute(source[8..Bytes]))
+            || BinaryPrimitives.ReadUInt16LittleEndian(source[10..]) != Bytes)
             return false;
         header = new DataFileHeader(
             BinaryPrimitives.ReadInt32LittleEndian(source[12..]),
@@ -58,7 +55,6 @@ internal readonly record struct DataFileFooter(
     {
         target = target[..Bytes];
         target.Clear();
-        BinaryPrimitives.WriteUInt32LittleEndian(target, Magic);
         BinaryPrimitives.WriteUInt64LittleEndian(target[8..], Id);
         BinaryPrimitives.WriteInt64LittleEndian(target[16..], Last.Value);
         BinaryPrimitives.WriteInt32LittleEndian(target[24..], Sections);
@@ -66,15 +62,13 @@ internal readonly record struct DataFileFooter(
         BinaryPrimitives.WriteInt64LittleEndian(target[40..], Tombstones);
         BinaryPrimitives.WriteInt64LittleEndian(target[48..], ValueBytes);
         BinaryPrimitives.WriteInt64LittleEndian(target[56..], FileBytes);
-        BinaryPrimitives.WriteUInt32LittleEndian(target[4..], Crc32C.Compute(target[8..]));
+        ChecksummedBlock.Seal(target, Magic);
     }
 
     public static bool TryRead(ReadOnlySpan<byte> source, out DataFileFooter footer)
     {
         footer = default;
-        if (source.Length < Bytes
-            || BinaryPrimitives.ReadUInt32LittleEndian(source) != Magic
-            || BinaryPrimitives.ReadUInt32LittleEndian(source[4..]) != Crc32C.Compute(source[8..Bytes]))
+        if (!ChecksummedBlock.IsIntact(source, Magic, Bytes))
             return false;
         footer = new DataFileFooter(
             BinaryPrimitives.ReadUInt64LittleEndian(source[8..]),

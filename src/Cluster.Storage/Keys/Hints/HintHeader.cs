@@ -40,7 +40,6 @@ internal readonly record struct HintHeader
     {
         target = target[..Bytes];
         target.Clear();
-        BinaryPrimitives.WriteUInt32LittleEndian(target, Magic);
         BinaryPrimitives.WriteUInt16LittleEndian(target[8..], NewestVersion);
         BinaryPrimitives.WriteUInt16LittleEndian(target[10..], Bytes);
         BinaryPrimitives.WriteInt32LittleEndian(target[12..], Shard);
@@ -57,16 +56,14 @@ internal readonly record struct HintHeader
         BinaryPrimitives.WriteInt32LittleEndian(target[96..], Blocks);
         BinaryPrimitives.WriteInt64LittleEndian(target[104..], Entries);
         BinaryPrimitives.WriteInt64LittleEndian(target[112..], Keys);
-        BinaryPrimitives.WriteUInt32LittleEndian(target[4..], Crc32C.Compute(target[8..]));
+        ChecksummedBlock.Seal(target, Magic);
     }
 
     public static bool TryRead(ReadOnlySpan<byte> source, out HintHeader header)
     {
         header = default;
-        if (source.Length < Bytes
-            || BinaryPrimitives.ReadUInt32LittleEndian(source) != Magic
-            || BinaryPrimitives.ReadUInt16LittleEndian(source[8..]) is 0 or > NewestVersion
-            || BinaryPrimitives.ReadUInt32LittleEndian(source[4..]) != Crc32C.Compute(source[8..Bytes]))
+        if (!ChecksummedBlock.IsIntact(source, Magic, Bytes)
+            || BinaryPrimitives.ReadUInt16LittleEndian(source[8..]) is 0 or > NewestVersion)
             return false;
         header = new HintHeader
         {

@@ -10,14 +10,12 @@ namespace Cluster.Storage.Keys;
 public sealed class ValuePin : IDisposable
 {
     private readonly ShardLog _log;
-    private readonly ValueLocation _location;
     private Segment? _segment;
     private DataFile? _data;
 
-    private ValuePin(ShardLog log, ValueLocation location, Segment? segment, DataFile? data)
+    private ValuePin(ShardLog log, Segment? segment, DataFile? data)
     {
         _log = log;
-        _location = location;
         _segment = segment;
         _data = data;
     }
@@ -27,13 +25,10 @@ public sealed class ValuePin : IDisposable
     {
         var file = ValueFiles.IsData(location) ? data.Acquire(location.File) : null;
         var segment = ValueFiles.IsData(location) ? null : log.AcquireSegment((int)location.File);
-        return file is null && segment is null ? null : new ValuePin(log, location, segment, file);
+        return file is null && segment is null ? null : new ValuePin(log, segment, file);
     }
 
-    /// <summary>Copies part of the operation. Returns false if its record was truncated. Blocks.</summary>
-    internal bool TryRead(int offset, Span<byte> destination) => TryRead(_location, offset, destination);
-
-    /// <summary>Copies part of any operation in the pinned file.</summary>
+    /// <summary>Copies part of any operation in the pinned file. Returns false if its record was truncated. Blocks.</summary>
     internal bool TryRead(ValueLocation location, int offset, Span<byte> destination)
     {
         ArgumentOutOfRangeException.ThrowIfGreaterThan((uint)(offset + destination.Length), (uint)location.Length, nameof(offset));

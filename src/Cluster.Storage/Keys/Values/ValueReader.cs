@@ -74,27 +74,6 @@ internal static class ValueReader
         return ValueReadOutcome.Copied;
     }
 
-    /// <summary>Pins the value's file and verifies its header and key. Blocks.</summary>
-    public static ValueReadOutcome Open(ValueFiles files, ValueLocation location, ReadOnlySpan<byte> key, long now, out ValueStream? stream)
-    {
-        stream = null;
-        // Pin first, so that the bytes verified are the bytes read later.
-        if (files.TryPin(location) is not { } pin)
-            return ValueReadOutcome.Gone;
-        try
-        {
-            var outcome = CheckHead(files, location, key, now, mayBlock: true, pin);
-            if (outcome == ValueReadOutcome.Copied)
-                stream = new ValueStream(pin, location.Length - location.ValueLength(key.Length), location.ValueLength(key.Length));
-            return outcome;
-        }
-        finally
-        {
-            if (stream is null)
-                pin.Dispose();
-        }
-    }
-
     [SkipLocalsInit]
     private static ValueReadOutcome CheckHead(
         ValueFiles files, ValueLocation location, ReadOnlySpan<byte> key, long now, bool mayBlock, ValuePin? pin = null)

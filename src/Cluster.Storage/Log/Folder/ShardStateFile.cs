@@ -33,7 +33,6 @@ internal readonly record struct ShardFolderState(
     {
         target = target[..Bytes];
         target.Clear();
-        BinaryPrimitives.WriteUInt32LittleEndian(target, Magic);
         BinaryPrimitives.WriteUInt16LittleEndian(target[8..], Version);
         target[10] = (byte)Fsync;
         target[11] = (byte)((ClosedCleanly ? CleanFlag : 0) | (Doubtful ? DoubtFlag : 0));
@@ -43,17 +42,15 @@ internal readonly record struct ShardFolderState(
         MemoryMarshal.Write(target[40..], BootId);
         BinaryPrimitives.WriteInt64LittleEndian(target[56..], Synced.Value);
         BinaryPrimitives.WriteInt64LittleEndian(target[64..], Commit.Value);
-        BinaryPrimitives.WriteUInt32LittleEndian(target[4..], Crc32C.Compute(target[8..]));
+        ChecksummedBlock.Seal(target, Magic);
     }
 
     public static bool TryRead(ReadOnlySpan<byte> source, out ShardFolderState state, out ulong sequence)
     {
         state = default;
         sequence = 0;
-        if (source.Length < Bytes
-            || BinaryPrimitives.ReadUInt32LittleEndian(source) != Magic
-            || BinaryPrimitives.ReadUInt16LittleEndian(source[8..]) != Version
-            || BinaryPrimitives.ReadUInt32LittleEndian(source[4..]) != Crc32C.Compute(source[8..Bytes]))
+        if (!ChecksummedBlock.IsIntact(source, Magic, Bytes)
+            || BinaryPrimitives.ReadUInt16LittleEndian(source[8..]) != Version)
             return false;
         sequence = BinaryPrimitives.ReadUInt64LittleEndian(source[16..]);
         state = new ShardFolderState(

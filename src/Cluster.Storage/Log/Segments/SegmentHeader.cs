@@ -28,7 +28,6 @@ public readonly record struct SegmentHeader(
     {
         target = target[..Bytes];
         target.Clear();
-        BinaryPrimitives.WriteUInt32LittleEndian(target, Magic);
         BinaryPrimitives.WriteUInt16LittleEndian(target[8..], Version);
         BinaryPrimitives.WriteUInt16LittleEndian(target[10..], Bytes);
         BinaryPrimitives.WriteInt32LittleEndian(target[12..], Shard);
@@ -38,16 +37,14 @@ public readonly record struct SegmentHeader(
         BinaryPrimitives.WriteInt64LittleEndian(target[40..], TermBefore.Value);
         MemoryMarshal.Write(target[48..], ClusterId);
         BinaryPrimitives.WriteInt64LittleEndian(target[64..], CreatedAt);
-        BinaryPrimitives.WriteUInt32LittleEndian(target[4..], Crc32C.Compute(target[8..]));
+        ChecksummedBlock.Seal(target, Magic);
     }
 
     public static bool TryRead(ReadOnlySpan<byte> source, out SegmentHeader header)
     {
         header = default;
-        if (source.Length < Bytes
-            || BinaryPrimitives.ReadUInt32LittleEndian(source) != Magic
-            || BinaryPrimitives.ReadUInt16LittleEndian(source[8..]) != Version
-            || BinaryPrimitives.ReadUInt32LittleEndian(source[4..]) != Crc32C.Compute(source[8..Bytes]))
+        if (!ChecksummedBlock.IsIntact(source, Magic, Bytes)
+            || BinaryPrimitives.ReadUInt16LittleEndian(source[8..]) != Version)
             return false;
         header = new SegmentHeader(
             BinaryPrimitives.ReadInt32LittleEndian(source[12..]),

@@ -39,8 +39,6 @@ internal sealed unsafe class LogAppender(
     /// <summary>Bytes appended since the log was opened. Subtracting the writer's count gives the unflushed bytes.</summary>
     public long LaidOutBytes { get; private set; }
 
-    public bool IsRecordOpen => _recordStart >= 0;
-
     /// <summary>Resumes after recovery or truncation. If <paramref name="segment"/> is null, the next record starts a new one.</summary>
     public void ContinueFrom(Lsn last, Term lastTerm, long lastTimestamp, ulong digest, TermTable terms, Segment? segment)
     {

@@ -98,38 +98,6 @@ public sealed class ChainTests
         Assert.Equal((new Lsn(1), new Lsn(10)), (Assert.Single(shard.Holes).First, shard.Holes[0].Last));
     }
 
-    [Fact]
-    public void Deleting_spare_objects_shortens_no_chain()
-    {
-        for (var seed = 0; seed < 6; seed++)
-        {
-            var random = new Random(seed);
-            var objects =
-                new List<ArchiveObject> { Fake(1, 1, 40, [90]), Fake(2, 41, 120, [90]), Fake(3, 121, 200, [90]), FakeSnapshot(90) };
-            for (var i = 4; i < 12; i++)
-            {
-                var first = random.Next(1, 190);
-                objects.Add(Fake(i, first, Math.Min(200, first + random.Next(80)), [90]));
-            }
-
-            var ends = Ends(objects);
-            while (objects.Where(value => ChainBuilder.CanSpare(0, objects, value)).OrderBy(_ =>
-                random.Next()).FirstOrDefault() is { } spare)
-            {
-                objects.Remove(spare);
-                var left = Ends(objects);
-                Assert.All(left.Keys, start => Assert.Equal(ends[start], left[start]));
-            }
-
-            // The first start and every record are still there.
-            Assert.Equal(new Lsn(200), Ends(objects)[Lsn.None]);
-            Assert.Empty(ChainBuilder.Build(0, objects).Holes);
-        }
-
-        static Dictionary<Lsn, Lsn> Ends(List<ArchiveObject> objects) =>
-            ChainBuilder.Build(0, objects).Chains.ToDictionary(static chain => chain.StartMark.Lsn, static chain => chain.End);
-    }
-
     private static void AssertJoined(ArchiveChain chain)
     {
         var (at, digest) = (chain.StartMark.Lsn, chain.StartMark.Digest);

@@ -109,6 +109,19 @@ internal sealed class HintBench(LogBench bench) : IDisposable
         return this;
     }
 
+    /// <summary>Kills the store and returns an unopened bench on what the disk has kept.</summary>
+    public HintBench Crash(bool powerLoss, Random random, int restart)
+    {
+        var disk = powerLoss ? Bench.Files.AfterPowerLoss(random) : Bench.Files.AfterProcessDeath();
+        Store.Dispose();
+        Bench.Files.Halt();
+        return new HintBench(new LogBench(restart, disk, Bench.Time)
+        {
+            SegmentBytes = Bench.SegmentBytes,
+            BootId = powerLoss ? new Guid(restart, 1, 1, [0, 0, 0, 0, 0, 0, 0, 1]) : Bench.BootId,
+        });
+    }
+
     public HintBench Restart(int seed = 1, bool powerLoss = false) => new(Bench.Restart(seed, powerLoss));
 
     public string[] HintFiles =>

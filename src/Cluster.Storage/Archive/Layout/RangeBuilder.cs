@@ -1,0 +1,56 @@
+using Cluster.Storage.Log;
+using Cluster.Storage.Time;
+
+namespace Cluster.Storage.Archive.Layout;
+
+/// <summary>A record whose timestamp does not continue that of the record before: downtime, or a clock that was set.</summary>
+/// <param name="Lsn">The record.</param>
+/// <param name="Before">Timestamp of the record before it, µs.</param>
+/// <param name="After">Its own timestamp, µs.</param>
+public readonly record struct TimeJump(Lsn Lsn, long Before, long After)
+{
+    /// <summary>Twice the interval at which an archived shard commits a time record. Part of the format.</summary>
+    public const long StepMicrosMax = 20_000_000;
+}
+
+/// <summary>From this record on, an expiry time minus <paramref name="Offset"/> is a time of day.</summary>
+public readonly record struct ExpiryOffsetChange(Lsn Lsn, long Offset);
+
+/// <summary>Collects the terms and times of the records that follow a segment header.</summary>
+internal sealed class RangeBuilder(SegmentHeader header)
+{
+    private readonly List<TermStart> _terms = [];
+    private readonly List<TimeJump> _jumps = [];
+    private readonly List<ExpiryOffsetChange> _expiryOffsets = [];
+    private long _firstTime;
+    private long _lastTime;
+
+    public void Add(in RecordView record)
+    {
+        if (_terms.Count == 0)
+            _firstTime = record.Timestamp;
+        else if (record.Timestamp - _lastTime is < 0 or > TimeJump.StepMicrosMax || record.Kind == RecordKind.Clock)
+            _jumps.Add(new TimeJump(record.Lsn, _lastTime, record.Timestamp));
+        if (record.Kind == RecordKind.Clock && ClockRecord.IsValid(record.Payload))
+            _expiryOffsets.Add(new ExpiryOffsetChange(record.Lsn, ClockRecord.Read(record.Payload).ExpiryOffset));
+        if (_terms.Count == 0 || record.Term != _terms[^1].Term)
+            _terms.Add(new TermStart(record.Term, record.Lsn));
+        _lastTime = record.Timestamp;
+    }
+
+    public ArchiveRange Build(Lsn last, List<ArchiveMark> marks, long offset, long bytes) => new()
+    {
+        Shard = header.Shard,
+        First = header.First,
+        Last = last,
+        Marks = marks,
+        TermBefore = header.TermBefore,
+        Terms = _terms,
+        FirstTime = _firstTime,
+        LastTime = _lastTime,
+        Jumps = _jumps,
+        ExpiryOffsets = _expiryOffsets,
+        Offset = offset,
+        Bytes = bytes,
+    };
+}

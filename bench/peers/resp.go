@@ -175,7 +175,7 @@ func (c *respClient) reply() (any, error) {
 	return line[1:], nil
 }
 
-// slots asks who leads which hash slot.
+// slots asks which node leads each hash slot.
 func (c *respClient) slots() (owner [16384]string, leaders []string, err error) {
 	c.out = c.out[:0]
 	c.add("CLUSTER", "SLOTS")

@@ -26,7 +26,7 @@ public sealed class NodeContext
 
     public required NodeClocks Clocks { get; init; }
 
-    /// <summary>Tells the clocks which nodes count, and what the feature level allows.</summary>
+    /// <summary>Passes to the clocks which nodes count and what the feature level allows.</summary>
     internal void ShowClocks(TopologyContent content) => Clocks.SetNodes(
         Contact.Self.Id, [.. content.Nodes.Select(node => node.Id)], content.MetaVoters, content.Level >= FeatureLevels.ClockRecords);
 

@@ -189,12 +189,12 @@ public sealed class NodeGuardian : ReceiveActor, IWithTimers
         while (queue.TryStart(out int shard))
         {
             _shards[shard].Tell(TransferBeforeLeaving.Instance, Self);
-            Timers.StartSingleTimer("hand-over", TransfersOverdue.Instance, LeadershipTransferQueue.Patience);
+            Timers.StartSingleTimer("transfers", TransfersOverdue.Instance, LeadershipTransferQueue.Patience);
         }
 
         if (!queue.IsDone) return;
         _transfers = null;
-        Timers.Cancel("hand-over");
+        Timers.Cancel("transfers");
         foreach (var asker in _leaveAskers) asker.Tell(LeadershipsTransferred.Instance);
         _leaveAskers.Clear();
     }

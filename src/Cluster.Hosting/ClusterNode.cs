@@ -121,7 +121,7 @@ public sealed class ClusterNode : IAsyncDisposable, IDisposable
         }
         catch (Exception e)
         {
-            // Where the program would exit, the application goes on. The start or the health check reports the failure.
+            // Where the program would exit, the application continues. The start or the health check reports the failure.
             _failure = e;
             _logs.CreateLogger("node").LogCritical(e, "the node has stopped: {Cause}", e.Message);
         }

@@ -37,7 +37,7 @@ public class ClientScenarios(SharedCluster shared, ITestOutputHelper output)
     });
 
     [Fact]
-    public Task Half_a_command_holds_up_nobody_else() => shared.RunAsync(output, async cluster =>
+    public Task Half_a_command_holds_up_no_other_client() => shared.RunAsync(output, async cluster =>
     {
         var node = cluster.All[1];
         using var half = node.Connect();

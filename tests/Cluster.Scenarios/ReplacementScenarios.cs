@@ -7,7 +7,7 @@ namespace Cluster.Scenarios;
 public class ReplacementScenarios(ITestOutputHelper output)
 {
     [Fact]
-    public async Task A_node_that_died_for_good_is_replaced_under_load_and_returns_empty_as_a_new_one()
+    public async Task A_node_that_is_permanently_lost_is_replaced_under_load_and_returns_empty_as_a_new_one()
     {
         using var cluster = new GrowingCluster(nodes: 4, "cluster.replace-after=3s");
         try

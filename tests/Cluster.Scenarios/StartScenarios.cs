@@ -9,7 +9,7 @@ namespace Cluster.Scenarios;
 public class StartScenarios(ITestOutputHelper output)
 {
     [Fact]
-    public async Task The_first_seed_gone_for_good_keeps_nobody_from_starting()
+    public async Task A_permanently_lost_first_seed_keeps_no_node_from_starting()
     {
         using var cluster = new ThreeNodes();
         try

@@ -27,24 +27,24 @@ internal sealed class ArchiveBacklogMonitor(ArchiveSettings settings, ShardDirec
                 cell.WritesStopped = full || (stopped && shard.HeldBytes > settings.BehindBytesMax / 4 * 3);
             else if (full)
                 givenUp.Add(shard.Shard);
-            Tell(shard, stopped, cell.WritesStopped);
+            LogBacklog(shard, stopped, cell.WritesStopped);
         }
 
         return givenUp;
     }
 
-    private void Tell(ShardArchiveStatus shard, bool wasStopped, bool isStopped)
+    private void LogBacklog(ShardArchiveStatus shard, bool wasStopped, bool isStopped)
     {
         int tenths = (int)Math.Min(10, shard.HeldBytes * 10 / settings.BehindBytesMax);
-        int told = _reported.GetValueOrDefault(shard.Shard);
-        _reported[shard.Shard] = tenths < AlarmTenths ? 0 : Math.Max(told, tenths);
+        int reported = _reported.GetValueOrDefault(shard.Shard);
+        _reported[shard.Shard] = tenths < AlarmTenths ? 0 : Math.Max(reported, tenths);
         if (isStopped && !wasStopped)
             log.Error("shard {0}: writes are rejected: {1} MiB of unarchived log have reached cluster.archive.max-behind-bytes. "
                 + "CLUSTER ARCHIVE STATUS shows the cause. Writes resume once it is fixed; CLUSTER ARCHIVE SNAPSHOT retries immediately",
                 shard.Shard, shard.HeldBytes >> 20);
         else if (wasStopped && !isStopped)
             log.Info("shard {0}: the archive has caught up, writes resume", shard.Shard);
-        else if (tenths >= AlarmTenths && tenths > told)
+        else if (tenths >= AlarmTenths && tenths > reported)
             log.Warning("shard {0}: {1} MiB of log are not archived, {2} % of cluster.archive.max-behind-bytes. See CLUSTER ARCHIVE STATUS",
                 shard.Shard, shard.HeldBytes >> 20, tenths * 10);
     }

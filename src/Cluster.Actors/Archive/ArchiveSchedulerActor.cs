@@ -172,7 +172,7 @@ public sealed class ArchiveSchedulerActor : ReceiveActor, IWithTimers
             ended.Round.Succeeded(ended.More, _clock.Now);
             if (ended.More) Begin(ended.Round);
             if (ended.Round == _lease) LeaseKnown();
-            if (_hasNewShards && ended.Round == _takeover) TellHeadsSoon();
+            if (_hasNewShards && ended.Round == _takeover) PublishHeadsSoon();
             if (!_missingReported && _archiver.Address is { } address)
             {
                 _missingReported = true;
@@ -228,7 +228,7 @@ public sealed class ArchiveSchedulerActor : ReceiveActor, IWithTimers
     /// <summary>
     /// Renews the lease soon after the first upload of new shards. It records their positions, which is how a missing tail is detected.
     /// </summary>
-    private void TellHeadsSoon()
+    private void PublishHeadsSoon()
     {
         _hasNewShards = false;
         _newest.Hurry(_clock.Now);
@@ -252,8 +252,8 @@ public sealed class ArchiveSchedulerActor : ReceiveActor, IWithTimers
             foreach (var shard in shards)
                 if (shard.State == ShardArchiveState.Archiving) _slots.Archived(shard.Shard, shard.Segments);
             foreach (int shard in _behind.Look(shards)) GiveUp(shard);
-            TellProblems(shards);
-            TellLosses();
+            LogProblems(shards);
+            LogLosses();
             PlanSnapshots(shards);
             if (_failing && _archive.Report.IsWell)
             {
@@ -279,7 +279,7 @@ public sealed class ArchiveSchedulerActor : ReceiveActor, IWithTimers
     /// <summary>
     /// Logs a lasting problem after a few seconds, then every few minutes. The delay skips replicas that are only closing.
     /// </summary>
-    private void TellProblems(IReadOnlyList<ShardArchiveStatus> shards)
+    private void LogProblems(IReadOnlyList<ShardArchiveStatus> shards)
     {
         foreach (var shard in shards)
         {
@@ -292,7 +292,7 @@ public sealed class ArchiveSchedulerActor : ReceiveActor, IWithTimers
         }
     }
 
-    private void TellLosses()
+    private void LogLosses()
     {
         foreach (var loss in _archiver.TakeLosses())
         {

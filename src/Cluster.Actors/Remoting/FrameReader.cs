@@ -32,7 +32,7 @@ internal sealed class FrameReader
     private int _start;
     private int _end;
 
-    /// <param name="ended">Called once, behind the last frame. Null: the peer has closed the connection.</param>
+    /// <param name="ended">Called once, after the last frame. Null: the peer has closed the connection.</param>
     public FrameReader(
         Stream stream, BufferBudget budget, IHandleEventListener listener, MessageDispatcher dispatcher, Action<Exception?> ended)
     {

@@ -5,7 +5,7 @@ namespace Cluster.Actors.Remoting;
 
 /// <summary>
 /// Sends frames in order, from any thread, and never blocks. The caller's thread sends if the socket has room.
-/// What comes while a send is under way leaves together in the next one.
+/// Frames that are queued during a send share the next one.
 /// </summary>
 /// <param name="ended">Called once: with the error, or with null when all was sent after <see cref="Complete"/>.</param>
 internal sealed class FrameWriter(Stream stream, Action<Exception?> ended)

@@ -14,7 +14,7 @@ internal sealed class RetryGates(ActorSystem system)
     /// <summary>No ActorSystem has a negative one.</summary>
     private const int NobodysUid = -1;
 
-    /// <summary>The wall clock less the steady clock at the last look, at least.</summary>
+    /// <summary>A lower bound of the wall clock minus the steady clock at the last check.</summary>
     private long _offset = long.MinValue;
 
     /// <summary>Since the last call. A thread that is held up between the readings sees no leap.</summary>
@@ -28,7 +28,7 @@ internal sealed class RetryGates(ActorSystem system)
     }
 
     /// <summary>
-    /// Only a quarantine replaces a gate. This one keeps nobody out and leaves connections alone. It also replaces the quarantine
+    /// Only a quarantine replaces a gate. This one blocks no node and leaves connections alone. It also replaces the quarantine
     /// of a downed member, which then learns of its removal by the join rule.
     /// </summary>
     public void Open(IEnumerable<string> remotes)

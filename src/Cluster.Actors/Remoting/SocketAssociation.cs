@@ -32,7 +32,7 @@ internal sealed class SocketAssociation : AssociationHandle
     public override void Disassociate() => Close();
 
     /// <summary>Serves the connection and closes it. Returns what ended it, or null for an orderly end.</summary>
-    /// <param name="patience">Remoting may have given up before the connection stood. Then it never takes it.</param>
+    /// <param name="patience">Remoting may have given up before the connection was established. Then it never takes it.</param>
     public async Task<Exception?> RunAsync(BufferBudget budget, MessageDispatcher dispatcher, TimeSpan patience, CancellationToken stopping)
     {
         using var stream = _stream;

@@ -81,21 +81,21 @@ public sealed class SlotKeeper
     {
         if (!slot.IsValid)
             return slot;
-        SlotProgress told = default;
+        SlotProgress reported = default;
         long seenAt = 0;
         if (slot.Kind == ReplicationSlotKind.Replica)
-            (told, seenAt) = _replicas.TryGetValue(slot.Node, out var replica) && replica.Incarnation == slot.Incarnation
+            (reported, seenAt) = _replicas.TryGetValue(slot.Node, out var replica) && replica.Incarnation == slot.Incarnation
                 ? (replica.Progress, replica.SeenAt)
                 : default;
         else if (_heard.TryGetValue(slot.Name, out var heard) && heard.Created == slot.Created)
-            (told, seenAt) = (heard.Confirmed, heard.SeenAt);
+            (reported, seenAt) = (heard.Confirmed, heard.SeenAt);
         var confirmed = new SlotProgress(
-            Lsn.Max(slot.Confirmed.Written, told.Written), Lsn.Max(slot.Confirmed.Flushed, told.Flushed),
-            Lsn.Max(slot.Confirmed.Applied, told.Applied));
+            Lsn.Max(slot.Confirmed.Written, reported.Written), Lsn.Max(slot.Confirmed.Flushed, reported.Flushed),
+            Lsn.Max(slot.Confirmed.Applied, reported.Applied));
         return slot with
         {
             Confirmed = confirmed,
-            Restart = Lsn.Max(slot.Restart, told.Restart),
+            Restart = Lsn.Max(slot.Restart, reported.Restart),
             LastSeen = seenAt != 0 ? seenAt : slot.LastSeen
         };
     }

@@ -2,7 +2,7 @@ namespace Cluster.Buckets;
 
 public sealed record ReplicationOptions
 {
-    /// <summary>Failed attempts in a row that raise the alarm. The attempts go on, and no page is dropped.</summary>
+    /// <summary>Failed attempts in a row that raise the alarm. The attempts continue, and no page is dropped.</summary>
     public int MaxRetries { get; init; } = 3;
 
     public int MaxBatchBytes { get; init; } = Bucket.BatchBytes;

@@ -123,7 +123,7 @@ internal sealed class DatabaseWriter : IDisposable
         _progressAt = Stopwatch.GetTimestamp();
     }
 
-    /// <summary>Ends the writer on a failure that no retry can mend.</summary>
+    /// <summary>Ends the writer on a failure that no retry can fix.</summary>
     private void WhileLeased(Action step)
     {
         try

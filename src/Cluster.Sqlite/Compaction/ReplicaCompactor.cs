@@ -34,7 +34,7 @@ internal sealed class ReplicaCompactor(IReplicaStore store, string? temporaryFol
         }
         catch (Exception error) when (FileDamage.Is(error))
         {
-            // A lost or damaged file must not stop the level forever. It goes on after a snapshot that covers that file.
+            // A lost or damaged file must not stop the level forever. It continues after a snapshot that covers that file.
             var snapshot = await PositionAsync(LtxFileInfo.SnapshotLevel, cancellation).ConfigureAwait(false);
             if (snapshot <= position)
                 throw;

@@ -153,10 +153,10 @@ public sealed class ReplicationSlotTable
     private static ReplicationSlot Advance(ReplicationSlot slot, Lsn lsn, long timestamp, SlotOperation operation)
     {
         var end = lsn - 1;
-        var (before, told) = (slot.Confirmed, operation.Confirmed);
-        var written = Lsn.Max(before.Written, Lsn.Min(told.Written, end));
-        var flushed = Lsn.Max(before.Flushed, Lsn.Min(told.Flushed, written));
-        var applied = Lsn.Max(before.Applied, Lsn.Min(told.Applied, written));
+        var (before, reported) = (slot.Confirmed, operation.Confirmed);
+        var written = Lsn.Max(before.Written, Lsn.Min(reported.Written, end));
+        var flushed = Lsn.Max(before.Flushed, Lsn.Min(reported.Flushed, written));
+        var applied = Lsn.Max(before.Applied, Lsn.Min(reported.Applied, written));
         var confirmed = new SlotProgress(written, flushed, applied);
         return slot with
         {

@@ -28,7 +28,7 @@ public sealed class DivergenceTests : ShardTestKit
         Assert.Equal((1L, ShardState.Fenced), (strange!.Cell.Counters.Divergences, strange.Cell.State));
         shards.Network.Tamper = null;
 
-        // The others go on without it, and it takes no part.
+        // The others continue without it, and it takes no part.
         var others = shards.Nodes.Where(n => n != strange).ToArray();
         foreach (var node in others) await node.Client().SetUntilAcknowledged(0, "c", "3");
         await Until(() => strange.HasFile(DivergenceMark.FileName));

@@ -391,7 +391,7 @@ public sealed class ForwardingTests
         return request;
     }
 
-    /// <summary>The receiver begins to lead, and the sender hears who does at <paramref name="now"/> (µs).</summary>
+    /// <summary>The receiver begins to lead, and the sender learns of it at <paramref name="now"/> (µs).</summary>
     private void Leads(Guid leader, long term, long now = 0)
     {
         _receiver.BeginLeading(term);
@@ -408,7 +408,7 @@ public sealed class ForwardingTests
     private void Tell(ForwardOutcome outcome)
     {
         var says = new Wire();
-        _receiver.TellSenders(outcome, 3, Leader, says);
+        _receiver.NotifySenders(outcome, 3, Leader, says);
         if (says.Sent.Count == 0)
             says.Sent.Add((Client, new ForwardReply(((ForwardRequest)_wire.Sent[0].Message).Stream, 1, outcome, 1, Leader, null, default)));
         foreach (var (_, message) in says.Sent) _sender.Receive(Leader, (ForwardReply)message, now: 0);

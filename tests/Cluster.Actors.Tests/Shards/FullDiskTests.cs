@@ -30,7 +30,7 @@ public sealed class FullDiskTests : ShardTestKit
     }
 
     [Fact]
-    public async Task With_all_disks_full_reads_go_on_and_the_first_node_with_room_takes_over()
+    public async Task With_all_disks_full_reads_continue_and_the_first_node_with_room_takes_over()
     {
         using var shards = await LedByTheFirst(parked: true);
         foreach (var node in shards.Nodes) node.Files.IsNearlyFull = true;

@@ -71,7 +71,7 @@ public sealed class ParkedShardTests : ShardTestKit
     }
 
     [Fact]
-    public async Task A_parked_shard_with_a_follower_that_is_killed_goes_on_and_parks_again_when_it_is_back()
+    public async Task A_parked_shard_with_a_follower_that_is_killed_continues_and_parks_again_when_it_is_back()
     {
         using var shards = Idle(out _);
         await shards.Nodes[0].Client().SetUntilAcknowledged(0, "a", "1");

@@ -194,7 +194,7 @@ public sealed class NodeClocksTests
     }
 
     [Fact]
-    public void Every_node_makes_sessions_younger_than_one_born_in_the_future()
+    public void Every_node_makes_sessions_younger_than_one_created_in_the_future()
     {
         var nodes = Form(3);
         long birth = _true + 3600 * Second;

@@ -27,7 +27,7 @@ public sealed class VerifyVerbTests : IDisposable, ILogListener, IRecordReplay
     }
 
     [Fact]
-    public async Task A_real_folder_with_slot_history_in_its_journal_is_whole()
+    public async Task A_real_folder_with_slot_history_in_its_journal_passes_verification()
     {
         await using var packed = File.OpenRead(Repository.Path("tests", "fixtures", "folder-slots-v1", "node.tar.gz"));
         await using var tar = new GZipStream(packed, CompressionMode.Decompress);

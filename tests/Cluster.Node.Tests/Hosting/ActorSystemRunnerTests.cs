@@ -11,7 +11,7 @@ namespace Cluster.Node.Tests.Hosting;
 public class ActorSystemRunnerTests
 {
     [Fact]
-    public async Task A_stop_ends_the_ActorSystem_although_nobody_confirms_the_leave()
+    public async Task A_stop_ends_the_ActorSystem_although_no_node_confirms_the_leave()
     {
         var loaded = SettingsLoader.Load([], ["akka.remote.dot-netty.tcp.port=0"], null);
         var runner = new ActorSystemRunner(loaded.Settings, loaded.AkkaConfig, null, NullLoggerFactory.Instance, _ => { });

@@ -33,7 +33,7 @@ public class ProcessLimitTests
         Assert.Equal(new ConnectionCapacity(clients, http), ConnectionCapacity.Of(10_000, shards: 3, descriptors));
 
     [Fact]
-    public async Task A_read_without_memory_is_refused_and_the_shard_goes_on()
+    public async Task A_read_without_memory_is_refused_and_the_shard_continues()
     {
         using var folder = new TemporaryFolder();
         using (var roomy = NodeProcess.StartNode(folder.Path))

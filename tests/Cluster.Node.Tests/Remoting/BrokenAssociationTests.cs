@@ -42,7 +42,7 @@ public class BrokenAssociationTests : RemotePair
     }
 
     [Fact]
-    public void A_quarantined_incarnation_is_cut_off_for_good_and_its_successor_is_not()
+    public void A_quarantined_incarnation_is_disconnected_permanently_and_its_successor_is_not()
     {
         var far = StartOther();
         far.ActorOf(Props.Create<Echo>(), "echo");

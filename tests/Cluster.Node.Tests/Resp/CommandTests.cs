@@ -149,7 +149,7 @@ public class CommandTests
     }
 
     [Fact]
-    public async Task A_shard_that_nobody_serves_refuses_definitely()
+    public async Task A_shard_without_an_actor_rejects_with_a_definite_error()
     {
         var shards = new FakeShards(1);
         shards = new FakeShards(1);

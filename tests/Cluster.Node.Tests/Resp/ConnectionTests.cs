@@ -24,7 +24,7 @@ public class ConnectionTests
     }
 
     [Fact]
-    public async Task A_command_cut_anywhere_is_answered_once_it_is_whole()
+    public async Task A_command_split_anywhere_is_answered_once_it_is_complete()
     {
         await using var client = new RespClient(new FakeShards());
         string bytes = RespClient.Encode("SET", "k", "v") + RespClient.Encode("GET", "k") + "PING\r\n";

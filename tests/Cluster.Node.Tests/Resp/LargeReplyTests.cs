@@ -90,7 +90,7 @@ public class LargeReplyTests
     }
 
     [Fact]
-    public async Task A_large_read_waits_for_reply_memory_while_smaller_ones_go_on()
+    public async Task A_large_read_waits_for_reply_memory_while_smaller_ones_continue()
     {
         await using var shards = new LiveShards(1);
         await using var client = shards.Connect();

@@ -41,7 +41,7 @@ public class RespParserTests
 
     [Theory]
     [MemberData(nameof(Commands))]
-    public void A_whole_command_is_cut_into_its_arguments(string text, string[] arguments)
+    public void A_whole_command_is_split_into_its_arguments(string text, string[] arguments)
     {
         byte[] data = [.. Encoding.Latin1.GetBytes(text), .. "*1\r\n"u8];
         var parser = new RespParser();

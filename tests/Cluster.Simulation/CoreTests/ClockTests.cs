@@ -34,7 +34,7 @@ public sealed class ClockTests
     }
 
     [Fact]
-    public void A_leader_that_nobody_can_replace_goes_on_with_a_wrong_clock()
+    public void A_leader_that_no_node_can_replace_continues_with_a_wrong_clock()
     {
         var only = new TestReplica(TestReplica.Voters(1), 0);
         only.Do(core => core.ClockJudged(wrong: true, only.Now));

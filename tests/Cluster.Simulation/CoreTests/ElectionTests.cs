@@ -70,7 +70,7 @@ public sealed class ElectionTests
     }
 
     [Fact]
-    public void A_replica_that_just_started_votes_for_nobody()
+    public void A_replica_that_just_started_grants_no_vote()
     {
         var voter = new TestReplica(Three, 1);
         voter.Now += TestReplica.ElectionTimeout - 1;
@@ -82,7 +82,7 @@ public sealed class ElectionTests
     }
 
     [Fact]
-    public void A_replica_that_hears_a_leader_helps_nobody_to_depose_it()
+    public void A_replica_that_hears_a_leader_does_not_help_to_depose_it()
     {
         TestReplica voter = Rested(new TestReplica(Three, 1));
         voter.Do(core => core.Receive(TestReplica.Id(0), new LeaderNotice { Term = new Term(1), SentAt = 1 }, voter.Now));

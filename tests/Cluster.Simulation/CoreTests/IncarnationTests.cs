@@ -42,7 +42,7 @@ public sealed class IncarnationTests
     }
 
     [Fact]
-    public void An_only_voter_goes_on_with_what_it_has()
+    public void An_only_voter_continues_with_what_it_has()
     {
         var replica = new TestReplica(TestReplica.Voters(1), 0, TestReplica.Timeline((1, 1)), new Lsn(5), counts: false);
         Assert.True(replica.Core.CanAppend);

@@ -12,7 +12,7 @@ public sealed class ParkingTests
     private static readonly Guid Two = TestReplica.Id(2);
 
     [Fact]
-    public void A_parked_shard_needs_no_timer_and_nobody_campaigns()
+    public void A_parked_shard_needs_no_timer_and_no_node_campaigns()
     {
         TestReplica leader = ParkedLeader();
         TestReplica follower = ParkedFollower();
@@ -36,7 +36,7 @@ public sealed class ParkingTests
     }
 
     [Fact]
-    public void A_parked_replica_votes_for_nobody_however_long_ago_it_heard_its_leader()
+    public void A_parked_replica_grants_no_vote_however_long_ago_it_heard_its_leader()
     {
         TestReplica follower = ParkedFollower();
         follower.Now += 100 * TestReplica.ElectionTimeout;

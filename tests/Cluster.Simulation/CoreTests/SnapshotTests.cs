@@ -50,7 +50,7 @@ public sealed class SnapshotTests
     }
 
     [Fact]
-    public void A_log_that_goes_on_behind_the_snapshots_last_record_is_kept()
+    public void A_log_that_continues_after_the_snapshots_last_record_is_kept()
     {
         TestReplica replica = Behind();
         Assert.Equal(SnapshotVerdict.NotNeeded, Offer(replica, At(5, 1)));

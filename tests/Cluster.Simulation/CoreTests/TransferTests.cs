@@ -98,7 +98,7 @@ public sealed class TransferTests
     }
 
     [Fact]
-    public void A_transfer_that_takes_too_long_is_given_up_and_the_leader_goes_on()
+    public void A_transfer_that_takes_too_long_is_given_up_and_the_leader_continues()
     {
         TestReplica leader = Heard().Append(1);
         Transfer(leader, One);
@@ -110,7 +110,7 @@ public sealed class TransferTests
     }
 
     [Fact]
-    public void A_leader_that_leaves_resigns_if_nobody_takes_over_in_time()
+    public void A_leader_that_leaves_resigns_if_no_node_takes_over_in_time()
     {
         TestReplica leader = Heard().Append(1);
         leader.Do(core => core.TransferLeadership(One, TransferReason.Leaving, leader.Now));
@@ -171,7 +171,7 @@ public sealed class TransferTests
     }
 
     [Fact]
-    public void TimeoutNow_of_an_older_term_or_of_one_that_does_not_lead_moves_nobody()
+    public void TimeoutNow_of_an_older_term_or_of_one_that_does_not_lead_is_ignored()
     {
         TestReplica target = Following();
         target.Do(core => core.Receive(TestReplica.Id(0), new TimeoutNow { Term = new Term(2) }, target.Now));

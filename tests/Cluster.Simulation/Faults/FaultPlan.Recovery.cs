@@ -76,7 +76,7 @@ internal sealed partial class FaultPlan
         var firstVoters = MetaPlacement.NodesOf(shard.FirstConfiguration.Voters);
         using var replica = OfflineReplica.Open(state, shard.Id, SimulatedDisk.FolderOf(shard), environment)!;
         var held = replica.Report(firstVoters);
-        replica.GoOnAlone(firstVoters, now: 0);
+        replica.BecomeSoleVoter(firstVoters, now: 0);
         return held;
     }
 

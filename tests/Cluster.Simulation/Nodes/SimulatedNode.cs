@@ -98,7 +98,7 @@ internal sealed class SimulatedNode
         Start();
     }
 
-    /// <summary>The node learns that a recovery has excluded it, and stops for good.</summary>
+    /// <summary>The node learns that a recovery has excluded it, and stops permanently.</summary>
     public void Retire()
     {
         if (_isBarred || IsCurrent)

@@ -97,7 +97,7 @@ public sealed class BootstrapCore
 
     /// <param name="now">Monotonic µs.</param>
     /// <param name="silentSeed">A seed node that has not replied yet. It blocks new proposals.</param>
-    public void Tick(long now, string? silentSeed = null)
+    public void Tick(long now, string? unreachableSeed = null)
     {
         if (_state.Committed is not null)
         {
@@ -134,8 +134,8 @@ public sealed class BootstrapCore
         else if (seen[0] != _self.Id) Waiting = $"waiting for the proposal of {Names([seen[0]])}";
         else if (CommonLevel(seen) is not { } level) Waiting =
             $"the builds of {Names(seen)} have no feature level in common (see `cluster version`): run the same build on all nodes";
-        else if (silentSeed is not null) Waiting =
-            $"waiting for the seed node {silentSeed}; if it stays unreachable, a new cluster is formed";
+        else if (unreachableSeed is not null) Waiting =
+            $"waiting for the seed node {unreachableSeed}; if it stays unreachable, a new cluster is formed";
         else ProposeTo(seen, level);
     }
 

@@ -102,7 +102,7 @@ public sealed partial class DiscoveryActor : ReceiveActor, IWithTimers
         if (_gates.WasClockSetBack()) _gates.Open(ContactPoints());
         if (now - _probedAt >= (_phase == Phase.Settled ? SettledProbeEveryMicros : ProbeEveryMicros)) Probe(now);
 
-        if (_phase == Phase.Asking && (EverybodyAnswered() || now - _startedAt >= _settings.IdentityWait.TotalMicroseconds))
+        if (_phase == Phase.Asking && (AllHaveReplied() || now - _startedAt >= _settings.IdentityWait.TotalMicroseconds))
         {
             _phase = Phase.Forming;
             foreach (var (info, at) in _contacts.Values) _bootstrap.Heard(info, at);
@@ -110,7 +110,7 @@ public sealed partial class DiscoveryActor : ReceiveActor, IWithTimers
 
         if (_phase == Phase.Forming)
         {
-            _bootstrap.Tick(now, now - _startedAt < _settings.SeedWait.TotalMicroseconds ? _settings.Seeds.FirstOrDefault(IsSilent) : null);
+            _bootstrap.Tick(now, now - _startedAt < _settings.SeedWait.TotalMicroseconds ? _settings.Seeds.FirstOrDefault(HasNotReplied) : null);
             Flush();
             Report(_bootstrap.Waiting);
             SettleIfCommitted();
@@ -194,9 +194,9 @@ public sealed partial class DiscoveryActor : ReceiveActor, IWithTimers
         return remotes;
     }
 
-    private bool EverybodyAnswered() => !ContactPoints().Any(IsSilent);
+    private bool AllHaveReplied() => !ContactPoints().Any(HasNotReplied);
 
-    private bool IsSilent(string remote) => remote != _settings.Self.Remote && !_answered.Contains(remote);
+    private bool HasNotReplied(string remote) => remote != _settings.Self.Remote && !_answered.Contains(remote);
 
     // Bootstrap
 

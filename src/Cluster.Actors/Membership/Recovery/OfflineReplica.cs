@@ -67,7 +67,7 @@ public sealed class OfflineReplica : ILogListener, IDisposable
     /// Durably makes this replica the only voter. A crash leaves it unchanged, or with a higher term and an incarnation that no
     /// configuration names. The step must then be repeated before the node runs (<see cref="BootstrapState.Recovering"/>).
     /// </summary>
-    public void GoOnAlone(IReadOnlyList<Guid> firstVoters, long now)
+    public void BecomeSoleVoter(IReadOnlyList<Guid> firstVoters, long now)
     {
         var newest = Newest(firstVoters);
         if (!SoleVoter.Is(_node.NodeId, State, newest))

@@ -92,12 +92,12 @@ internal sealed partial class NodePair
     {
         lock (_lock)
         {
-            bool silent = now - _heardAt > patience;
-            if (_parked.Count == 0 || (!silent && _unmatched == 0)) return;
+            bool unreachable = now - _heardAt > patience;
+            if (_parked.Count == 0 || (!unreachable && _unmatched == 0)) return;
             foreach (var (shard, parked) in _parked)
             {
                 if (parked.Withdrawn) continue;
-                long since = parked.UnmatchedSince != 0 ? parked.UnmatchedSince : silent ? _heardAt : long.MaxValue;
+                long since = parked.UnmatchedSince != 0 ? parked.UnmatchedSince : unreachable ? _heardAt : long.MaxValue;
                 if (since != long.MaxValue && now - since > patience) shards.Add(shard);
             }
         }

@@ -68,7 +68,7 @@ public sealed partial class ReplicaCore
             _commit = durable;
             ProgressVersion++;
             _effects.Add(EffectKind.CommitAdvanced).Lsn = _commit;
-            TellCommittedConfiguration();
+            ReportCommittedConfiguration();
             StepDownIfRemoved(now);
             TryNextChange(now);
             ConfirmReads(now);

@@ -28,7 +28,7 @@ public enum MembershipVerdict : byte
     LastVoter = 7,
 
     /// <summary>
-    /// No majority of the resulting voters is both intact and recently heard, so the change could block the shard for good. The request
+    /// No majority of the resulting voters is both intact and recently heard, so the change could block the shard permanently. The request
     /// wakes a parked shard, and a retry may then succeed.
     /// </summary>
     NoMajorityHeard = 9,
@@ -184,7 +184,7 @@ public sealed partial class ReplicaCore
             TransferAway(TransferReason.Removed, now);
     }
 
-    private void TellCommittedConfiguration()
+    private void ReportCommittedConfiguration()
     {
         if (_configurations.CommitAdvanced(_commit))
             _effects.Add(EffectKind.ConfigurationCommitted).Configuration = _configurations.Committed;

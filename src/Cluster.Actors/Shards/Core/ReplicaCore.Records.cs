@@ -75,7 +75,7 @@ public sealed partial class ReplicaCore
     {
         if (_stopped)
             return;
-        Invariant.Check(_truncating && last == _truncateTo && last >= _commit, "I6: the cut that was asked for, not below the commit LSN");
+        Invariant.Check(_truncating && last == _truncateTo && last >= _commit, "I6: the requested truncation, not below the commit LSN");
         _truncating = false;
         _last = last;
         _flushed = last;
@@ -143,7 +143,7 @@ public sealed partial class ReplicaCore
             return;
         _commit = commit;
         _effects.Add(EffectKind.CommitAdvanced).Lsn = commit;
-        TellCommittedConfiguration();
+        ReportCommittedConfiguration();
     }
 
     private void TruncateDiverged(in PullAnswer answer)

@@ -57,7 +57,7 @@ public sealed partial class ReplicaCore
             return;
         if (notice.Term < _term)
         {
-            TellTerm(from);
+            SendTerm(from);
             return;
         }
 
@@ -229,7 +229,7 @@ public sealed partial class ReplicaCore
     /// <summary>
     /// Notifies a leader of an older term. After a failed election here, no other message would reach it with the new term.
     /// </summary>
-    private void TellTerm(Guid to)
+    private void SendTerm(Guid to)
     {
         if (!PromisesDurable)
             return;

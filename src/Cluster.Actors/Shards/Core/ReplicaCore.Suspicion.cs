@@ -9,7 +9,7 @@ public sealed partial class ReplicaCore
     /// <summary>
     /// The term in which this replica yielded to another candidate. It yields once per term, so one that receives nothing cannot block it.
     /// </summary>
-    private Term _stoodBackIn;
+    private Term _yieldedIn;
 
     /// <summary>The peer or the network has closed the connection. For a parked replica, report the last contact first.</summary>
     public void LinkBroken(Guid peer, long now)
@@ -32,11 +32,11 @@ public sealed partial class ReplicaCore
     /// </summary>
     private void StandBackFor(Guid candidate, long now)
     {
-        if (_stoodBackIn == _term || _role is not (ReplicaRole.Follower or ReplicaRole.PreCandidate))
+        if (_yieldedIn == _term || _role is not (ReplicaRole.Follower or ReplicaRole.PreCandidate))
             return;
         if (_role == ReplicaRole.PreCandidate && candidate.CompareTo(_self) < 0)
             return;
-        _stoodBackIn = _term;
+        _yieldedIn = _term;
         _voteRound++;
         _electionAt =
             Math.Max(_electionAt, now + _random.Between(_settings.ElectionTimeoutMicros / 8, _settings.ElectionTimeoutMicros / 4));

@@ -48,7 +48,7 @@ internal sealed class ForwardReceiver
     public void ResumeLeading() => _leading = true;
 
     /// <summary>Notifies each sender of where its stream ended, or that it may start a new one.</summary>
-    public void TellSenders(ForwardOutcome outcome, int shard, Guid self, IShardPeers peers)
+    public void NotifySenders(ForwardOutcome outcome, int shard, Guid self, IShardPeers peers)
     {
         foreach (var (from, state) in _streams)
         {

@@ -305,7 +305,7 @@ internal sealed class ShardHost
     private void AwaitLeader(Exception loss)
     {
         (_loss, _nextAttemptAt) = (loss, 0);
-        _journal.Error(loss, "cannot go on: its data is missing or damaged. If another node leads the shard, this replica gets a new copy. "
+        _journal.Error(loss, "has stopped: its data is missing or damaged. If another node leads the shard, this replica gets a new copy. "
             + $"Otherwise stop the node and bring the folder back, or check it with {_local.Options.Command("verify")}");
         Enter(Phase.Lost, ShardState.Fenced);
     }
@@ -341,7 +341,7 @@ internal sealed class ShardHost
         }
 
         Failure = cause;
-        _journal.Error(cause, "cannot go on: this replica is fenced until the node restarts. Other replicas serve the shard. "
+        _journal.Error(cause, "has failed: this replica is fenced until the node restarts. Other replicas serve the shard. "
             + $"To check its files, stop the node and run {_local.Options.Command("verify")}");
         bool wasRunning = _replica is not null;
         if (wasRunning) _local.Suspect();

@@ -69,7 +69,7 @@ internal sealed class BatchRead(ShardStore store, CommandBatch batch, ColdValue[
         batch.ReclaimReplies(_standIn);
     }
 
-    /// <summary>The batch goes on without any reply. The worker stops at the next value or key.</summary>
+    /// <summary>The batch continues without any reply. The worker stops at the next value or key.</summary>
     public void Abandon()
     {
         if (Interlocked.Exchange(ref _settled, 1) != 0) _standIn.Release();

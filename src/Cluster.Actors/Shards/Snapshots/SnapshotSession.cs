@@ -189,7 +189,7 @@ internal sealed class SnapshotSession(int shard, Guid to, ShardServices services
     {
         if (_lease is not { } lease || request.Snapshot != lease.Manifest.Id) return;
         var (files, at) = (lease.Manifest.Files, request.Position);
-        if (at.File is 0) return; // a manifest has no size to speak of
+        if (at.File is 0) return; // a manifest is too small to count
         long left = -at.Offset;
         for (int i = Math.Max(0, at.File - 1); i < files.Count; i++) left += files[i].Length;
         BytesLeft = Math.Max(0, left);

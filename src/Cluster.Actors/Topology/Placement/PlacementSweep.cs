@@ -57,10 +57,10 @@ internal sealed class PlacementSweep(MembershipSettings settings)
         if (IsHere(members, mark.Node, now))
             return mark with { AwaySince = 0, Duty = mark.Duty == NodeDuty.GivenUp ? NodeDuty.Serving : mark.Duty };
         if (!_knownSince.TryGetValue(mark.Node, out long knownSince)) _knownSince[mark.Node] = knownSince = now;
-        long silentSince = Math.Max(members.HeardAt(mark.Node) ?? 0, knownSince);
+        long unreachableSince = Math.Max(members.HeardAt(mark.Node) ?? 0, knownSince);
         // A mark from the future was made by a wrong clock, and would never grow old.
-        return (mark.AwaySince == 0 || mark.AwaySince > time) && now - silentSince >= _awayMicros
-            ? mark with { AwaySince = time - (now - silentSince) }
+        return (mark.AwaySince == 0 || mark.AwaySince > time) && now - unreachableSince >= _awayMicros
+            ? mark with { AwaySince = time - (now - unreachableSince) }
             : mark;
     }
 

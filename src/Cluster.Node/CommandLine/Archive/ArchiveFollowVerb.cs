@@ -103,7 +103,7 @@ internal static class ArchiveFollowVerb
     private static async Task<bool> FollowAsync(
         ArchiveStandby standby, TimeSpan interval, bool once, TextWriter output, TextWriter errors, CancellationToken cancellation)
     {
-        string told = "";
+        string reported = "";
         while (true)
         {
             try
@@ -115,21 +115,21 @@ internal static class ArchiveFollowVerb
                     await output.WriteLineAsync($"complete through {through}, {round.Records} new records").ConfigureAwait(false);
                 }
 
-                await TellAsync(string.Join("; ", round.Problems)).ConfigureAwait(false);
+                await ReportAsync(string.Join("; ", round.Problems)).ConfigureAwait(false);
                 if (once) return round.IsComplete;
             }
             catch (ObjectStoreException e) when (e.IsTransient && !once)
             {
-                await TellAsync(e.Message).ConfigureAwait(false);
+                await ReportAsync(e.Message).ConfigureAwait(false);
             }
 
             await Task.Delay(interval, cancellation).ConfigureAwait(false);
         }
 
-        async Task TellAsync(string problem)
+        async Task ReportAsync(string problem)
         {
-            if (problem == told) return;
-            told = problem;
+            if (problem == reported) return;
+            reported = problem;
             await errors.WriteLineAsync(problem.Length == 0 ? "cluster: the archive is complete again" : $"cluster: {problem}")
                 .ConfigureAwait(false);
         }

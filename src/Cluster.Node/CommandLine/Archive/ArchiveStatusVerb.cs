@@ -149,7 +149,7 @@ internal static class ArchiveStatusVerb
     {
         foreach (var node in root.GetProperty("nodes").EnumerateArray())
         {
-            string address = node.TryGetProperty("address", out var told) && told.GetString() is { } text ? $" to {text}" : "";
+            string address = node.TryGetProperty("address", out var reported) && reported.GetString() is { } text ? $" to {text}" : "";
             output.WriteLine($"{node.GetProperty("node").GetString()}: {node.GetProperty("state").GetString()}{address}");
             if (node.TryGetProperty("uploadBytesPerSecond", out var speed))
                 output.WriteLine(string.Create(CultureInfo.InvariantCulture, $"  upload speed: {speed.GetInt64() / 1000.0:N0} kB/s"));

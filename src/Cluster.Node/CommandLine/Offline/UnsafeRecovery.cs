@@ -66,7 +66,7 @@ internal sealed class UnsafeRecovery(string folder, TextWriter output, StorageEn
         if (state.SupersededBy is { } newer && newer != plan.Content.Lineage)
             throw new NodeRefusedException(BootstrapState.GivenUpText(topology.Lineage, newer, folder));
         RejectIfReachable(topology, plan, node.NodeId, isBegun: state.SupersededBy is not null, cancellation);
-        Tell(plan, topology, node.NodeId);
+        PrintPlan(plan, topology, node.NodeId);
         if (!acceptLoss)
         {
             output.WriteLine("nothing was changed; add --accept-loss to perform the recovery");
@@ -88,7 +88,7 @@ internal sealed class UnsafeRecovery(string folder, TextWriter output, StorageEn
             if (content.PlacementOf(shard) is not [var only] || only != node.NodeId) continue;
             using var replica = OfflineReplica.Open(node, shard, FolderOf(shard), environment)
                 ?? OfflineReplica.Begin(node, shard, FolderOf(shard), environment);
-            replica.GoOnAlone(before.BirthOf(shard), now);
+            replica.BecomeSoleVoter(before.BirthOf(shard), now);
             environment.CrashPoints.Reached("recovery.shard");
         }
 
@@ -176,7 +176,7 @@ internal sealed class UnsafeRecovery(string folder, TextWriter output, StorageEn
             + "start this node normally. To give up a reachable node anyway, stop it permanently first");
     }
 
-    private void Tell(RecoveryPlan plan, TopologyContent before, Guid self)
+    private void PrintPlan(RecoveryPlan plan, TopologyContent before, Guid self)
     {
         foreach (var shard in plan.Shards)
         {

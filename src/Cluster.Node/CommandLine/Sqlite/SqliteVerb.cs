@@ -44,7 +44,7 @@ internal static class SqliteVerb
         }
     }
 
-    /// <summary>A fault of the input or the surroundings, whose message says enough.</summary>
+    /// <summary>A fault of the input or the environment. Its message needs no stack trace.</summary>
     public static bool IsOperatingError(Exception e) => e is SettingsException or StorageException or IOException or InvalidDataException
         or UnauthorizedAccessException or FormatException or NodeRefusedException or PlatformNotSupportedException;
 

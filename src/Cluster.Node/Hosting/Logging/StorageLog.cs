@@ -18,8 +18,8 @@ internal sealed class StorageLog(ILogger log, TimeProvider time) : IStorageEvent
     {
         long now = time.GetTimestamp();
         if (progress is { Phase: OpeningPhase.Reading, BytesDone: 0 }) _openings.TryRemove(progress.Folder, out _);
-        var (since, told) = _openings.GetOrAdd(progress.Folder, (now, now));
-        bool slow = told != since || time.GetElapsedTime(since, now) >= OpeningInterval;
+        var (since, loggedAt) = _openings.GetOrAdd(progress.Folder, (now, now));
+        bool slow = loggedAt != since || time.GetElapsedTime(since, now) >= OpeningInterval;
         if (progress.Phase == OpeningPhase.Open)
         {
             _openings.TryRemove(progress.Folder, out _);
@@ -29,7 +29,7 @@ internal sealed class StorageLog(ILogger log, TimeProvider time) : IStorageEvent
             return;
         }
 
-        if (time.GetElapsedTime(told, now) < OpeningInterval) return;
+        if (time.GetElapsedTime(loggedAt, now) < OpeningInterval) return;
         _openings[progress.Folder] = (since, now);
         log.LogInformation(
             "shard {Shard}: opening, {Phase}, {Done} of {Total} bytes in {Folder}", ShardId.TextOf(progress.Shard), progress.Phase,

@@ -23,7 +23,7 @@ internal sealed class NodeCertificate : IDisposable
     private readonly WatchedFile _watch;
     private readonly Timer _expiry;
     private readonly TimeProvider _time;
-    private readonly Lock _telling = new();
+    private readonly Lock _logging = new();
     private volatile SslStreamCertificateContext _chain;
     private (DateTime NotAfter, bool HasExpired) _reported;
     private long _reportedAt;
@@ -38,8 +38,8 @@ internal sealed class NodeCertificate : IDisposable
         _chain = Load(files, mayHaveExpired);
 
         // The two files are not replaced atomically. A mismatched pair is retried when the other file changes.
-        _watch = files.Key.Length > 0 ? new WatchedFile(TakeUp, files.Certificate, files.Key) : new WatchedFile(TakeUp, files.Certificate);
-        _expiry = new Timer(_ => TellExpiry(), null, TimeSpan.Zero, CheckEvery);
+        _watch = files.Key.Length > 0 ? new WatchedFile(Reload, files.Certificate, files.Key) : new WatchedFile(Reload, files.Certificate);
+        _expiry = new Timer(_ => LogExpiry(), null, TimeSpan.Zero, CheckEvery);
     }
 
     public event Action? Renewed;
@@ -59,7 +59,7 @@ internal sealed class NodeCertificate : IDisposable
         _expiry.Dispose();
     }
 
-    private void TakeUp()
+    private void Reload()
     {
         try
         {
@@ -75,11 +75,11 @@ internal sealed class NodeCertificate : IDisposable
         }
     }
 
-    private void TellExpiry()
+    private void LogExpiry()
     {
         var left = NotAfter - _time.GetUtcNow().UtcDateTime;
         if (left >= WarnBefore) return;
-        lock (_telling)
+        lock (_logging)
         {
             var state = (NotAfter, left <= TimeSpan.Zero);
             if (state == _reported && _time.GetElapsedTime(_reportedAt) < RepeatEvery) return;

@@ -55,8 +55,8 @@ internal sealed class SlotsEndpoint(RespServices resp, SharedSecrets secrets) : 
         var set = backend.Slots is { } manager
             ? await manager.SetAsync(new SetSlotLimits(records, bytes, idle * 1_000_000)).ConfigureAwait(false)
             : null;
-        var silent = new List<string>();
-        if (set is null) silent.Add(resp.NodeName);
+        var unreachable = new List<string>();
+        if (set is null) unreachable.Add(resp.NodeName);
         if (query["view"] != "local")
         {
             var others = resp.Topology.Current.Nodes.Where(node => node.Id != resp.NodeId).ToArray();
@@ -65,11 +65,11 @@ internal sealed class SlotsEndpoint(RespServices resp, SharedSecrets secrets) : 
                     PutAsync($"http://{node.Http}{Path}?view=local&maxRecords={records}&maxBytes={bytes}&maxIdle={idle}"))).ConfigureAwait(
                         false);
             for (int i = 0; i < others.Length; i++)
-                if (!answers[i]) silent.Add(others[i].Name);
+                if (!answers[i]) unreachable.Add(others[i].Name);
         }
 
-        if (silent.Count > 0) return Fail(body, StatusCodes.Status503ServiceUnavailable,
-            $"not set on {string.Join(", ", silent)}: repeat the request when these nodes are reachable");
+        if (unreachable.Count > 0) return Fail(body, StatusCodes.Status503ServiceUnavailable,
+            $"not set on {string.Join(", ", unreachable)}: repeat the request when these nodes are reachable");
         return await HistoryAsync(backend, body).ConfigureAwait(false);
     }
 

@@ -46,7 +46,7 @@ public sealed class RestorePlanSession(
     public async Task<RestorePlan> PlanSoonAsync(RestoreRequest request, TimeSpan patience, Action<string>? waiting,
         CancellationToken cancellation)
     {
-        var told = false;
+        var reported = false;
         while (true)
         {
             var plan = await PlanAsync(request, cancellation).ConfigureAwait(false);
@@ -56,12 +56,12 @@ public sealed class RestorePlanSession(
             var age = retries.Time.GetUtcNow() - DateTimeOffset.UnixEpoch.AddMicroseconds(time);
             if (age < TimeSpan.Zero || age >= patience)
                 return plan;
-            if (!told)
+            if (!reported)
                 waiting?.Invoke(
                     $"{RestorePlanner.Moment(time)} is not archived by all shards yet, "
                     + "which takes a running cluster about ten seconds: "
                     + $"waiting for up to {Math.Ceiling((patience - age).TotalSeconds)} s");
-            told = true;
+            reported = true;
             await Task.Delay(LookInterval, retries.Time, cancellation).ConfigureAwait(false);
             await RefreshAsync(cancellation).ConfigureAwait(false);
         }

@@ -15,7 +15,7 @@ internal static class S3Probe
         var name = $"{prefix}{(prefix.Length == 0 || prefix.EndsWith('/') ? "" : "/")}probe-{Guid.NewGuid():N}";
         var first = RandomNumberGenerator.GetBytes(32);
         var put = await store.PutAsync(name, ObjectContent.FromBytes(first), PutCondition.None, cancellation).ConfigureAwait(false);
-        var told = S3Dialect.TagIsMd5(put.Tag, S3ObjectStore.Md5(new MemoryStream(first)));
+        var tagIsMd5 = S3Dialect.TagIsMd5(put.Tag, S3ObjectStore.Md5(new MemoryStream(first)));
         try
         {
             if (!(await ObjectTransfer.ReadAsync(store, name, first.Length, new RetryPolicy(), cancellation).ConfigureAwait(false)).AsSpan()
@@ -26,7 +26,7 @@ internal static class S3Probe
             await foreach (var item in store.ListAsync(name, cancellation).ConfigureAwait(false))
                 listed |= item.Name == name;
             var verifies = await RefusesWrongDigestAsync(store, name + "-digest", cancellation).ConfigureAwait(false);
-            store.Dialect = new S3Dialect { ComparesTags = told && !verifies };
+            store.Dialect = new S3Dialect { ComparesTags = tagIsMd5 && !verifies };
             var creates = await TryPutAsync(store, name, PutCondition.IfAbsent, cancellation).ConfigureAwait(false) == false;
             var replaces = await ReplacesAsync(store, name, cancellation).ConfigureAwait(false);
             if (replaces && await TryPutAsync(store, name + "-missing", WrongTag, cancellation).ConfigureAwait(false) == true)
@@ -35,7 +35,7 @@ internal static class S3Probe
                 await DeleteAsync(store, name + "-missing", cancellation).ConfigureAwait(false);
             }
 
-            return new StoreProtections(creates, replaces, ChecksUploads: verifies || told, listed);
+            return new StoreProtections(creates, replaces, ChecksUploads: verifies || tagIsMd5, listed);
         }
         finally
         {

@@ -188,7 +188,7 @@ public sealed class ArchiveCatalog
     {
         var objects = new List<ArchiveObject>();
         var heads = new List<ArchiveHead>();
-        var told = new HashSet<string>(StringComparer.Ordinal);
+        var referenced = new HashSet<string>(StringComparer.Ordinal);
         foreach (var (name, bytes) in listed)
         {
             if (ArchiveNames.KindOf(name) == ArchiveNameKind.Unknown)
@@ -212,14 +212,14 @@ public sealed class ArchiveCatalog
                     break;
                 case ArchiveObject value:
                     objects.Add(value);
-                    CompareFiles(value, listed, told);
+                    CompareFiles(value, listed, referenced);
                     break;
             }
         }
 
         foreach (var name in listed.Keys)
         {
-            if (ArchiveNames.KindOf(name) == ArchiveNameKind.Data && !told.Contains(name))
+            if (ArchiveNames.KindOf(name) == ArchiveNameKind.Data && !referenced.Contains(name))
                 _findings.Add(new(ArchiveFindingKind.WithoutSide, name,
                     "no readable side object refers to it: its upload is in progress or was interrupted, or the side object is lost"));
         }
@@ -228,14 +228,14 @@ public sealed class ArchiveCatalog
         Heads = heads;
     }
 
-    private void CompareFiles(ArchiveObject value, SortedDictionary<string, long> listed, HashSet<string> told)
+    private void CompareFiles(ArchiveObject value, SortedDictionary<string, long> listed, HashSet<string> referenced)
     {
         if (value.ClusterId != Root.Cluster || value.Generation != Root.Generation)
             Report(new(ArchiveFindingKind.Misplaced, value.SideName,
                 $"it belongs to cluster {value.ClusterId}, generation {value.Generation}"), value);
         foreach (var file in value.Files)
         {
-            told.Add(file.Name);
+            referenced.Add(file.Name);
             if (!listed.TryGetValue(file.Name, out var bytes))
                 Report(new(ArchiveFindingKind.Missing, file.Name, $"it is missing, although {value.SideName} refers to it"), value);
             else if (bytes != file.Bytes)

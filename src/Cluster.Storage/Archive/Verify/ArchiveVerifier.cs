@@ -103,14 +103,14 @@ public static class ArchiveVerifier
         ArchiveVerifyOptions options, CancellationToken cancellation)
     {
         var total = check.Bytes + objects.Sum(static value => value.StoredBytes);
-        var told = new Lock();
+        var reporting = new Lock();
         await Parallel.ForEachAsync(
             objects,
             new ParallelOptions { MaxDegreeOfParallelism = options.Parallel, CancellationToken = cancellation },
             async (value, token) =>
             {
                 found[value.Name] = await check.RunAsync(value, token).ConfigureAwait(false);
-                lock (told)
+                lock (reporting)
                     options.Progress?.Invoke(check.Bytes, total);
             }).ConfigureAwait(false);
     }

@@ -31,7 +31,7 @@ internal sealed class DirectoryFeeder(KeyDirectory directory, bool ownThread) : 
     public void Add(uint file, in DirectoryOperation operation)
     {
         if (_count == ChunkLength || (file != _file && _count > 0))
-            HandOver();
+            SubmitBatch();
         if (_count == _filling.Length)
             Array.Resize(ref _filling, Math.Max(ChunkLengthMin, _count * 2));
         _file = file;
@@ -42,7 +42,7 @@ internal sealed class DirectoryFeeder(KeyDirectory directory, bool ownThread) : 
     public void Flush()
     {
         if (_count > 0)
-            HandOver();
+            SubmitBatch();
         if (_thread is null)
             return;
         for (var i = 0; i < ChunksMax; i++)
@@ -65,7 +65,7 @@ internal sealed class DirectoryFeeder(KeyDirectory directory, bool ownThread) : 
         _room.Dispose();
     }
 
-    private void HandOver()
+    private void SubmitBatch()
     {
         if (!ownThread)
         {

@@ -55,7 +55,9 @@ internal sealed class FullLoad(FaultyCluster cluster, bool large, bool spin)
                 if (clock.Elapsed < nextWord) continue;
                 nextWord += Word;
                 var soFar = await CountsAsync() - before;
-                Console.WriteLine(string.Create(CultureInfo.InvariantCulture, $"{clock.Elapsed.TotalSeconds:F0} s: {soFar}, {Interlocked.Read(ref _answered) - answeredBefore} answered, {_unknown} unknown, {_refused} refused"));
+                Console.WriteLine(string.Create(CultureInfo.InvariantCulture,
+                    $"{clock.Elapsed.TotalSeconds:F0} s: {soFar}, {Interlocked.Read(ref _answered) - answeredBefore} answered, "
+                    + $"{_unknown} unknown, {_refused} refused"));
             }
 
             var counts = await CountsAsync() - before;
@@ -68,10 +70,13 @@ internal sealed class FullLoad(FaultyCluster cluster, bool large, bool spin)
                 node.Log.Find(logs[i], "no longer leads", "lost ", "[WRN]", "[ERR]")).Order(StringComparer.Ordinal))
                 Console.WriteLine(line);
             Console.WriteLine();
-            Console.WriteLine("| minutes | beside it | SET/s | cores busy | 64 MiB values | elections | handed over | lost links | seen unreachable | -UNKNOWN | refused | closed | other errors |");
+            Console.WriteLine("| minutes | beside it | SET/s | cores busy | 64 MiB values | elections | handed over | lost links | "
+                + "seen unreachable | -UNKNOWN | refused | closed | other errors |");
             Console.WriteLine("|---:|---|---:|---:|---:|---:|---:|---:|---:|---:|---:|---:|---:|");
             Console.WriteLine(string.Create(CultureInfo.InvariantCulture,
-                $"| {seconds / 60:F1} | {(spin ? "spinning programs" : "–")} | {answered / seconds:F0} | {cores:F2} of {Environment.ProcessorCount} | {_large} | {counts.Elections} | {counts.Transferred} | {counts.LinksLost} | {sightings} | {_unknown} | {_refused} | {_closed} | {_errors} |"));
+                $"| {seconds / 60:F1} | {(spin ? "spinning programs" : "–")} | {answered / seconds:F0} | "
+                + $"{cores:F2} of {Environment.ProcessorCount} | {_large} | {counts.Elections} | {counts.Transferred} | "
+                + $"{counts.LinksLost} | {sightings} | {_unknown} | {_refused} | {_closed} | {_errors} |"));
             return counts is { Elections: 0, LinksLost: 0 } && sightings == 0 && _unknown + _closed + _errors == 0;
         }
         finally

@@ -43,7 +43,8 @@ internal sealed class Trials(FaultyCluster cluster, FaultRow row)
             else
             {
                 time = await NextAcksAsync(watched, begin, inForce);
-                if (time is null) Console.Error.WriteLine($"{row.Name}: no write on shard {string.Join(", ", watched.Where(client => client.FirstAckAfter(inForce) is null).Select(client => client.Shard))}\n{cluster.Logs()}");
+                var stuck = watched.Where(client => client.FirstAckAfter(inForce) is null).Select(client => client.Shard);
+                if (time is null) Console.Error.WriteLine($"{row.Name}: no write on shard {string.Join(", ", stuck)}\n{cluster.Logs()}");
             }
 
             var errors = clients.SelectMany(client => client.Errors).GroupBy(error => error.Key).ToDictionary(

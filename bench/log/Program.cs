@@ -97,7 +97,8 @@ void Readers(ShardLog log)
         slice.Dispose();
     }
 
-    Console.WriteLine($"| read from segments, one reader | {records / watch.Elapsed.TotalSeconds:N0} | {bytes / watch.Elapsed.TotalSeconds / 1e6:N0} | | | |");
+    Console.WriteLine($"| read from segments, one reader | {records / watch.Elapsed.TotalSeconds:N0} | "
+        + $"{bytes / watch.Elapsed.TotalSeconds / 1e6:N0} | | | |");
     watch.Restart();
     bytes = records = 0;
     while (watch.Elapsed.TotalSeconds < seconds / 2)
@@ -111,11 +112,13 @@ void Readers(ShardLog log)
         }
     }
 
-    Console.WriteLine($"| read from memory, one reader, 64 KiB at a time | {records / watch.Elapsed.TotalSeconds:N0} | {bytes / watch.Elapsed.TotalSeconds / 1e6:N0} | | | |");
+    Console.WriteLine($"| read from memory, one reader, 64 KiB at a time | {records / watch.Elapsed.TotalSeconds:N0} | "
+        + $"{bytes / watch.Elapsed.TotalSeconds / 1e6:N0} | | | |");
 }
 
 void Row(string name, long records, int bytes, long syncs, TimeSpan time, double allocated) => Console.WriteLine(
-    $"| {name} | {records / time.TotalSeconds:N0} | {records * (double)bytes / time.TotalSeconds / 1e6:N0} | {syncs / time.TotalSeconds:N0} | {records / (double)syncs:N1} | {allocated:N1} |");
+    $"| {name} | {records / time.TotalSeconds:N0} | {records * (double)bytes / time.TotalSeconds / 1e6:N0} | "
+    + $"{syncs / time.TotalSeconds:N0} | {records / (double)syncs:N1} | {allocated:N1} |");
 
 string? Option(string name)
 {

@@ -42,7 +42,8 @@ func connectResp(s settings, number int) (client, error) {
 	return c, err
 }
 
-// Clients connect one after the other, and those of one server have the same keys: looked for once, so that nothing is computed while servers wait.
+// Clients connect one after the other, and those of one server have the same keys.
+// The keys are found once, so that nothing is computed while servers wait.
 var owned = map[string][]int{}
 
 func ownKeys(s settings, owner [16384]string, address string) []int {

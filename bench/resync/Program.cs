@@ -25,7 +25,8 @@ if (Network.WhyNot() is { } reason)
     return 2;
 }
 
-Console.WriteLine($"shipped configuration, three nodes, one shard; {Environment.ProcessorCount} cores, load {File.ReadAllText("/proc/loadavg").Split(' ')[0]} at the start");
+Console.WriteLine($"shipped configuration, three nodes, one shard; {Environment.ProcessorCount} cores, "
+    + $"load {File.ReadAllText("/proc/loadavg").Split(' ')[0]} at the start");
 Console.WriteLine();
 Console.WriteLine("| what | seen | time | clients |");
 Console.WriteLine("|---|---|---:|---|");

@@ -67,7 +67,8 @@ internal sealed partial class Rows(BenchCluster cluster, int megabytes)
             Console.Error.WriteLine(line);
         return Row("a whole copy over 100 Mbit/s beside 50 clients, pipeline 16", copy, string.Create(
             CultureInfo.InvariantCulture,
-            $"{copy.Rate:F0} SETs/s, {100 * copy.Rate / before:F0} % of the {before:F0} before; slowed for {after["cluster_shard_writers_slowed_seconds_total"]:F0} s"));
+            $"{copy.Rate:F0} SETs/s, {100 * copy.Rate / before:F0} % of the {before:F0} before; "
+            + $"slowed for {after["cluster_shard_writers_slowed_seconds_total"]:F0} s"));
     }
 
     /// <summary>Writes for ten seconds, then measures the time until every follower has caught up.</summary>
@@ -82,7 +83,8 @@ internal sealed partial class Rows(BenchCluster cluster, int megabytes)
         var ended = Stopwatch.StartNew();
         clients.Dispose();
         await CaughtUpAsync(leader, cluster.Except(leader));
-        return string.Create(CultureInfo.InvariantCulture, $"| lag back at 0 after load, pipeline {pipeline} | {rate:F0} SETs/s until then, {lag} records of lag at the end | {ended.Elapsed.TotalMilliseconds:F0} ms | |");
+        return string.Create(CultureInfo.InvariantCulture, $"| lag back at 0 after load, pipeline {pipeline} | "
+            + $"{rate:F0} SETs/s until then, {lag} records of lag at the end | {ended.Elapsed.TotalMilliseconds:F0} ms | |");
     }
 
     public async Task<string> ReconnectAsync(string how, Func<Member, Task> begin, Func<Member, Task> end, int pipeline)
@@ -107,7 +109,8 @@ internal sealed partial class Rows(BenchCluster cluster, int megabytes)
         foreach (string line in Lines(away).Concat(Lines(leader)).Where(line =>
             line.Contains("caught up from the log", StringComparison.Ordinal) || line.Contains("link", StringComparison.Ordinal)))
             if (string.CompareOrdinal(line, began) > 0) Console.Error.WriteLine(line);
-        return string.Create(CultureInfo.InvariantCulture, $"| back after {Away.TotalSeconds:F0} s away ({how}), pipeline {pipeline} | {missed} records missed; {Delta("partial")} partial, {Delta("full")} full | {took.TotalMilliseconds:F0} ms | |");
+        return string.Create(CultureInfo.InvariantCulture, $"| back after {Away.TotalSeconds:F0} s away ({how}), pipeline {pipeline} | "
+            + $"{missed} records missed; {Delta("partial")} partial, {Delta("full")} full | {took.TotalMilliseconds:F0} ms | |");
 
         double Delta(string kind) => after[$"cluster_shard_{kind}_resyncs_total"] - before[$"cluster_shard_{kind}_resyncs_total"];
     }
@@ -164,7 +167,9 @@ internal sealed partial class Rows(BenchCluster cluster, int megabytes)
 
     private static string Row(string name, Copy copy, string clients) => string.Create(
         CultureInfo.InvariantCulture,
-        $"| {name} | {copy.Bytes / 1e6:F0} MB in {copy.Took.TotalMilliseconds:F0} ms: **{copy.Bytes / copy.Took.TotalSeconds / 1e6:F0} MB/s**; received in {copy.ReceivedMs} ms, verified in {copy.VerifiedMs} ms | caught up after {copy.CaughtUp.TotalMilliseconds:F0} ms | {clients} |");
+        $"| {name} | {copy.Bytes / 1e6:F0} MB in {copy.Took.TotalMilliseconds:F0} ms: **{copy.Bytes / copy.Took.TotalSeconds / 1e6:F0} "
+        + $"MB/s**; received in {copy.ReceivedMs} ms, verified in {copy.VerifiedMs} ms | "
+        + $"caught up after {copy.CaughtUp.TotalMilliseconds:F0} ms | {clients} |");
 
     private static async Task<double> RateAsync(Member leader, TimeSpan window)
     {

@@ -22,7 +22,8 @@ catch (FormatException error)
 if (options.List)
 {
     foreach (var row in RowList.All)
-        Console.WriteLine($"{row.Name,-18} {row.Title}: {string.Join("; ", row.Aims.Select(static aim => aim.Text))}{(row.IsLong ? " (long: only by name)" : "")}");
+        Console.WriteLine($"{row.Name,-18} {row.Title}: {string.Join("; ", row.Aims.Select(static aim => aim.Text))}"
+            + $"{(row.IsLong ? " (long: only by name)" : "")}");
     return 0;
 }
 

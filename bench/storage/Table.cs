@@ -11,8 +11,10 @@ internal sealed class Table(TextWriter output)
 
     public void Begin(Workplace place, Options options)
     {
-        Line($"- {DateTime.UtcNow:yyyy-MM-dd}, {options.Runs} runs of each row{(options.Quick ? ", quick: small data, the figures mean little" : "")}");
-        Line($"- {Environment.ProcessorCount} cores, {RuntimeInformation.FrameworkDescription}, {RuntimeInformation.OSDescription}; load average before: {Load()}");
+        Line($"- {DateTime.UtcNow:yyyy-MM-dd}, "
+            + $"{options.Runs} runs of each row{(options.Quick ? ", quick: small data, the figures mean little" : "")}");
+        Line($"- {Environment.ProcessorCount} cores, {RuntimeInformation.FrameworkDescription}, {RuntimeInformation.OSDescription}; "
+            + $"load average before: {Load()}");
         Line($"- data on {place.Device}; SQLite {place.SqliteVersion}; Redis: {place.Redis.Description}");
         if (options.Note is not null)
             Line($"- {options.Note}");
@@ -25,10 +27,13 @@ internal sealed class Table(TextWriter output)
     public bool Add(Row row, IReadOnlyList<Sample> samples)
     {
         var missed = row.Aims.Where(aim => !aim.IsMetBy(samples)).ToList();
-        Line($"| {row.Title} | {Range(samples.Select(static sample => sample.Ours))} {row.Unit} | {string.Join("; ", row.Aims.Select(static aim => aim.Text))} "
+        Line($"| {row.Title} | {Range(samples.Select(static sample => sample.Ours))} {row.Unit} | "
+            + $"{string.Join("; ", row.Aims.Select(static aim => aim.Text))} "
             + $"| {(missed.Count == 0 ? "yes" : "**no**: " + string.Join("; ", missed.Select(static aim => aim.Text)))} "
-            + $"| {Other(row, samples, static sample => sample.Raw)} | {Other(row, samples, static sample => sample.Sqlite)} | {Other(row, samples, static sample => sample.Redis)} "
-            + $"| {Ratio(row, samples, static sample => sample.Raw)} · {Ratio(row, samples, static sample => sample.Sqlite)} · {Ratio(row, samples, static sample => sample.Redis)} |");
+            + $"| {Other(row, samples, static sample => sample.Raw)} | {Other(row, samples, static sample => sample.Sqlite)} | "
+            + $"{Other(row, samples, static sample => sample.Redis)} "
+            + $"| {Ratio(row, samples, static sample => sample.Raw)} · {Ratio(row, samples, static sample => sample.Sqlite)} · "
+            + $"{Ratio(row, samples, static sample => sample.Redis)} |");
         var figures = samples[0].Figures.Select(
             figure => $"{figure.Name} {Range(samples.Select(sample => sample[figure.Name]))} {figure.Unit}".TrimEnd());
         var note = string.Join("; ", figures);
@@ -44,7 +49,8 @@ internal sealed class Table(TextWriter output)
     }
 
     public void AddFailed(Row row, string reason) =>
-        Line($"| {row.Title} | failed: {reason.ReplaceLineEndings(" ")} | {string.Join("; ", row.Aims.Select(static aim => aim.Text))} | **failed** | | | | |");
+        Line($"| {row.Title} | failed: {reason.ReplaceLineEndings(" ")} | {string.Join("; ", row.Aims.Select(static aim => aim.Text))} | "
+            + $"**failed** | | | | |");
 
     public void AddSkipped(Row row, string reason) =>
         Line($"| {row.Title} | not measured: {reason} | {string.Join("; ", row.Aims.Select(static aim => aim.Text))} | – | | | | |");
@@ -70,8 +76,10 @@ internal sealed class Table(TextWriter output)
         File.WriteAllLines(path, [
             "# Speed of the storage engine",
             "",
-            "Written by `dotnet run -c Release --project bench/storage` ([what each row does](../../bench/storage/README.md)): medians, the raw device and the other",
-            "systems measured in the same run, one after the other. A ratio above 1 says that ours is better (but for raw times: multiples of them).",
+            "Written by `dotnet run -c Release --project bench/storage` ([what each row does](../../bench/storage/README.md)): medians, "
+            + "the raw device and the other",
+            "systems measured in the same run, one after the other. A ratio above 1 says that ours is better (but for raw times: "
+            + "multiples of them).",
             "",
             .. _lines]);
     }

@@ -39,7 +39,8 @@ public sealed class Drill(string repository, string folder, IReadOnlyList<Packag
             await Until($"{restarted.Name} has applied everything", survivor, t => IsCaughtUp(t, restarted.Name));
             int lostLocally = await Verifier.Run(restarted.Resp, readOnly: true, packages, acknowledged, _ => { });
             Console.WriteLine(
-                $"run {run}: {report}; {restarted.Name} back and caught up {caughtUp.TotalSeconds:F1} s after its kill, all shards led {allLed.TotalMilliseconds:F0} ms after the kill of {dead.Name}; "
+                $"run {run}: {report}; {restarted.Name} back and caught up {caughtUp.TotalSeconds:F1} s after its kill, "
+                + $"all shards led {allLed.TotalMilliseconds:F0} ms after the kill of {dead.Name}; "
                 + $"{acknowledged.Count} checked: {lost} wrong on {survivor.Name}, {lostLocally} wrong READONLY on {restarted.Name}");
             return lost == 0 && lostLocally == 0 && acknowledged.Count == packages.Count;
         }

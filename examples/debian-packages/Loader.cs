@@ -166,6 +166,7 @@ public sealed record LoadReport(
     int Acknowledged, TimeSpan Elapsed, TimeSpan LongestGap, TimeSpan LongestRecord, int Retries, int Unknown, int Reconnects)
 {
     public override string ToString() =>
-        $"{Acknowledged} acknowledged in {Elapsed.TotalSeconds:F1} s ({Acknowledged / Elapsed.TotalSeconds:F0}/s), longest pause {LongestGap.TotalMilliseconds:F0} ms, "
+        $"{Acknowledged} acknowledged in {Elapsed.TotalSeconds:F1} s ({Acknowledged / Elapsed.TotalSeconds:F0}/s), "
+        + $"longest pause {LongestGap.TotalMilliseconds:F0} ms, "
         + $"slowest record {LongestRecord.TotalMilliseconds:F0} ms, {Retries} sent again ({Unknown} unknown), {Reconnects} reconnects";
 }

@@ -31,7 +31,8 @@ public static class Verifier
                 var reply = await client.Receive();
                 var package = expected[from + i];
                 if (reply.Kind == ReplyKind.Bulk && reply.Value.AsSpan().SequenceEqual(package.Value)) continue;
-                if (++wrong <= 5) Console.Error.WriteLine($"{System.Text.Encoding.UTF8.GetString(package.Key)}: {(reply.Kind == ReplyKind.Bulk ? "other bytes" : $"{reply.Kind} {reply.Text}")}");
+                if (++wrong <= 5) Console.Error.WriteLine($"{System.Text.Encoding.UTF8.GetString(package.Key)}: "
+                    + $"{(reply.Kind == ReplyKind.Bulk ? "other bytes" : $"{reply.Kind} {reply.Text}")}");
             }
 
             progress(count);

@@ -35,7 +35,8 @@ public class ArchitectureTests
     public void The_replication_core_knows_neither_Akka_nor_files_nor_clocks()
     {
         foreach (string file in Repository.Sources("src", "Cluster.Actors", "Shards", "Core"))
-            Refuse(file, @"\busing Akka|\bIActorRef\b|\bSystem\.IO\b|\bFile\.|\bTimeProvider\b|\bDateTime(Offset)?\b|\bStopwatch\b|\bEnvironment\.|\bRandom\.Shared\b|\bTask\b|\bThread\b|\bShardStore\b|\bShardLog\b");
+            Refuse(file, @"\busing Akka|\bIActorRef\b|\bSystem\.IO\b|\bFile\.|\bTimeProvider\b|\bDateTime(Offset)?\b|\bStopwatch\b|"
+                + @"\bEnvironment\.|\bRandom\.Shared\b|\bTask\b|\bThread\b|\bShardStore\b|\bShardLog\b");
     }
 
     [Fact]

@@ -33,7 +33,8 @@ public class ManyShardsScenarios(ITestOutputHelper output)
             double[] after = await CpuAsync();
             double[] memory = await MetricAsync("process_resident_memory_bytes");
             for (int i = 0; Scale.Long && i < 3; i++)
-                output.WriteLine($"{cluster.All[i].Name}: idle {(after[i] - before[i]) / Window.TotalSeconds * 100:F1} % of a core, {memory[i] / (1 << 20):F0} MiB");
+                output.WriteLine($"{cluster.All[i].Name}: idle {(after[i] - before[i]) / Window.TotalSeconds * 100:F1} % of a core, "
+                    + $"{memory[i] / (1 << 20):F0} MiB");
 
             long epoch = (await cluster.All[0].TopologyAsync()).Epoch;
             var others = cluster.All[1..].Select(node =>

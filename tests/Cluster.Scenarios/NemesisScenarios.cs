@@ -58,7 +58,8 @@ public class NemesisScenarios(ITestOutputHelper output)
         }
         while (clock.Elapsed.TotalMinutes < minutes);
 
-        Say($"nemesis: {runs} runs, seeds up to {seed - 1}, {clock.Elapsed.TotalHours:F2} h, {failed.Count} failed {string.Join(' ', failed)}");
+        Say($"nemesis: {runs} runs, seeds up to {seed - 1}, {clock.Elapsed.TotalHours:F2} h, "
+            + $"{failed.Count} failed {string.Join(' ', failed)}");
         Say($"total of the runs that passed: {total}");
         Assert.Empty(failed);
     }

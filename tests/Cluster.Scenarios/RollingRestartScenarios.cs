@@ -35,7 +35,9 @@ public class RollingRestartScenarios(SharedCluster shared, ITestOutputHelper out
         await load.MoreAsync(100);
         await load.StopAsync();
         long unplanned = (await cluster.All[0].TopologyAsync()).Shards.Sum(shard => shard.Term) - termsBefore - planned;
-        output.WriteLine($"{load.Acknowledged} acknowledged, {load.Refusals} refused and repeated, {load.Unknown} unknown, {load.Closed} connections closed, {planned} planned and {unplanned} other elections, longest pause {load.LongestPause.TotalMilliseconds:F0} ms");
+        output.WriteLine($"{load.Acknowledged} acknowledged, {load.Refusals} refused and repeated, {load.Unknown} unknown, "
+            + $"{load.Closed} connections closed, {planned} planned and {unplanned} other elections, "
+            + $"longest pause {load.LongestPause.TotalMilliseconds:F0} ms");
         if (unplanned <= 0) Assert.Equal(0, load.Unknown);
         using var client = cluster.All[0].Connect();
         await load.VerifyAsync(client);

@@ -34,7 +34,8 @@ public class StartScenarios(ITestOutputHelper output)
             Directory.Move(cluster.All[0].Folder, cluster.All[0].Folder + ".gone");
             clock.Restart();
             await Task.WhenAll(cluster.All[1].StartAsync(), cluster.All[2].StartAsync());
-            output.WriteLine($"ready after {clock.Elapsed.TotalMilliseconds:F0} ms, all shards led {(await cluster.IsLedByTheLivingAsync()).TotalMilliseconds:F0} ms after the ready lines");
+            output.WriteLine($"ready after {clock.Elapsed.TotalMilliseconds:F0} ms, "
+                + $"all shards led {(await cluster.IsLedByTheLivingAsync()).TotalMilliseconds:F0} ms after the ready lines");
             using var client = cluster.All[1].Connect();
             await WriteLoad.VerifyAsync(client, writes);
             for (int i = 0; i < 16; i++) Assert.Equal("OK", (await client.AnswerAsync("SET", $"after{i}", "1")).Text);

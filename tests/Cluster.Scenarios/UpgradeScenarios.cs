@@ -86,7 +86,8 @@ public class UpgradeScenarios(SharedCluster shared, ITestOutputHelper output)
                 line);
             await load.MoreAsync(50);
             await load.StopAsync();
-            output.WriteLine($"{load.Acknowledged} acknowledged, {load.Refusals} refused and repeated, {load.Unknown} unknown, {load.Closed} connections closed, longest pause {load.LongestPause.TotalMilliseconds:F0} ms");
+            output.WriteLine($"{load.Acknowledged} acknowledged, {load.Refusals} refused and repeated, {load.Unknown} unknown, "
+                + $"{load.Closed} connections closed, longest pause {load.LongestPause.TotalMilliseconds:F0} ms");
             using var reader = cluster.All[0].Connect();
             await load.VerifyAsync(reader);
         }
@@ -117,7 +118,10 @@ public class UpgradeScenarios(SharedCluster shared, ITestOutputHelper output)
 
         var writes = await load.StopAsync();
         await cluster.IsWholeAsync();
-        output.WriteLine($"{writes.Count} writes, {load.Acknowledged} acknowledged, {writes.Count(write => write.Outcome == WriteOutcome.Refused)} refused, {writes.Count(write => write.Outcome == WriteOutcome.Unknown)} of unknown outcome; longest pause {load.LongestPause.TotalMilliseconds:F0} ms");
+        output.WriteLine($"{writes.Count} writes, {load.Acknowledged} acknowledged, "
+            + $"{writes.Count(write => write.Outcome == WriteOutcome.Refused)} refused, "
+            + $"{writes.Count(write => write.Outcome == WriteOutcome.Unknown)} of unknown outcome; "
+            + $"longest pause {load.LongestPause.TotalMilliseconds:F0} ms");
         using var client = cluster.All[0].Connect();
         await WriteLoad.VerifyAsync(client, writes);
     }
@@ -177,7 +181,8 @@ public class UpgradeScenarios(SharedCluster shared, ITestOutputHelper output)
             {
                 // This build reports that it cannot read the other's data. The node continues with the other build.
                 Assert.NotEqual(0, await node.Process.ExitCodeAsync());
-                output.WriteLine($"{where}: {node.Name} did not start: {CannotRun(node) ?? throw new InvalidOperationException($"{node.Name} does not say why it ended")}");
+                output.WriteLine($"{where}: {node.Name} did not start: "
+                    + $"{CannotRun(node) ?? throw new InvalidOperationException($"{node.Name} does not say why it ended")}");
                 node.Program = before;
                 await node.StartAsync();
                 await cluster.IsWholeUnderLoadAsync();

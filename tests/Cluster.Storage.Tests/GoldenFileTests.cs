@@ -15,7 +15,9 @@ namespace Cluster.Storage.Tests;
 public sealed class GoldenFileTests
 {
     private const string Content =
-        "1-120 commit 120 term 2 digest 1b4915dbbf72efb5 time 1 count 17/17 terms TermStart { Term = 1, First = 1 } TermStart { Term = 2, First = 62 } configuration 78 78 topology 99 5:224+157 7:1476+102 9:3534+155 12:4377+189x 16:3268+28x 20:1343+77x 24:2585+174x 27:2815+156 29:3416+70 36:3067+153 43:4622+108 48:987+88 51:654+168 54:4157+164x 55:3961+148 56:902+37 57:3737+56x ";
+        "1-120 commit 120 term 2 digest 1b4915dbbf72efb5 time 1 count 17/17 terms TermStart { Term = 1, First = 1 } TermStart { Term = 2, "
+        + "First = 62 } configuration 78 78 topology 99 5:224+157 7:1476+102 9:3534+155 12:4377+189x 16:3268+28x 20:1343+77x 24:2585+174x "
+        + "27:2815+156 29:3416+70 36:3067+153 43:4622+108 48:987+88 51:654+168 54:4157+164x 55:3961+148 56:902+37 57:3737+56x ";
 
     [Theory]
     [InlineData("", false)]
@@ -57,7 +59,8 @@ public sealed class GoldenFileTests
             Assert.True(record.HasStamp);
             var stamp = record.Stamp;
             var session = stamp.Opens ? $"opens {stamp.Id}" : $"of {stamp.Opening}";
-            return $"{record.Kind} {record.Lsn} {record.Term} {record.Timestamp} {session} {stamp.Sequence} {(stamp.IsKept ? "kept" : "left out")} {Convert.ToHexString(stamp.Reply)} {record.Payload.Length}";
+            return $"{record.Kind} {record.Lsn} {record.Term} {record.Timestamp} {session} {stamp.Sequence} "
+                + $"{(stamp.IsKept ? "kept" : "left out")} {Convert.ToHexString(stamp.Reply)} {record.Payload.Length}";
         }
     }
 
@@ -91,7 +94,12 @@ public sealed class GoldenFileTests
     }
 
     private const string MergedContent =
-        "179-240 commit 240 term 1 digest 52274327d685a79a time 1 count 51/51 terms TermStart { Term = 1, First = 1 } configuration 240 240 topology 229 1:1947+30 2:581+141 3:1887+36x 4:441+199x 5:2183+141 6:462+147 7:1993+76 8:388+117x 9:2474+194 10:849+160 12:779+35 13:1517+168 14:884+98 15:625+95 16:2055+89 18:1481+71 20:830+21 21:2657+175 22:312+43x 23:860+90 24:379+38x 25:204+184 26:2138+29 27:3034+71 28:1271+65 29:2340+118 31:1352+105x 33:1651+145 34:1568+67 35:1954+45x 36:1089+166 37:2684+124 38:1812+59 39:736+19x 40:532+197x 41:1416+5 43:2880+98x 44:2298+145 45:1261+107 46:998+93x 47:1789+81 48:2824+145x 49:664+96 50:1733+8 51:2527+74x 52:529+36 53:224+68 56:966+99x 57:380+66 58:738+130 59:2085+29x";
+        "179-240 commit 240 term 1 digest 52274327d685a79a time 1 count 51/51 terms TermStart { Term = 1, "
+        + "First = 1 } configuration 240 240 topology 229 1:1947+30 2:581+141 3:1887+36x 4:441+199x 5:2183+141 6:462+147 7:1993+76 "
+        + "8:388+117x 9:2474+194 10:849+160 12:779+35 13:1517+168 14:884+98 15:625+95 16:2055+89 18:1481+71 20:830+21 21:2657+175 "
+        + "22:312+43x 23:860+90 24:379+38x 25:204+184 26:2138+29 27:3034+71 28:1271+65 29:2340+118 31:1352+105x 33:1651+145 34:1568+67 "
+        + "35:1954+45x 36:1089+166 37:2684+124 38:1812+59 39:736+19x 40:532+197x 41:1416+5 43:2880+98x 44:2298+145 45:1261+107 46:998+93x "
+        + "47:1789+81 48:2824+145x 49:664+96 50:1733+8 51:2527+74x 52:529+36 53:224+68 56:966+99x 57:380+66 58:738+130 59:2085+29x";
 
     [Fact]
     public void A_manifest_and_data_files_of_version_1_are_read()

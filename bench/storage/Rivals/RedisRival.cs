@@ -19,7 +19,8 @@ internal sealed class RedisRival : IDisposable
         try
         {
             using var version = Process.Start(new ProcessStartInfo("redis-server", "--version") { RedirectStandardOutput = true })!;
-            Description = $"appendfsync always, {version.StandardOutput.ReadToEnd().Split(' ').FirstOrDefault(static word => word.StartsWith("v=", StringComparison.Ordinal))}";
+            string[] words = version.StandardOutput.ReadToEnd().Split(' ');
+            Description = $"appendfsync always, {words.FirstOrDefault(static word => word.StartsWith("v=", StringComparison.Ordinal))}";
             IsThere = true;
         }
         catch (System.ComponentModel.Win32Exception)

@@ -76,7 +76,9 @@ internal static class AppendRows
             };
         })
     {
-        Note = "32 records in flight, so that one batch is laid out while the one before is synced; raw: writes of 1 MiB with fdatasync to a growing file, before and after ours; SQLite: transactions of 16; Redis: a pipeline of 16",
+        Note = "32 records in flight, so that one batch is laid out while the one before is synced; raw: "
+            + "writes of 1 MiB with fdatasync to a growing file, before and after ours; SQLite: transactions of 16; Redis: "
+            + "a pipeline of 16",
     };
 
     private static (double Rate, long Syncs, long Records, double CpuNanoseconds) Append(

@@ -31,7 +31,8 @@ internal static class GetRows
         })
     {
         Limit = TimeSpan.FromMinutes(8), // includes filling the shared store, SQLite and Redis
-        Note = "raw: preads of the same size at random places of the same files; SQLite: one read transaction, 256 MiB of cache and mmap; Redis: a pipeline of 256 GETs",
+        Note = "raw: preads of the same size at random places of the same files; SQLite: one read transaction, 256 MiB of cache and mmap; "
+            + "Redis: a pipeline of 256 GETs",
     };
 
     public static readonly Row Buffer = new(

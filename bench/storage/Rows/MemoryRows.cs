@@ -41,7 +41,8 @@ internal static class MemoryRows
         })
     {
         IsRate = false,
-        Note = "resident memory of a fresh process that opened the store, less what it had before (the log's buffers and the allocator's share are in it); TTL: the difference of two stores of a million keys",
+        Note = "resident memory of a fresh process that opened the store, less what it had before (the log's buffers and the allocator's "
+            + "share are in it); TTL: the difference of two stores of a million keys",
     };
 
     /// <summary>The resident memory of a fresh process that has opened a store with this many keys.</summary>

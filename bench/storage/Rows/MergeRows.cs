@@ -46,7 +46,8 @@ internal static class MergeRows
     {
         IsRate = false,
         IsLong = true,
-        Note = "live data: what the store takes on disk with each key written once. A stall beside one of the idle timer's or of the sync probe's at the same time is the machine's",
+        Note = "live data: what the store takes on disk with each key written once. A stall beside one of the idle timer's or of the sync "
+            + "probe's at the same time is the machine's",
     };
 
     private static double Overwrite(Workplace place, int keys, bool merge, TimeSpan time, out MergeStatus status)
@@ -117,7 +118,8 @@ internal static class MergeRows
                 if ((long)at.TotalSeconds % 30 != 0)
                     return;
                 var status = open.Store.MergeStatus;
-                place.Progress($"overwrite: {at.TotalSeconds:F0} s, disk {Bytes(shard) / (double)live:F2} × live, longest {latencies.Longest.TotalMilliseconds:F0} ms, {status.Merges} merges");
+                place.Progress($"overwrite: {at.TotalSeconds:F0} s, disk {Bytes(shard) / (double)live:F2} × live, "
+                    + $"longest {latencies.Longest.TotalMilliseconds:F0} ms, {status.Merges} merges");
                 if (status.Failure is { } failure)
                     throw new InvalidOperationException("the merge failed", failure);
             });

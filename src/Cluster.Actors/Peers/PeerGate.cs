@@ -94,13 +94,16 @@ public sealed class PeerGate : ReceiveActor
     private (HelloRefusal?, string) Check(Hello hello)
     {
         if (hello.Version != PeerProtocolVersion.Current)
-            return (HelloRefusal.Version, $"{_settings.NodeName} speaks peer protocol {PeerProtocolVersion.Current}, not {hello.Version}: run the same version on both");
+            return (HelloRefusal.Version, $"{_settings.NodeName} speaks peer protocol {PeerProtocolVersion.Current}, not {hello.Version}: "
+                + $"run the same version on both");
         if ((hello.Nonce != Guid.Empty) != _settings.Secrets.AreNeeded)
-            return (HelloRefusal.Secret, $"{(_settings.Secrets.AreNeeded ? hello.FromName : _settings.NodeName)} has no shared secret, the other node has one: set the same cluster.secret on both");
+            return (HelloRefusal.Secret, $"{(_settings.Secrets.AreNeeded ? hello.FromName : _settings.NodeName)} has no shared secret, "
+                + $"the other node has one: set the same cluster.secret on both");
         switch (_settings.Lineage.Judge(hello.Lineage))
         {
             case LineageRelation.OtherCluster:
-                return (HelloRefusal.Cluster, $"{_settings.NodeName} belongs to cluster {_settings.Lineage.ClusterId}, not {hello.ClusterId}: check addresses and data folders");
+                return (HelloRefusal.Cluster, $"{_settings.NodeName} belongs to cluster {_settings.Lineage.ClusterId}, "
+                    + $"not {hello.ClusterId}: check addresses and data folders");
             case LineageRelation.GivenUp or LineageRelation.Superseded:
                 return (HelloRefusal.Generation, $"{_settings.NodeName} is in recovery generation {_settings.Lineage.Generation}, not "
                     + $"{hello.RecoveryGeneration}: move the older side's data folder away and start it with an empty one, as a new node");

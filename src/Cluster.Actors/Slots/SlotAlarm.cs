@@ -10,7 +10,9 @@ public static class SlotAlarm
     {
         var slot = standing.Slot;
         bool isLost = standing.State == SlotState.Lost;
-        string held = string.Create(CultureInfo.InvariantCulture, $"replication slot {slot.Name} of shard {shard} {(isLost ? "is invalidated" : "is at risk")}: it needs the log from LSN {slot.Restart.Value} on, {standing.RetainedBytes / 1e6:F1} MB");
+        string held = string.Create(CultureInfo.InvariantCulture,
+            $"replication slot {slot.Name} of shard {shard} {(isLost ? "is invalidated" : "is at risk")}: "
+            + $"it needs the log from LSN {slot.Restart.Value} on, {standing.RetainedBytes / 1e6:F1} MB");
         string limit = isLost ? $"; {Reason(standing.Passed)}" : Left(standing);
         return held + limit + ". " + Advice(slot, isLost, shard);
     }

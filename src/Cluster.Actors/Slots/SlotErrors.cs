@@ -10,13 +10,18 @@ public static class SlotErrors
     {
         SlotVerdict.NotLeader => "TRYAGAIN the shard's leader changed before the command took effect",
         SlotVerdict.OutcomeUnknown => "TRYAGAIN the shard's leader changed before the command was committed; it is safe to repeat",
-        SlotVerdict.NoSuchSlot => string.Create(CultureInfo.InvariantCulture, $"NOSLOT shard {shard} has no replication slot '{name}'; create it with CLUSTER REPLSLOT CREATE {shard} {name}, or see CLUSTER REPLSLOT LIST"),
+        SlotVerdict.NoSuchSlot => string.Create(CultureInfo.InvariantCulture,
+            $"NOSLOT shard {shard} has no replication slot '{name}'; create it with CLUSTER REPLSLOT CREATE {shard} {name}, "
+            + $"or see CLUSTER REPLSLOT LIST"),
         SlotVerdict.Invalidated => string.Create(CultureInfo.InvariantCulture,
             $"SLOTLOST replication slot '{name}' of shard {shard} was invalidated: "
             + $"{SlotAlarm.Reason(slot?.Invalidation ?? SlotInvalidation.None)}. "
             + $"Drop it with CLUSTER REPLSLOT DROP {shard} {name}, create it again, and start from a snapshot"),
-        SlotVerdict.NameTaken => string.Create(CultureInfo.InvariantCulture, $"ERR shard {shard} has a replication slot '{name}' of another kind or with other limits: use another name, or run CLUSTER REPLSLOT DROP {shard} {name} first"),
-        SlotVerdict.InvalidName => $"ERR expected the name of a replication slot: 1 to {ReplicationSlotName.BytesMax} of a-z, 0-9, '.', '_', '-', the first a letter or digit; got '{name}'",
+        SlotVerdict.NameTaken => string.Create(CultureInfo.InvariantCulture,
+            $"ERR shard {shard} has a replication slot '{name}' of another kind or with other limits: use another name, "
+            + $"or run CLUSTER REPLSLOT DROP {shard} {name} first"),
+        SlotVerdict.InvalidName => $"ERR expected the name of a replication slot: 1 to {ReplicationSlotName.BytesMax} of a-z, 0-9, '.', "
+            + $"'_', '-', the first a letter or digit; got '{name}'",
         SlotVerdict.TooManySlots => string.Create(CultureInfo.InvariantCulture,
             $"ERR shard {shard} has the maximum number of replication slots; see CLUSTER REPLSLOT LIST {shard}"),
         SlotVerdict.OfReplica =>

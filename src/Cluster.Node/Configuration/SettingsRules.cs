@@ -18,11 +18,13 @@ internal static partial class SettingsRules
             $"cluster.node-name: expected letters, digits, '.', '_' and '-', got '{settings.NodeName}'");
         Require(!settings.Region.Any(char.IsWhiteSpace), $"cluster.region: expected a name without spaces, got '{settings.Region}'");
         Require(settings.WriteTimeout > settings.ElectionTimeout,
-            $"cluster.write-timeout: expected more than cluster.election-timeout ({settings.ElectionTimeout.TotalMilliseconds}ms), got {settings.WriteTimeout.TotalMilliseconds}ms");
+            $"cluster.write-timeout: expected more than cluster.election-timeout ({settings.ElectionTimeout.TotalMilliseconds}ms), "
+            + $"got {settings.WriteTimeout.TotalMilliseconds}ms");
         Require(settings.Reads == ReadMode.Quorum || BootClock.Instance is not null,
             "cluster.reads = lease needs a clock that runs during suspend (CLOCK_BOOTTIME), which this system lacks; use quorum");
         Require(settings.FreeBytesHigh >= settings.FreeBytesLow,
-            $"cluster.free-bytes-high: expected at least cluster.free-bytes-low ({settings.FreeBytesLow} bytes), got {settings.FreeBytesHigh} bytes");
+            $"cluster.free-bytes-high: expected at least cluster.free-bytes-low ({settings.FreeBytesLow} bytes), "
+            + $"got {settings.FreeBytesHigh} bytes");
         Require(settings.BootstrapExpect <= 1 || settings.SeedNodes.Length > 0,
             $"cluster.bootstrap-expect = {settings.BootstrapExpect} needs akka.cluster.seed-nodes, so that the nodes can find each other");
         Require(settings.BootstrapExpect > 0 || settings.SeedNodes.Length > 0,
@@ -63,7 +65,8 @@ internal static partial class SettingsRules
                     $"{all[i].Key} and {all[j].Key} are both {all[i].Endpoint.Port}");
         Require(!IsAny(settings.Resp.Host) || settings.RespAnnounced.Host.Length > 0,
             $"cluster.resp.host = {settings.Resp.Host} needs cluster.resp.announce-host: the address at which clients reach this node");
-        Require(!IsAny(settings.Remoting.Host), $"akka.remote.dot-netty.tcp.hostname: expected the address at which other nodes reach this one, got '{settings.Remoting.Host}'");
+        Require(!IsAny(settings.Remoting.Host), $"akka.remote.dot-netty.tcp.hostname: expected the address at which other nodes reach "
+            + $"this one, got '{settings.Remoting.Host}'");
     }
 
     /// <summary>Without a shared secret callers are unauthenticated, so remoting and HTTP must stay on loopback.</summary>

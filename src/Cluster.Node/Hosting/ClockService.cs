@@ -80,7 +80,8 @@ internal sealed class ClockService : IAsyncDisposable
             if (_clocks.Hybrid.Steady < warnAt) continue;
             warnAt = long.MaxValue;
             _log.LogWarning(
-                "this node leads no shard until the wall clocks of a majority of the nodes agree: start the other nodes and set their clocks, "
+                "this node leads no shard until the wall clocks of a majority of the nodes agree: "
+                + "start the other nodes and set their clocks, "
                 + "or check this clock and restart with -D cluster.trust-clock=on");
         }
     }

@@ -18,13 +18,16 @@ public static class SegmentDump
             return false;
         }
 
-        Line(output, $"segment: version {SegmentHeader.Version}, shard {header.Shard}, segment id {header.SegmentId:x16}, first LSN {header.First}, digest before {header.DigestBefore:x16}, term before {header.TermBefore}, cluster id {header.ClusterId}, created at {header.CreatedAt}");
+        Line(output, $"segment: version {SegmentHeader.Version}, shard {header.Shard}, segment id {header.SegmentId:x16}, ",
+            $"first LSN {header.First}, digest before {header.DigestBefore:x16}, term before {header.TermBefore}, ",
+            $"cluster id {header.ClusterId}, created at {header.CreatedAt}");
         using var scanner = new BatchScanner(file, header);
         while (scanner.TryNext(out var batch, out var content))
         {
             cancellation.ThrowIfCancellationRequested();
             var offset = scanner.Offset - batch.Length;
-            Line(output, $"batch: offset {offset}, length {batch.Length}, first LSN {batch.First}, record count {batch.Count}, commit LSN {batch.Commit}, synced through {batch.SyncedThrough}, digest {batch.Digest:x16}");
+            Line(output, $"batch: offset {offset}, length {batch.Length}, first LSN {batch.First}, record count {batch.Count}, ",
+                $"commit LSN {batch.Commit}, synced through {batch.SyncedThrough}, digest {batch.Digest:x16}");
             if (records)
                 Records(output, content, offset);
         }
@@ -47,7 +50,8 @@ public static class SegmentDump
             var session = record.HasSession
                 ? FormattableString.Invariant($", session id {record.Session.Id}, session sequence {record.Session.Sequence}")
                 : Stamp(record);
-            Line(output, $"  record: offset {offset + at}, length {record.Length}, kind {record.Kind}, LSN {record.Lsn}, term {record.Term}, timestamp {record.Timestamp}{session}, payload {record.Payload.Length} bytes");
+            Line(output, $"  record: offset {offset + at}, length {record.Length}, kind {record.Kind}, LSN {record.Lsn}, ",
+                $"term {record.Term}, timestamp {record.Timestamp}{session}, payload {record.Payload.Length} bytes");
             at += record.Length;
         }
     }
@@ -62,5 +66,6 @@ public static class SegmentDump
         return FormattableString.Invariant($", {session}, session sequence {stamp.Sequence}, reply {reply}");
     }
 
-    private static void Line(TextWriter output, FormattableString text) => output.WriteLine(text.ToString(CultureInfo.InvariantCulture));
+    internal static void Line(TextWriter output, params FormattableString[] parts) =>
+        output.WriteLine(string.Concat(parts.Select(static part => part.ToString(CultureInfo.InvariantCulture))));
 }

@@ -1,7 +1,7 @@
-using System.Globalization;
 using Cluster.Storage.Files;
 using Cluster.Storage.Keys.DataFiles;
 using Cluster.Storage.State;
+using static Cluster.Storage.Repair.SegmentDump;
 
 namespace Cluster.Storage.Repair;
 
@@ -35,13 +35,17 @@ public static class StorageDump
             return false;
         }
 
-        Line(output, $"manifest: version {ShardManifestFile.Version}, shard {manifest.Shard}, cluster id {manifest.ClusterId}, merged through {manifest.MergedThrough}, regarded commit {manifest.RegardedCommit}, digest {manifest.Digest:x16}, last term {manifest.LastTerm}, last timestamp {manifest.LastTimestamp}");
+        Line(output, $"manifest: version {ShardManifestFile.Version}, shard {manifest.Shard}, cluster id {manifest.ClusterId}, ",
+            $"merged through {manifest.MergedThrough}, regarded commit {manifest.RegardedCommit}, digest {manifest.Digest:x16}, ",
+            $"last term {manifest.LastTerm}, last timestamp {manifest.LastTimestamp}");
         foreach (var file in manifest.Files)
-            Line(output, $"data file: {file.Name}, clean through {file.CleanThrough}, length {file.Bytes}, entries {file.Entries}, checksum {file.Checksum:x8}");
+            Line(output, $"data file: {file.Name}, clean through {file.CleanThrough}, length {file.Bytes}, entries {file.Entries}, ",
+                $"checksum {file.Checksum:x8}");
         foreach (var start in manifest.Terms)
             Line(output, $"term: {start.Term}, first LSN {start.First}");
         foreach (var control in manifest.Controls)
-            Line(output, $"control record: kind {control.Kind}, LSN {control.Lsn}, term {control.Term}, timestamp {control.Timestamp}, payload {control.Payload.Length} bytes");
+            Line(output, $"control record: kind {control.Kind}, LSN {control.Lsn}, term {control.Term}, timestamp {control.Timestamp}, ",
+                $"payload {control.Payload.Length} bytes");
         foreach (var section in manifest.Sections)
             Line(output, $"section: kind {(ushort)section.Kind}, {section.Content.Length} bytes");
         Line(output, $"end: {manifest.Files.Count} data files, {manifest.Terms.Count} terms");
@@ -54,19 +58,24 @@ public static class StorageDump
         try
         {
             using var reader = DataFileReader.OpenAlone(file, out var header);
-            Line(output, $"data file: version {DataFileHeader.Version}, shard {header.Shard}, id {header.Id:x16}, first LSN {header.First}, last LSN {reader.Footer.Last}, cluster id {header.ClusterId}, entries {reader.Footer.Entries}, tombstones {reader.Footer.Tombstones}");
+            Line(output, $"data file: version {DataFileHeader.Version}, shard {header.Shard}, id {header.Id:x16}, ",
+                $"first LSN {header.First}, last LSN {reader.Footer.Last}, cluster id {header.ClusterId}, ",
+                $"entries {reader.Footer.Entries}, tombstones {reader.Footer.Tombstones}");
             for (var offset = reader.Offset; reader.TryNext(); offset = reader.Offset)
             {
                 cancellation.ThrowIfCancellationRequested();
                 var section = reader.Section;
-                Line(output, $"section: offset {offset}, number {section.Number}, entries {section.Entries}, index length {section.IndexBytes}, values length {section.ValueBytes}, first LSN {section.First}, last LSN {section.Last}");
+                Line(output, $"section: offset {offset}, number {section.Number}, entries {section.Entries}, ",
+                    $"index length {section.IndexBytes}, values length {section.ValueBytes}, first LSN {section.First}, ",
+                    $"last LSN {section.Last}");
                 for (var index = reader.Index; !index.IsEmpty;)
                 {
                     var entry = reader.Take(ref index);
                     if (entry.Kind != DataEntryKind.Tombstone)
                         reader.Operation(entry, out _);
                     if (records)
-                        Line(output, $"  entry: kind {entry.Kind}, key {entry.Key.Length} bytes, offset {entry.Offset}, operation length {entry.OperationLength}, LSN {entry.Lsn}, expires at {entry.ExpiresAt}");
+                        Line(output, $"  entry: kind {entry.Kind}, key {entry.Key.Length} bytes, offset {entry.Offset}, ",
+                            $"operation length {entry.OperationLength}, LSN {entry.Lsn}, expires at {entry.ExpiresAt}");
                 }
             }
 
@@ -79,6 +88,4 @@ public static class StorageDump
             return false;
         }
     }
-
-    private static void Line(TextWriter output, FormattableString text) => output.WriteLine(text.ToString(CultureInfo.InvariantCulture));
 }

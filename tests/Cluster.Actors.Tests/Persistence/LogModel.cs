@@ -41,5 +41,6 @@ internal sealed class LogModel
         _histories.TryGetValue(id, out var history) ? Line(id, history.Highest, history.Entries) : Line(id, 0, [])));
 
     public static string Line(string id, long highest, IEnumerable<(long SequenceNr, string Text)> entries) =>
-        $"{id} ({highest}): {string.Join(' ', entries.Select(entry => $"{entry.SequenceNr}={entry.Text[..Math.Min(12, entry.Text.Length)]}/{entry.Text.Length}"))}";
+        $"{id} ({highest}): " + string.Join(' ', entries.Select(entry =>
+            $"{entry.SequenceNr}={entry.Text[..Math.Min(12, entry.Text.Length)]}/{entry.Text.Length}"));
 }

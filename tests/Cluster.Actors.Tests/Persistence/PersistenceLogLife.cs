@@ -256,7 +256,8 @@ internal sealed class PersistenceLogLife
 
         LogModel expected = _base.Clone();
         for (int i = 0; i < acknowledged; i++) _since[i].Apply(expected);
-        Assert.Fail($"{acknowledged} of {_since.Count} operations were acknowledged, which gives\n{expected.Show(Ids)}\nbut after the restart there is\n{found}");
+        Assert.Fail($"{acknowledged} of {_since.Count} operations were acknowledged, which gives\n{expected.Show(Ids)}\n"
+            + $"but after the restart there is\n{found}");
     }
 
     private void Open()

@@ -47,7 +47,8 @@ public sealed class VerifyVerbTests : IDisposable, ILogListener, IRecordReplay
         var (code, text) = await Run();
         Assert.Equal(0, code);
         Assert.Matches(
-            "^node.state: node .*, 2 shards; ok\nbootstrap.state: no topology yet; ok\nshard-0000: LSN 1 to 300 .*; ok\nshard-0001: .*; ok\nplugins/journal/log: LSN 1 to 300 .*; ok\n$",
+            "^node.state: node .*, 2 shards; ok\nbootstrap.state: no topology yet; ok\nshard-0000: LSN 1 to 300 .*; ok\nshard-0001: .*; "
+            + "ok\nplugins/journal/log: LSN 1 to 300 .*; ok\n$",
             text);
 
         string segment = Directory.GetFiles(Path.Combine(_folder.Path, "plugins/journal/log"), "wal-*").Order().First();
@@ -149,7 +150,8 @@ public sealed class VerifyVerbTests : IDisposable, ILogListener, IRecordReplay
         var (code, text) = await Run();
         Assert.Equal(0, code);
         Assert.DoesNotContain("MISSING", text);
-        Assert.Matches("shard-0000.evidence-00000000000000ff: a discarded replica.*\nshard-0000.incoming: .*the transfer will restart\nshard-0001.install: .*the next start completes the installation\nshard-0001.replaced: .*deleted once", text);
+        Assert.Matches("shard-0000.evidence-00000000000000ff: a discarded replica.*\nshard-0000.incoming: .*the transfer will restart\n"
+            + "shard-0001.install: .*the next start completes the installation\nshard-0001.replaced: .*deleted once", text);
 
         Flip(Path.Combine(_folder.Path, "shard-0001.install"), 30);
         (code, text) = await Run();

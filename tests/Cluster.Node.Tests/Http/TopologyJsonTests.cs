@@ -42,8 +42,10 @@ public class TopologyJsonTests
         Assert.Equal(
             """
             {"epoch":7,"level":1,"requiredLevel":2,"nodes":[
-            {"id":"11111111-1111-1111-1111-111111111111","name":"node-1","remote":"akka.tcp://cluster@127.0.0.1:4053","resp":"127.0.0.1:7379","http":"127.0.0.1:8379","region":"eu","status":"up","lowestLevel":1,"highestLevel":3},
-            {"id":"22222222-2222-2222-2222-222222222222","name":"node-2","remote":"akka.tcp://cluster@127.0.0.1:4054","resp":"127.0.0.1:7380","http":"127.0.0.1:8380","region":"","status":"unreachable"}
+            {"id":"11111111-1111-1111-1111-111111111111","name":"node-1","remote":"akka.tcp://cluster@127.0.0.1:4053",
+            "resp":"127.0.0.1:7379","http":"127.0.0.1:8379","region":"eu","status":"up","lowestLevel":1,"highestLevel":3},
+            {"id":"22222222-2222-2222-2222-222222222222","name":"node-2","remote":"akka.tcp://cluster@127.0.0.1:4054",
+            "resp":"127.0.0.1:7380","http":"127.0.0.1:8380","region":"","status":"unreachable"}
             ],"shards":[
             {"shard":0,"term":3,"leader":"node-1","commitLsn":41,"replicas":[
             {"node":"node-1","role":"leader","state":"leading","appliedLsn":41,"durableLsn":42},

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Globalization;
 using Xunit;
 using Xunit.Abstractions;
 
@@ -56,8 +57,9 @@ public sealed class DecoderFuzzTests(ITestOutputHelper output)
             }
 
             var mean = (GC.GetAllocatedBytesForCurrentThread() - before) / Math.Max(1, Inputs);
-            output.WriteLine(FormattableString.Invariant(
-                $"fuzz: {decoder,-20} {Inputs,12:N0} inputs, {refused,10:N0} typed errors, {clock.Elapsed.TotalSeconds,7:N1} s, at most {most:N0} bytes for one"));
+            output.WriteLine(string.Create(CultureInfo.InvariantCulture,
+                $"fuzz: {decoder,-20} {Inputs,12:N0} inputs, {refused,10:N0} typed errors, {clock.Elapsed.TotalSeconds,7:N1} s, "
+                + $"at most {most:N0} bytes for one"));
             Assert.True(mean < 256 << 10, $"{decoder}: {mean} bytes per input");
         }
     }

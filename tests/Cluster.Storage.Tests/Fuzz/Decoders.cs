@@ -102,7 +102,10 @@ internal sealed class Decoders
 
     private byte[] TruncationIntentBytes()
     {
-        new TruncationIntent { Keep = new Lsn(7), Shortened = new Lsn(3), Length = 900, HeaderOffset = 200, Header = new byte[BatchHeader.Bytes] }.Save(_files, Folder, ICrashPoints.None);
+        new TruncationIntent
+        {
+            Keep = new Lsn(7), Shortened = new Lsn(3), Length = 900, HeaderOffset = 200, Header = new byte[BatchHeader.Bytes],
+        }.Save(_files, Folder, ICrashPoints.None);
         return _files.ReadAll(Path.Combine(Folder, TruncationIntent.FileName));
     }
 

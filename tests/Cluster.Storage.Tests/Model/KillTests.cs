@@ -41,7 +41,8 @@ public sealed class KillTests(ITestOutputHelper output) : IDisposable
             Check(new Lsn(reported), closesInOrder: random.Next(2) == 0);
         }
 
-        output.WriteLine($"kills: {kills:N0}, {whileOpening} before the first record, {atPoints} at crash points, {_known} records in the end, {_merged} of them merged, {clock.Elapsed.TotalSeconds:N1} s");
+        output.WriteLine($"kills: {kills:N0}, {whileOpening} before the first record, {atPoints} at crash points, "
+            + $"{_known} records in the end, {_merged} of them merged, {clock.Elapsed.TotalSeconds:N1} s");
         Assert.True(_merged > Lsn.None, "nothing was merged");
         Assert.True(reportedInAll > 0, "no process came to write anything");
     }

@@ -16,6 +16,7 @@ public sealed class PlantedBugTests(ITestOutputHelper output)
     {
         var found = StoreLifeTests.Check(LivesMax, 1, new LifeReport(), Enum.Parse<DiskLie>(lie), out var needed);
         Assert.True(found is not null, $"{lie}: not found in {LivesMax} lives");
-        output.WriteLine($"{lie}: found in life {needed}: {found.Split('\n').FirstOrDefault(static line => line.Contains("Exception", StringComparison.Ordinal))?.Trim()}");
+        output.WriteLine($"{lie}: found in life {needed}: "
+            + $"{found.Split('\n').FirstOrDefault(static line => line.Contains("Exception", StringComparison.Ordinal))?.Trim()}");
     }
 }

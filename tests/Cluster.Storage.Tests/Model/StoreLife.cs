@@ -1,3 +1,4 @@
+using System.Globalization;
 using Cluster.Storage.Files;
 using Cluster.Storage.Keys;
 using Cluster.Storage.Log;
@@ -81,8 +82,9 @@ internal sealed partial class StoreLife : ILogListener, IDisposable
 
     public void Dispose() => Bury();
 
-    public override string ToString() => FormattableString.Invariant(
-        $"fsync {_fsync}, segments of {_segmentBytes}, hints {_hints}: LSN {_model.Last}, acknowledged {_acknowledged}, synced {_synced}, commit {_model.Commit}, boot {_boot}");
+    public override string ToString() => string.Create(CultureInfo.InvariantCulture,
+        $"fsync {_fsync}, segments of {_segmentBytes}, hints {_hints}: LSN {_model.Last}, acknowledged {_acknowledged}, synced {_synced}, "
+        + $"commit {_model.Commit}, boot {_boot}");
 
     void ILogListener.Flushed(Lsn through)
     {

@@ -114,9 +114,10 @@ public sealed class StoreLifeTests(ITestOutputHelper output)
         needed = lives;
         if (failing is null)
             return null;
+        const string Test = nameof(A_store_keeps_flushed_records_and_shows_only_committed_ones_under_random_faults);
         return $"""
-            seed {seed}, life {lives}, shrunk to {failing.Length} steps. Live it again:
-            CLUSTER_MODEL_PROGRAM={string.Join(',', failing)} dotnet test tests/Cluster.Storage.Tests -c Release --filter {nameof(A_store_keeps_flushed_records_and_shows_only_committed_ones_under_random_faults)}
+            seed {seed}, life {lives}, shrunk to {failing.Length} steps. To repeat it:
+            CLUSTER_MODEL_PROGRAM={string.Join(',', failing)} dotnet test tests/Cluster.Storage.Tests -c Release --filter {Test}
             {cause}
             """;
     }

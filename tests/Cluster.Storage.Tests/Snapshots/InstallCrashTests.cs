@@ -53,7 +53,11 @@ public sealed class InstallCrashTests
                 life.Run(seed, seen, crashAt: point, skip: seed);
         }
 
-        Assert.Equal(Points.Where(point => hasOld || !point.Contains("old-", StringComparison.Ordinal)).Order(), seen.Where(static point => point.StartsWith("receive", StringComparison.Ordinal) || point.StartsWith("install", StringComparison.Ordinal) || point.StartsWith("snapshot", StringComparison.Ordinal)).Order());
+        Assert.Equal(
+            Points.Where(point => hasOld || !point.Contains("old-", StringComparison.Ordinal)).Order(),
+            seen.Where(static point => point.StartsWith("receive", StringComparison.Ordinal)
+                || point.StartsWith("install", StringComparison.Ordinal)
+                || point.StartsWith("snapshot", StringComparison.Ordinal)).Order());
     }
 
     [Theory]

@@ -79,7 +79,12 @@ public sealed class ReceiverTests
                     Assert.Equal(before, receiver.Position);
             }
 
-            Assert.Superset(new HashSet<SnapshotAcceptance> { SnapshotAcceptance.Taken, SnapshotAcceptance.Complete, SnapshotAcceptance.Duplicate, SnapshotAcceptance.Gap }, outcomes);
+            Assert.Superset(
+                new HashSet<SnapshotAcceptance>
+                {
+                    SnapshotAcceptance.Taken, SnapshotAcceptance.Complete, SnapshotAcceptance.Duplicate, SnapshotAcceptance.Gap,
+                },
+                outcomes);
             Assert.Equal(SnapshotAcceptance.Duplicate, receiver.Accept(ReplicaBench.Chunks(lease, 300)[^1]));
         }
 

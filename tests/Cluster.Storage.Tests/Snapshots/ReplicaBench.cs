@@ -160,9 +160,11 @@ internal sealed class ReplicaBench(LogBench bench) : IDisposable
     public string State(long now = 2_000_000)
     {
         var text = new System.Text.StringBuilder();
-        text.Append($"last {Store.LastLsn} commit {Store.CommitLsn} term {Store.LastTerm} digest {Store.Digest:x} count {Store.Count} terms {string.Join(' ', Store.Terms.Entries.ToArray())} ");
+        text.Append($"last {Store.LastLsn} commit {Store.CommitLsn} term {Store.LastTerm} digest {Store.Digest:x} count {Store.Count} "
+            + $"terms {string.Join(' ', Store.Terms.Entries.ToArray())} ");
         foreach (var control in new[] { Store.CommittedConfiguration, Store.CommittedTopology })
-            text.Append($"{control?.Kind} {control?.Lsn} {control?.Term} {control?.Timestamp} {Convert.ToHexString((control?.Payload ?? default).Span)} ");
+            text.Append($"{control?.Kind} {control?.Lsn} {control?.Term} {control?.Timestamp} "
+                + $"{Convert.ToHexString((control?.Payload ?? default).Span)} ");
         for (var key = 0; key < Keys; key++)
         {
             var name = BitConverter.GetBytes(key);

@@ -10,7 +10,11 @@ namespace Cluster.Storage.Tests.Snapshots;
 public sealed class SnapshotGoldenTests
 {
     private const string State =
-        "last 125 commit 125 term 5 digest dfb7202ef8a20330 count 16 terms TermStart { Term = 1, First = 1 } TermStart { Term = 2, First = 9 } TermStart { Term = 3, First = 29 } TermStart { Term = 4, First = 46 } TermStart { Term = 5, First = 87 } Configuration 108 5 1070 1C000000 Topology 100 5 990 16000000 7:100+705a70b8x 9:100+d4118f7f 10:0+0 12:41+e6365a4d 13:14+d2528ac 14:88+ed3be670x 20:116+705dbaba 21:92+a9cfc953 23:89+c8bd4e02 25:78+e85b9228x 26:102+b65cf352x 28:97+dd5f01a6 33:138+8fd033a2 36:88+f2b930f9 37:36+fd778a67x 39:16+a141f390 ";
+        "last 125 commit 125 term 5 digest dfb7202ef8a20330 count 16 terms TermStart { Term = 1, First = 1 } TermStart { Term = 2, "
+        + "First = 9 } TermStart { Term = 3, First = 29 } TermStart { Term = 4, First = 46 } TermStart { Term = 5, "
+        + "First = 87 } Configuration 108 5 1070 1C000000 Topology 100 5 990 16000000 7:100+705a70b8x 9:100+d4118f7f 10:0+0 "
+        + "12:41+e6365a4d 13:14+d2528ac 14:88+ed3be670x 20:116+705dbaba 21:92+a9cfc953 23:89+c8bd4e02 25:78+e85b9228x 26:102+b65cf352x "
+        + "28:97+dd5f01a6 33:138+8fd033a2 36:88+f2b930f9 37:36+fd778a67x 39:16+a141f390 ";
 
     private static readonly string[] Beside = ["first.chunk", "shard.install"];
 

@@ -41,7 +41,8 @@ public sealed record BootstrapState(
                 + "this node runs";
         // The topology is durable before the cluster id (NodeStorage.BelongTo). Without it the shards' recovery generation is unknown.
         if (ownCluster is not null && Committed is null)
-            return $"{folder} belongs to cluster {ownCluster}, but its {BootstrapFile.FileName} is missing: restore it, or move the folder away and start with an empty one, as a new node";
+            return $"{folder} belongs to cluster {ownCluster}, but its {BootstrapFile.FileName} is missing: restore it, "
+                + $"or move the folder away and start with an empty one, as a new node";
         return Committed is null ? null : levels.Refusal("this node", Committed.RequiredLevel);
     }
 

@@ -30,7 +30,8 @@ public sealed partial class DiscoveryActor
         switch (kinship)
         {
             case LineageRelation.OtherCluster:
-                string line = $"this node's data folder belongs to cluster {own.ClusterId}, but {info.Node.Name} at {info.Node.Remote} belongs to cluster {theirs.ClusterId}: check data-dir and seed-nodes";
+                string line = $"this node's data folder belongs to cluster {own.ClusterId}, "
+                    + $"but {info.Node.Name} at {info.Node.Remote} belongs to cluster {theirs.ClusterId}: check data-dir and seed-nodes";
                 if (info.Established && HasPrecedence(info) && !SeesMajority(now)) Refuse(line);
                 else LogConflict(line);
                 break;

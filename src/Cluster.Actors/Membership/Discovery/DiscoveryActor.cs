@@ -110,7 +110,8 @@ public sealed partial class DiscoveryActor : ReceiveActor, IWithTimers
 
         if (_phase == Phase.Forming)
         {
-            _bootstrap.Tick(now, now - _startedAt < _settings.SeedWait.TotalMicroseconds ? _settings.Seeds.FirstOrDefault(HasNotReplied) : null);
+            _bootstrap.Tick(
+                now, now - _startedAt < _settings.SeedWait.TotalMicroseconds ? _settings.Seeds.FirstOrDefault(HasNotReplied) : null);
             Flush();
             Report(_bootstrap.Waiting);
             SettleIfCommitted();

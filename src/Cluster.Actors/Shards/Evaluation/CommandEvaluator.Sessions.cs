@@ -177,7 +177,8 @@ internal sealed partial class CommandEvaluator
     private static void SetApplied(CommandBatch batch, Lsn lsn)
     {
         Span<byte> text = stackalloc byte[192];
-        Utf8.TryWrite(text, CultureInfo.InvariantCulture, $"APPLIED this sequence was applied before, shard={batch.Shard} lsn={lsn.Value}; its reply was too long to be kept, or it was a different command", out int length);
+        Utf8.TryWrite(text, CultureInfo.InvariantCulture, $"APPLIED this sequence was applied before, "
+            + $"shard={batch.Shard} lsn={lsn.Value}; its reply was too long to be kept, or it was a different command", out int length);
         batch.ClearReplies();
         SetDefinite(batch, 0, text[..length]);
     }
@@ -185,7 +186,8 @@ internal sealed partial class CommandEvaluator
     private static void SetGap(CommandBatch batch, long highest)
     {
         Span<byte> text = stackalloc byte[192];
-        Utf8.TryWrite(text, CultureInfo.InvariantCulture, $"SESSIONGAP nothing was applied: sequence {batch.Stamp.Sequence} is not the next of this session, shard={batch.Shard} next={highest + 1}", out int length);
+        Utf8.TryWrite(text, CultureInfo.InvariantCulture, $"SESSIONGAP nothing was applied: "
+            + $"sequence {batch.Stamp.Sequence} is not the next of this session, shard={batch.Shard} next={highest + 1}", out int length);
         SetDefinite(batch, 0, text[..length]);
     }
 }

@@ -102,7 +102,8 @@ internal sealed class LeadershipTransfer(
             IsAnnounced = !IsAnnounced;
             if (IsAnnounced) forwarded.StopLeading();
             else forwarded.ResumeLeading();
-            forwarded.NotifySenders(IsAnnounced ? ForwardOutcome.Moving : ForwardOutcome.Refused, context.Shard, context.Self, context.Peers);
+            forwarded.NotifySenders(
+                IsAnnounced ? ForwardOutcome.Moving : ForwardOutcome.Refused, context.Shard, context.Self, context.Peers);
         }
 
         if (IsAnnounced) _core.RepliesWait(executor.HasUnanswered, now);

@@ -161,7 +161,10 @@ internal static class SlotVerb
             string cause = happened.TryGetProperty("cause", out var why) ? $" ({why.GetString()})" : "";
             await output.WriteLineAsync(string.Create(
                 CultureInfo.InvariantCulture,
-                $"{happened.GetProperty("time").GetDateTime():u}  shard {happened.GetProperty("shard").GetInt32()}  {happened.GetProperty("slot").GetString()}  {happened.GetProperty("event").GetString()}{cause}, from LSN {happened.GetProperty("restartLsn").GetInt64()}, {Megabytes(happened.GetProperty("retainedBytes").GetInt64())}")).ConfigureAwait(false);
+                $"{happened.GetProperty("time").GetDateTime():u}  shard {happened.GetProperty("shard").GetInt32()}  "
+                + $"{happened.GetProperty("slot").GetString()}  {happened.GetProperty("event").GetString()}{cause}, "
+                + $"from LSN {happened.GetProperty("restartLsn").GetInt64()}, "
+                + $"{Megabytes(happened.GetProperty("retainedBytes").GetInt64())}")).ConfigureAwait(false);
         }
 
         await output.WriteLineAsync(string.Create(

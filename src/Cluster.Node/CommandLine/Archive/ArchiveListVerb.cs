@@ -30,7 +30,10 @@ internal static class ArchiveListVerb
 
     private static void Write(RestorePoints points, TextWriter output)
     {
-        output.WriteLine(string.Create(CultureInfo.InvariantCulture, $"cluster {points.Root.Cluster} generation {points.Root.Generation}, {points.ShardCount?.ToString(CultureInfo.InvariantCulture) ?? "unknown number of"} shards, {points.StoredBytes >> 20} MiB"));
+        output.WriteLine(string.Create(CultureInfo.InvariantCulture,
+            $"cluster {points.Root.Cluster} generation {points.Root.Generation}, "
+            + $"{points.ShardCount?.ToString(CultureInfo.InvariantCulture) ?? "unknown number of"} shards, "
+            + $"{points.StoredBytes >> 20} MiB"));
         RestorePlanText.WriteWindows(points.Windows, output);
         output.WriteLine();
         output.WriteLine($"{"shard",-10} {"records",-25} {"through",-28} snapshots");
@@ -40,11 +43,14 @@ internal static class ArchiveListVerb
                 ? string.Create(CultureInfo.InvariantCulture, $"{Lsn.Max(newest.StartMark.Lsn, Lsn.First)} to {newest.End}")
                 : "none";
             string through = shard.Newest is { } last ? RestorePlanner.Moment(shard.Times.CompleteThrough(last.End)) : "-";
-            output.WriteLine($"{ArchiveNames.Shard(shard.Shard),-10} {records,-25} {through,-28} {shard.Chains.Count(static chain => chain.Start is not null)}");
+            output.WriteLine($"{ArchiveNames.Shard(shard.Shard),-10} {records,-25} {through,-28} "
+                + $"{shard.Chains.Count(static chain => chain.Start is not null)}");
         }
 
         foreach (var snapshot in points.Snapshots)
-            output.WriteLine($"snapshot of {ArchiveNames.Shard(snapshot.Ranges[0].Shard)} at {RestorePlanner.Moment(snapshot.Ranges[0].LastTime)}, record {snapshot.Ranges[0].Last}, {snapshot.StoredBytes >> 10} KiB");
+            output.WriteLine($"snapshot of {ArchiveNames.Shard(snapshot.Ranges[0].Shard)} at "
+                + $"{RestorePlanner.Moment(snapshot.Ranges[0].LastTime)}, record {snapshot.Ranges[0].Last}, "
+                + $"{snapshot.StoredBytes >> 10} KiB");
         foreach (var shard in points.Shards)
         {
             foreach (var span in shard.Times.Uncertain())
@@ -56,6 +62,7 @@ internal static class ArchiveListVerb
         }
 
         foreach (var hole in points.Shards.SelectMany(static shard => shard.Holes))
-            output.WriteLine($"MISSING: records {hole.First} to {hole.Last} of {ArchiveNames.Shard(hole.Shard)}{(hole.Gap is { } gap ? $" ({gap.Reason})" : "")}");
+            output.WriteLine($"MISSING: records {hole.First} to {hole.Last} of {ArchiveNames.Shard(hole.Shard)}"
+                + $"{(hole.Gap is { } gap ? $" ({gap.Reason})" : "")}");
     }
 }

@@ -143,7 +143,8 @@ internal static class ArchiveRestoreVerb
         foreach (var damage in report.Damage) text.WriteLine($"restored without {damage.Name}: {damage.Text}");
         text.WriteLine(string.Create(
             CultureInfo.InvariantCulture,
-            $"restored {report.Shards.Count} shards to {request}: {report.StoredBytes >> 20} MiB of the archive in {took.TotalSeconds:F1} s"));
+            $"restored {report.Shards.Count} shards to {request}: {report.StoredBytes >> 20} MiB of the archive in "
+            + $"{took.TotalSeconds:F1} s"));
         text.WriteLine($"{folder} is the first node of a new cluster, {report.Cluster.Cluster}");
         text.Write($"start it with `cluster node --data {folder}`; nodes that join will replicate from it");
         return text.ToString();

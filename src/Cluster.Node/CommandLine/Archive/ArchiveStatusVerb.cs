@@ -158,7 +158,8 @@ internal static class ArchiveStatusVerb
         }
 
         output.WriteLine();
-        output.WriteLine($"{"shard",-10} {"node",-12} {"state",-15} {"archived",12} {"behind",10} {"MiB",8} {"seconds",8} {"whole files",12} newest snapshot");
+        output.WriteLine($"{"shard",-10} {"node",-12} {"state",-15} {"archived",12} {"behind",10} {"MiB",8} {"seconds",8} "
+            + $"{"whole files",12} newest snapshot");
         foreach (var (node, shard) in ShardsOf(root).OrderBy(static item => item.Shard.GetProperty("shard").GetInt32()))
             Write(node, shard, output);
     }
@@ -171,7 +172,10 @@ internal static class ArchiveStatusVerb
             : DateTime.UnixEpoch.AddMicroseconds(snapshot).ToString("yyyy-MM-dd HH:mm:ss", CultureInfo.InvariantCulture) + "Z";
         output.WriteLine(string.Create(
             CultureInfo.InvariantCulture,
-            $"{shard.GetProperty("name").GetString(),-10} {node,-12} {shard.GetProperty("state").GetString(),-15} {shard.GetProperty("archivedLsn").GetInt64(),12} {shard.GetProperty("gapRecords").GetInt64(),10} {shard.GetProperty("gapBytes").GetInt64() / 1048576.0,8:F1} {shard.GetProperty("gapSeconds").GetDouble(),8:F1} {shard.GetProperty("segmentsLsn").GetInt64(),12} {made}"));
+            $"{shard.GetProperty("name").GetString(),-10} {node,-12} {shard.GetProperty("state").GetString(),-15} "
+            + $"{shard.GetProperty("archivedLsn").GetInt64(),12} {shard.GetProperty("gapRecords").GetInt64(),10} "
+            + $"{shard.GetProperty("gapBytes").GetInt64() / 1048576.0,8:F1} {shard.GetProperty("gapSeconds").GetDouble(),8:F1} "
+            + $"{shard.GetProperty("segmentsLsn").GetInt64(),12} {made}"));
         if (shard.GetProperty("problem").GetString() is { } problem) output.WriteLine($"  PROBLEM: {problem}");
     }
 }

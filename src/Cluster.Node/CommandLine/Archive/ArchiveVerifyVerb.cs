@@ -58,6 +58,7 @@ internal static class ArchiveVerifyVerb
                 $"hashes only of {found.HashesOnly} encrypted objects (--identity FILE reads them)");
         output.WriteLine(string.Create(
             CultureInfo.InvariantCulture,
-            $"cluster {root.Cluster} generation {root.Generation}: {found.Objects} objects, {found.Bytes >> 20} MiB, {read}; {(found.IsSound ? "sound" : "NOT SOUND: a restore cannot use the objects listed above")}"));
+            $"cluster {root.Cluster} generation {root.Generation}: {found.Objects} objects, {found.Bytes >> 20} MiB, {read}; "
+            + $"{(found.IsSound ? "sound" : "NOT SOUND: a restore cannot use the objects listed above")}"));
     }
 }

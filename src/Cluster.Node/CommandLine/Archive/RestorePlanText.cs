@@ -28,10 +28,13 @@ internal static class RestorePlanText
         foreach (var shard in plan.Shards)
         {
             string moment = shard.ThroughTime is > 0 and var time ? RestorePlanner.Moment(time) : "-";
-            text.WriteLine($"{ArchiveNames.Shard(shard.Shard),-10} {shard.Through,-12} {moment,-28} {shard.Start.Start?.Name ?? "the first record"}, then {shard.Steps.Count} objects");
+            text.WriteLine($"{ArchiveNames.Shard(shard.Shard),-10} {shard.Through,-12} {moment,-28} "
+                + $"{shard.Start.Start?.Name ?? "the first record"}, then {shard.Steps.Count} objects");
         }
 
-        text.Write(string.Create(CultureInfo.InvariantCulture, $"{request}: possible{(plan.Lacking.Count > 0 ? " without the missing records (--accept-gap)" : "")}; reads {plan.StoredBytes >> 20} MiB, writes about {plan.PlainBytes >> 20} MiB"));
+        text.Write(string.Create(CultureInfo.InvariantCulture,
+            $"{request}: possible{(plan.Lacking.Count > 0 ? " without the missing records (--accept-gap)" : "")}; "
+            + $"reads {plan.StoredBytes >> 20} MiB, writes about {plan.PlainBytes >> 20} MiB"));
         return text.ToString();
     }
 

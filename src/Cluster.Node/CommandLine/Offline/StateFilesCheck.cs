@@ -43,7 +43,9 @@ internal static class StateFilesCheck
                 + "restore the folder, or the replica will wait for a resync from a leader on another node", false);
         });
         whole &= Judge(RestoreMark.FileName, output, () => RestoreMark.Read(files, dataFolder) is { } mark
-            ? ($"UNFINISHED: {(mark.Phase == RestorePhase.Following ? "a standby that follows an archive" : $"a restore to {mark.Request}")}; a node cannot start on this folder", false)
+            ? ($"UNFINISHED: "
+                + $"{(mark.Phase == RestorePhase.Following ? "a standby that follows an archive" : $"a restore to {mark.Request}")}; "
+                + $"a node cannot start on this folder", false)
             : null);
         whole &= Judge(BootstrapFile.FileName, output, () =>
         {

@@ -94,7 +94,8 @@ internal static class VerifyVerb
             { ManifestDamage: { } list } => $"DAMAGED: {list}",
             { Damage: { IsTornTail: true } torn } => $"ok; a torn tail at offset {torn.Offset} of {Path.GetFileName(torn.Path)} "
                 + $"({torn.Reason}) will be truncated, nothing durable is missing",
-            { Damage: { } damage } => $"DAMAGED at offset {damage.Offset} of {Path.GetFileName(damage.Path)}, LSN {damage.Lsn}: {damage.Reason}, but {damage.Evidence}; records up to {Lsn.Max(damage.LastKnown, damage.Lsn)} are affected",
+            { Damage: { } damage } => $"DAMAGED at offset {damage.Offset} of {Path.GetFileName(damage.Path)}, LSN {damage.Lsn}: "
+                + $"{damage.Reason}, but {damage.Evidence}; records up to {Lsn.Max(damage.LastKnown, damage.Lsn)} are affected",
             { TruncationUnfinished: true } => "ok; an interrupted truncation will be finished",
             _ => "ok",
         };

@@ -28,7 +28,8 @@ internal static class ArchiveText
             text.Append(CultureInfo.InvariantCulture, $"archive_problem:{failure.ReplaceLineEndings(" ")}\r\n");
         foreach (var shard in report.Shards)
         {
-            text.Append(CultureInfo.InvariantCulture, $"{ArchiveNames.Shard(shard.Shard)}:state={ArchiveJson.NameOf(shard.State)},lsn={shard.Archived},segments={shard.Segments},gap_records={shard.GapRecords},");
+            text.Append(CultureInfo.InvariantCulture, $"{ArchiveNames.Shard(shard.Shard)}:state={ArchiveJson.NameOf(shard.State)},"
+                + $"lsn={shard.Archived},segments={shard.Segments},gap_records={shard.GapRecords},");
             text.Append(
                 CultureInfo.InvariantCulture,
                 $"gap_bytes={shard.GapBytes},gap_seconds={shard.GapAge.TotalSeconds:F1},held_bytes={shard.HeldBytes}");

@@ -113,7 +113,8 @@ internal sealed class SlotsEndpoint(RespServices resp, SharedSecrets secrets) : 
             return true;
         }
 
-        expected = "expected POST with kind=archiver or consumer, and optionally from=LSN, maxRecords=N, maxBytes=N, maxIdle=SECONDS; or PUT, or DELETE";
+        expected = "expected POST with kind=archiver or consumer, and optionally from=LSN, maxRecords=N, maxBytes=N, maxIdle=SECONDS; "
+            + "or PUT, or DELETE";
         string kind = query["kind"].ToString();
         if (!HttpMethods.IsPost(context.Request.Method) || kind is not ("" or "archiver" or "consumer")
             || !TryNumber(query, "from", out long from)

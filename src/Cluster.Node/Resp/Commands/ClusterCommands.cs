@@ -137,7 +137,8 @@ internal static class ClusterCommands
         int assigned = topology.Shards.IsEmpty ? 0 : HashSlot.Count;
         string state = served == HashSlot.Count ? "ok" : "fail";
         return string.Create(CultureInfo.InvariantCulture,
-            $"cluster_enabled:1\r\ncluster_state:{state}\r\ncluster_slots_assigned:{assigned}\r\ncluster_slots_ok:{served}\r\ncluster_slots_pfail:0\r\n" +
+            $"cluster_enabled:1\r\ncluster_state:{state}\r\ncluster_slots_assigned:{assigned}\r\n" +
+            $"cluster_slots_ok:{served}\r\ncluster_slots_pfail:0\r\n" +
             $"cluster_slots_fail:{assigned - served}\r\ncluster_known_nodes:{topology.Nodes.Length}\r\ncluster_size:{leaders.Count}\r\n" +
             $"cluster_current_epoch:{topology.Epoch}\r\ncluster_my_epoch:{topology.Epoch}\r\n");
     }

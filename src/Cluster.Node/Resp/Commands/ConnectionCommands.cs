@@ -64,7 +64,9 @@ internal static class ConnectionCommands
 
         if (!known)
         {
-            router.Fail("NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO <proto> AUTH <user> <pass> option can be used to authenticate the client and select the RESP protocol version at the same time");
+            router.Fail("NOAUTH HELLO must be called with the client already authenticated, "
+                + "otherwise the HELLO <proto> AUTH <user> <pass> option can be used to authenticate the client and select the RESP "
+                + "protocol version at the same time");
             return;
         }
 

@@ -10,7 +10,8 @@ namespace Cluster.Node.Resp;
 internal static class ReplicationSlotCommands
 {
     private const string Usage =
-        "ERR expected CLUSTER REPLSLOT CREATE shard name [ARCHIVER | CONSUMER] [FROM lsn] [MAXRECORDS n] [MAXBYTES n] [MAXIDLE seconds], ADVANCE shard name lsn [NOW], DROP shard name, or LIST [shard]";
+        "ERR expected CLUSTER REPLSLOT CREATE shard name [ARCHIVER | CONSUMER] [FROM lsn] [MAXRECORDS n] [MAXBYTES n] [MAXIDLE seconds], "
+        + "ADVANCE shard name lsn [NOW], DROP shard name, or LIST [shard]";
 
     public static void Execute(CommandRouter router, CommandArguments arguments)
     {

@@ -99,7 +99,8 @@ internal static class TopologyCommands
                 ? DateTime.UnixEpoch.AddTicks(node.Away * TimeSpan.TicksPerMicrosecond)
                     .ToString("yyyy-MM-ddTHH:mm:ssZ", CultureInfo.InvariantCulture)
                 : node.IsHeard ? "here" : "unheard";
-            text.Append(CultureInfo.InvariantCulture, $"node={topology.NameOf(node.Node)} duty={DutyText(node.Duty)} replicas={node.Replicas} leaders={node.Leaders} silent-since={away}\r\n");
+            text.Append(CultureInfo.InvariantCulture, $"node={topology.NameOf(node.Node)} duty={DutyText(node.Duty)} "
+                + $"replicas={node.Replicas} leaders={node.Leaders} silent-since={away}\r\n");
         }
 
         text.Append(

@@ -357,7 +357,9 @@ internal sealed partial class ReplyRound(ConnectionLane lane) : IBatchOwner
         var refused = parts[failed];
         if (applied > 0) _failedWrites?.Count("UNKNOWN"u8);
         if (applied == 0) WriteOne(ref output, _batches[refused.Batch], refused.Index);
-        else output.Error($"UNKNOWN outcome unknown, shard={_shards[refused.Batch]} term=? lsn=? ({kind switch { PlanKind.Sum => "some keys were", _ => "some shards have been" }} served, this shard refused)");
+        else output.Error($"UNKNOWN outcome unknown, "
+            + $"shard={_shards[refused.Batch]} term=? lsn=? "
+            + $"({kind switch { PlanKind.Sum => "some keys were", _ => "some shards have been" }} served, this shard refused)");
         return true;
     }
 }

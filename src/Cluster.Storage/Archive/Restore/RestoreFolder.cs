@@ -68,7 +68,8 @@ internal sealed class RestoreFolder : IDisposable
     {
         if (Mark is { } mark && (mark.Root != root || mark.Request != request || mark.KeepExpired != keepExpired))
             throw new RestoreFolderException(
-                $"{_options.Folder} holds an unfinished restore of cluster {mark.Root.Cluster} to {mark.Request}{(mark.KeepExpired ? " with expired keys" : "")}: "
+                $"{_options.Folder} holds an unfinished restore of cluster {mark.Root.Cluster} to {mark.Request}"
+                + $"{(mark.KeepExpired ? " with expired keys" : "")}: "
                 + "repeat that restore to resume it, or choose a new folder");
     }
 

@@ -67,9 +67,11 @@ internal static partial class PreviousProcesses
         if (boot == Guid.Empty || Path.GetDirectoryName(Path.GetFullPath(folder)) is not { } parent
             || statx(CurrentFolder, parent, 0, InodeMask, ref MemoryMarshal.GetReference(answer)) != 0)
             return null;
+        uint major = BinaryPrimitives.ReadUInt32LittleEndian(answer[DeviceOffset..]);
+        uint minor = BinaryPrimitives.ReadUInt32LittleEndian(answer[(DeviceOffset + 4)..]);
         return string.Create(
             CultureInfo.InvariantCulture,
-            $"{boot} {BinaryPrimitives.ReadUInt32LittleEndian(answer[DeviceOffset..])}:{BinaryPrimitives.ReadUInt32LittleEndian(answer[(DeviceOffset + 4)..])} {BinaryPrimitives.ReadUInt64LittleEndian(answer[InodeOffset..])}");
+            $"{boot} {major}:{minor} {BinaryPrimitives.ReadUInt64LittleEndian(answer[InodeOffset..])}");
     }
 
     /// <summary>The result has the same layout on all architectures: inode at offset 32, device major and minor at 136.</summary>

@@ -134,8 +134,10 @@ internal sealed class HintBench(LogBench bench) : IDisposable
     public string Describe()
     {
         var text = new System.Text.StringBuilder();
-        text.Append($"{Store.FirstLsn}-{Store.LastLsn} commit {Store.CommitLsn} term {Store.LastTerm} digest {Store.Digest:x} time {Store.Log.LastTimestamp} count {Store.Count}/{Store.CountWithPending()} ");
-        text.Append($"terms {string.Join(' ', Store.Terms.Entries.ToArray())} configuration {Store.CommittedConfiguration?.Lsn} {Store.LastConfiguration?.Lsn} topology {Store.CommittedTopology?.Lsn} ");
+        text.Append($"{Store.FirstLsn}-{Store.LastLsn} commit {Store.CommitLsn} term {Store.LastTerm} digest {Store.Digest:x} time "
+            + $"{Store.Log.LastTimestamp} count {Store.Count}/{Store.CountWithPending()} ");
+        text.Append($"terms {string.Join(' ', Store.Terms.Entries.ToArray())} configuration {Store.CommittedConfiguration?.Lsn} "
+            + $"{Store.LastConfiguration?.Lsn} topology {Store.CommittedTopology?.Lsn} ");
         for (var key = 0; key < 60; key++)
         {
             var name = BitConverter.GetBytes(key);

@@ -117,15 +117,33 @@ public class CallbackReplicationTests : BucketTest
     }
 
     [Fact]
-    public void A_replaced_replica_is_refilled_even_if_it_only_returns_codes()
+    public void A_transfer_that_always_fails_after_its_first_batches_raises_the_alarm()
+    {
+        var (primary, disk) = (Open(), new TestSupport.Storage.SimulatedFileLayer());
+        using var replica = Bucket.Open("/r", Tiny with { Files = disk });
+        Connect(primary, batch => Apply(replica, batch), NoTimers with { MaxBatchBytes = 20_000 });
+        primary.InsertMany(Docs(0, 100, 3000));
+        disk.FreeSpace = 100_000;
+        for (int i = 0; i < 9; i++) Assert.NotEqual(Ok, primary.Flush());
+        Assert.True(primary.ReplicationStatus!.Alarm);
+        disk.FreeSpace = long.MaxValue;
+        Assert.Equal(Ok, primary.Flush());
+        AssertSamePages(primary, replica);
+    }
+
+    [Theory]
+    [InlineData(InvalidFormat, 3)]
+    [InlineData(NetworkError, 30)]
+    public void A_replaced_replica_is_refilled_even_if_it_only_returns_codes(ReplicationResult code, int failures)
     {
         var (primary, replica) = (Open(), Open("replica"));
-        Connect(primary, batch => Record.Exception(() => Apply(replica, batch)) is null ? Ok : InvalidFormat);
+        Connect(primary, batch => Record.Exception(() => Apply(replica, batch)) is null ? Ok : code);
         primary.Insert(Doc(1));
         primary.Flush();
         replica = Open("empty");
         primary.Insert(Doc(2));
-        Assert.Equal([InvalidFormat, InvalidFormat, InvalidFormat, Ok], Enumerable.Range(0, 4).Select(_ => primary.Flush()).ToList());
+        for (int i = 0; i < failures; i++) Assert.Equal(code, primary.Flush());
+        Assert.Equal(Ok, primary.Flush());
         AssertSamePages(primary, replica);
     }
 

@@ -99,6 +99,16 @@ public class DamageTests(Xunit.Abstractions.ITestOutputHelper output) : BucketTe
         }
     }
 
+    [Theory]
+    [InlineData(64)]
+    [InlineData(1024)]
+    public void A_WAL_that_has_lost_all_its_synced_frames_is_detected(int length)
+    {
+        var (disk, options) = Written(close: false);
+        using (var file = disk.Open("/b-wal", Storage.Files.FileOpening.Write)) file.Truncate(length);
+        Fails(BucketError.Corrupt, () => Verified(options));
+    }
+
     [Fact]
     public void Another_kind_of_file_is_rejected_and_left_alone()
     {

@@ -37,33 +37,36 @@ public sealed partial class Bucket
         }
     }
 
-    public long Count(BucketQuery? query = null) =>
-        query is null or { Filter.ElementCount: 0, Offset: 0, Limit: null }
-            ? Status.Documents
-            : Explain(query with { Sort = null }).Returned;
+    public long Count(BucketQuery? query = null, CancellationToken cancellation = default)
+    {
+        if (query is not (null or { Filter.ElementCount: 0, Offset: 0, Limit: null }))
+            return Explain(query with { Sort = null }, cancellation).Returned;
+        using var snapshot = _pager.OpenSnapshot();
+        return CatalogOf(snapshot).Counters.Documents;
+    }
 
     /// <summary>Runs the query and reports how it was answered.</summary>
-    public QueryPlan Explain(BucketQuery query)
+    public QueryPlan Explain(BucketQuery query, CancellationToken cancellation = default)
     {
         using var snapshot = _pager.OpenSnapshot();
-        using var cursor = new QueryCursor(snapshot, CatalogOf(snapshot), new CompiledQuery(query));
+        using var cursor = new QueryCursor(snapshot, CatalogOf(snapshot), new CompiledQuery(query), cancellation);
         return cursor.Explain();
     }
 
-    /// <summary>The changes after a sequence. Throws <see cref="BucketError.ChangeGap"/> if some are no longer retained.</summary>
+    /// <summary>The changes after a cursor. Throws <see cref="BucketError.ChangeGap"/> if the retained ones do not continue it.</summary>
     /// <param name="after">Null begins with the oldest retained change.</param>
-    public IReadOnlyList<BucketChange> ReadChanges(long? after = null, int limit = 1000)
+    public IReadOnlyList<BucketChange> ReadChanges(ChangeCursor? after = null, int limit = 1000)
     {
-        ArgumentOutOfRangeException.ThrowIfNegative(after ?? 0, nameof(after));
+        ArgumentOutOfRangeException.ThrowIfNegative(after?.Sequence ?? 0, nameof(after));
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(limit);
         using var snapshot = _pager.OpenSnapshot();
         var counters = CatalogOf(snapshot).Counters;
         return ChangeLog.Read(snapshot, counters, after ?? counters.TrimmedChange, limit);
     }
 
-    /// <summary>Streams the changes after a sequence, by default those after this call. Ends when the bucket is disposed.</summary>
-    public IAsyncEnumerable<BucketChange> WatchAsync(long? after = null, CancellationToken cancellation = default) =>
-        FollowAsync(after ?? Status.LastChange, cancellation);
+    /// <summary>Streams the changes after a cursor, by default those after this call. Ends when the bucket is disposed.</summary>
+    public IAsyncEnumerable<BucketChange> WatchAsync(ChangeCursor? after = null, CancellationToken cancellation = default) =>
+        FollowAsync(after ?? Status.ChangeCursor, cancellation);
 
     internal static List<byte[]> ReadSome(IEnumerator<byte[]> matches)
     {
@@ -79,7 +82,7 @@ public sealed partial class Bucket
         while (cursor.MoveNext()) yield return Types.Decode<T>(cursor.CopyDocument());
     }
 
-    private async IAsyncEnumerable<BucketChange> FollowAsync(long after, [EnumeratorCancellation] CancellationToken cancellation)
+    private async IAsyncEnumerable<BucketChange> FollowAsync(ChangeCursor after, [EnumeratorCancellation] CancellationToken cancellation)
     {
         while (true)
         {
@@ -87,12 +90,12 @@ public sealed partial class Bucket
             var committed = Volatile.Read(ref _nextCommit).Task;
             if (ReadChangesUnlessDisposed(after) is not { } changes) yield break;
             foreach (var change in changes) yield return change;
-            after += changes.Count;
-            if (changes.Count == 0) await committed.WaitAsync(cancellation).ConfigureAwait(false);
+            if (changes is [.., var last]) after = last.Cursor;
+            else await committed.WaitAsync(cancellation).ConfigureAwait(false);
         }
     }
 
-    private IReadOnlyList<BucketChange>? ReadChangesUnlessDisposed(long after)
+    private IReadOnlyList<BucketChange>? ReadChangesUnlessDisposed(ChangeCursor after)
     {
         try
         {

@@ -13,8 +13,7 @@ public sealed partial class Bucket
     public BsonValue Insert<T>(T document) => Write(transaction => transaction.Insert(document));
 
     /// <summary>Inserts all documents or none. Returns their ids.</summary>
-    public IReadOnlyList<BsonValue> InsertMany<T>(IEnumerable<T> documents) =>
-        Write(transaction => documents.Select(transaction.Insert).ToList());
+    public IReadOnlyList<BsonValue> InsertMany<T>(IEnumerable<T> documents) => Write(transaction => transaction.InsertMany(documents));
 
     /// <inheritdoc cref="BucketTransaction.Replace"/>
     public bool Replace<T>(BsonValue id, T document, bool upsert = false) =>
@@ -38,7 +37,9 @@ public sealed partial class Bucket
     public bool DropIndex(string fields) => Write(transaction => transaction.DropIndex(fields));
 
     /// <summary>Waits up to <see cref="BucketOptions.BusyTimeout"/> for the current transaction to end.</summary>
-    public BucketTransaction BeginTransaction() => Begin(promote: _options.CommitLog is not null);
+    /// <param name="cancellation">Interrupts the wait, and the transaction's reads and writes. It does not interrupt the commit.</param>
+    public BucketTransaction BeginTransaction(CancellationToken cancellation = default) =>
+        Begin(promote: _options.CommitLog is not null, cancellation);
 
     internal void ReleaseWriter() => _writer.Release();
 
@@ -57,17 +58,17 @@ public sealed partial class Bucket
         _sender?.Signal();
     }
 
-    internal T Write<T>(Func<BucketTransaction, T> write)
+    internal T Write<T>(Func<BucketTransaction, T> write, CancellationToken cancellation = default)
     {
-        using var transaction = BeginTransaction();
+        using var transaction = BeginTransaction(cancellation);
         var result = write(transaction);
         transaction.Commit();
         return result;
     }
 
-    private BucketTransaction Begin(bool promote)
+    private BucketTransaction Begin(bool promote, CancellationToken cancellation = default)
     {
-        AcquireWriter();
+        AcquireWriter(cancellation);
         try
         {
             if (promote) _receiver.Abandon();
@@ -76,7 +77,8 @@ public sealed partial class Bucket
             var pages = _pager.Begin();
             var catalog = CatalogOf(pages, pages.Before);
             _changeAtBegin = catalog.Counters.LastChange;
-            return new BucketTransaction(this, pages, new DocumentWriter(pages, catalog, _options.ChangeBytes, _options.Time.GetUtcNow()));
+            var writer = new DocumentWriter(pages, catalog, _options.ChangeBytes, _options.Time.GetUtcNow(), cancellation);
+            return new BucketTransaction(this, pages, writer);
         }
         catch
         {
@@ -85,9 +87,9 @@ public sealed partial class Bucket
         }
     }
 
-    private void AcquireWriter()
+    private void AcquireWriter(CancellationToken cancellation = default)
     {
-        if (_writer.Wait(_options.BusyTimeout)) return;
+        if (_writer.Wait(_options.BusyTimeout, cancellation)) return;
         throw new BucketException(
             BucketError.Busy, $"another transaction on {Path} did not end within BusyTimeout; inside a transaction, write through it");
     }

@@ -33,14 +33,16 @@ public sealed partial class Bucket : IDisposable
             var (sequence, counters, indexes) = CatalogOf(snapshot);
             return new BucketStatus(
                 counters.Documents, [.. indexes.Select(index => new BucketIndex(index.Name, index.IsUnique, index.IsSparse))],
-                sequence, counters.TrimmedChange + 1, counters.LastChange, snapshot.PageCount,
+                sequence, counters.TrimmedChange + 1, counters.LastChange,
+                ChangeLog.CursorOf(snapshot, counters, counters.LastChange), snapshot.PageCount,
                 snapshot.PageCount == 0 ? 0 : new MetaPage(snapshot.Read(0)).FreeCount, _pager.WalBytes, snapshot.State.IsReplica);
         }
     }
 
     internal TypedDocuments Types { get; }
 
-    internal long Sequence => _pager.State.Commit.Sequence;
+    /// <inheritdoc cref="Pager.Sequence"/>
+    internal long Sequence => _pager.Sequence;
 
     /// <summary>Opens or creates a bucket, and recovers it after a crash. The folder must exist.</summary>
     public static Bucket Open(string path, BucketOptions? options = null)
@@ -67,9 +69,9 @@ public sealed partial class Bucket : IDisposable
     }
 
     /// <summary>Rewrites the bucket without free space, as one transaction. Needs disk space for a second copy.</summary>
-    public void Vacuum()
+    public void Vacuum(CancellationToken cancellation = default)
     {
-        using (var transaction = BeginTransaction())
+        using (var transaction = BeginTransaction(cancellation))
         {
             using (var source = _pager.OpenSnapshot()) transaction.Writer.Rebuild(source);
             transaction.Commit();
@@ -79,11 +81,11 @@ public sealed partial class Bucket : IDisposable
     }
 
     /// <summary>Checks all checksums, documents and indexes. Throws <see cref="BucketError.Corrupt"/> at the first fault.</summary>
-    public void Verify()
+    public void Verify(CancellationToken cancellation = default)
     {
         using var snapshot = _pager.OpenSnapshot();
         _pager.VerifyFiles();
-        BucketVerifier.Verify(snapshot);
+        BucketVerifier.Verify(snapshot, cancellation);
     }
 
     /// <summary>Offers the last writes to the replication callback, runs a checkpoint and removes the WAL.</summary>

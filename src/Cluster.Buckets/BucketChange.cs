@@ -9,6 +9,10 @@ public enum BucketChangeKind
     Delete = 3,
 }
 
-/// <param name="Sequence">Starts at 1 and has no gaps. It is the same on every replica.</param>
+/// <param name="Cursor">Where a reader continues after this change.</param>
 /// <param name="Document">The new document, unless it was deleted or is larger than 1 KiB.</param>
-public sealed record BucketChange(long Sequence, BucketChangeKind Kind, BsonValue Id, DateTimeOffset Time, BsonDocument? Document);
+public sealed record BucketChange(ChangeCursor Cursor, BucketChangeKind Kind, BsonValue Id, DateTimeOffset Time, BsonDocument? Document)
+{
+    /// <summary>Starts at 1 and has no gaps. It is the same on every replica.</summary>
+    public long Sequence => Cursor.Sequence;
+}

@@ -5,6 +5,7 @@ public sealed record BucketIndex(string Fields, bool Unique, bool Sparse);
 
 /// <param name="Sequence">The number of the last commit.</param>
 /// <param name="FirstChange">The oldest retained change; above <paramref name="LastChange"/> if there is none.</param>
+/// <param name="ChangeCursor">The cursor of the last change.</param>
 public sealed record BucketStatus(
-    long Documents, IReadOnlyList<BucketIndex> Indexes, long Sequence, long FirstChange, long LastChange,
+    long Documents, IReadOnlyList<BucketIndex> Indexes, long Sequence, long FirstChange, long LastChange, ChangeCursor ChangeCursor,
     int Pages, int FreePages, long WalBytes, bool IsReplica);

@@ -84,6 +84,20 @@ public sealed class BucketTransaction : IDisposable
         _bucket.ReleaseWriter();
     }
 
+    internal List<BsonValue> InsertMany<T>(IEnumerable<T> documents)
+    {
+        var ids = new List<BsonValue>();
+        try
+        {
+            foreach (var document in documents) ids.Add(Insert(document));
+            return ids;
+        }
+        catch (BucketException e) when (e.Error is BucketError.InvalidInput or BucketError.DuplicateKey)
+        {
+            throw new BucketException(e.Error, e.Message, e) { DocumentIndex = ids.Count };
+        }
+    }
+
     internal void Commit(bool evenIfEmpty)
     {
         CheckNotWriting();

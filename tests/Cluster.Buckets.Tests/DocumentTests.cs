@@ -186,6 +186,49 @@ public class DocumentTests : BucketTest
         Assert.Equal(53, bucket.ReadChanges(bucket.Status.FirstChange - 1)[^1].Sequence);
     }
 
+    [Fact]
+    public void A_change_cursor_works_on_a_replica_but_not_in_a_history_that_has_reused_its_sequence()
+    {
+        var (primary, replica) = (Open(), Open("replica"));
+        primary.Insert(Doc(1));
+        CatchUp(primary, replica);
+        primary.Insert(Doc(2));
+        replica.Promote();
+        replica.InsertMany(Docs(3, 2));
+        var cursors = primary.ReadChanges().Select(change => ChangeCursor.Parse($" {change.Cursor}\r\n")).ToList();
+        Assert.Equal(primary.Status.ChangeCursor, cursors[1]);
+        Assert.Equal([3, 4], replica.ReadChanges(cursors[0]).Select(change => change.Id.AsInt32));
+        Fails(BucketError.ChangeGap, () => replica.ReadChanges(cursors[1]));
+    }
+
+    [Theory]
+    [InlineData("find", "{}")]
+    [InlineData("count", "{filter: {n: 1}}")]
+    [InlineData("explain", "{}")]
+    [InlineData("verify", "{}")]
+    [InlineData("vacuum", "{}")]
+    [InlineData("index", "{fields: 'missing', sparse: true}")]
+    [InlineData("update", "{filter: {n: 99}, update: {n: 1}}")]
+    [InlineData("transaction", "{commands: [{command: 'delete', filter: {}}]}")]
+    public void A_command_that_is_cancelled_while_it_reads_stops_and_changes_nothing(string name, string arguments)
+    {
+        var disk = new TestSupport.Storage.SimulatedFileLayer();
+        using var bucket = Bucket.Open("/b", Tiny with { Files = disk });
+        bucket.InsertMany(Docs(0, 200, 3000));
+        bucket.Checkpoint();
+        using var client = new CancellationTokenSource();
+        int reads = 0;
+        disk.Fault = call =>
+        {
+            if (call.Name == "read" && ++reads == 10) client.Cancel();
+            return null;
+        };
+        var command = BucketCommands.Parse(name, BsonDocument.Parse(arguments));
+        Assert.Throws<OperationCanceledException>(() => command(bucket, client.Token).ToList());
+        Assert.InRange(reads, 10, 20);
+        Assert.Equal(200, bucket.Delete("{}"));
+    }
+
     private sealed record Person(
         [property: JsonPropertyName("_id")] ObjectId Id, string Name, decimal Sum, ulong Big, DateTimeOffset At, double X);
 }

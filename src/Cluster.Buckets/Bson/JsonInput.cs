@@ -40,8 +40,14 @@ internal static class JsonInput
 
             return values;
         }
-        catch (Exception e) when (e is JsonException or FormatException or InvalidOperationException or OverflowException
-            or ArgumentException or BsonException)
+        catch (JsonException e)
+        {
+            string place = $"{(e.LineNumber > 0 ? $"line {e.LineNumber + 1}, " : "")}byte {e.BytePositionInLine + 1}";
+            string cause = e.Message.Split([" LineNumber: ", " which is not supported in this mode"], StringSplitOptions.None)[0];
+            throw BucketException.Invalid($"invalid JSON at {place}: {cause}");
+        }
+        catch (Exception e) when (e is FormatException or InvalidOperationException or OverflowException or ArgumentException
+            or BsonException)
         {
             throw BucketException.Invalid($"invalid JSON: {e.Message}");
         }
@@ -68,12 +74,20 @@ internal static class JsonInput
             string name = property.Name;
             if (document.ElementCount == 0 && name is "$oid" or "$date" or "$numberInt" or "$numberLong" or "$numberDouble"
                 or "$numberDecimal" or "$binary" or "$uuid" or "$timestamp" or "$regularExpression" or "$code" or "$minKey" or "$maxKey")
-                return BsonDocument.Parse($"{{\"v\":{element.GetRawText()}}}")[0];
+                return Unwrap(element, name, property.Value);
             document.Add(name, Convert(property.Value, exact));
         }
 
         return document;
     }
+
+    private static BsonValue Unwrap(JsonElement wrapper, string name, JsonElement value) =>
+        (name, value.ValueKind, wrapper.GetPropertyCount()) switch
+        {
+            ("$date", JsonValueKind.String, 1) => IsoDate.Parse(value.GetString(), name),
+            ("$date", JsonValueKind.Number, 1) => new BsonDateTime(value.GetInt64()),
+            _ => BsonDocument.Parse($"{{\"v\":{wrapper.GetRawText()}}}")[0],
+        };
 
     private static BsonValue ConvertNumber(JsonElement element, bool exact)
     {

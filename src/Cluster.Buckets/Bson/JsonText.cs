@@ -1,45 +1,55 @@
 using System.Buffers;
 using System.Globalization;
 using System.Text;
-using System.Text.Encodings.Web;
 using System.Text.Json;
 using MongoDB.Bson;
 using MongoDB.Bson.IO;
 
 namespace Cluster.Buckets;
 
-/// <summary>Writes BSON bytes as relaxed Extended JSON on one line.</summary>
+internal enum JsonForm
+{
+    /// <summary>Relaxed Extended JSON.</summary>
+    Relaxed,
+
+    /// <summary>Also wraps a 64-bit integer that would be read back with 32 bits.</summary>
+    Exact,
+
+    /// <summary>Ids, dates, decimals and binary data as System.Text.Json expects them, without type wrappers.</summary>
+    Plain,
+}
+
+/// <summary>Writes BSON bytes as JSON on one line.</summary>
 internal static class JsonText
 {
-    private static readonly JsonWriterOptions Options = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+    private static readonly JsonWriterOptions Options = new() { Encoder = new ReadableEncoder() };
     private static readonly JsonWriterSettings Relaxed = new() { OutputMode = JsonOutputMode.RelaxedExtendedJson };
 
-    public static string Of(BsonDocument document) => Of(RawValue.Document(RawBson.Encode(document)));
+    public static string Of(BsonDocument document, JsonForm form = default) => Of(RawValue.Document(RawBson.Encode(document)), form);
 
-    public static string Of(RawValue value)
+    public static string Of(RawValue value, JsonForm form = default)
     {
         var buffer = new ArrayBufferWriter<byte>();
-        Write(buffer, value);
+        Write(buffer, value, form);
         return Encoding.UTF8.GetString(buffer.WrittenSpan);
     }
 
-    public static void WriteLines(IBufferWriter<byte> target, List<byte[]> documents)
+    public static void WriteLines(IBufferWriter<byte> target, List<byte[]> documents, JsonForm form)
     {
         foreach (byte[] document in documents)
         {
-            Write(target, RawValue.Document(document));
+            Write(target, RawValue.Document(document), form);
             target.Write("\n"u8);
         }
     }
 
-    /// <param name="plain">Write ids, dates, decimals and binary data as System.Text.Json expects them, without type wrappers.</param>
-    public static void Write(IBufferWriter<byte> target, RawValue value, bool plain = false)
+    public static void Write(IBufferWriter<byte> target, RawValue value, JsonForm form)
     {
         using var json = new Utf8JsonWriter(target, Options);
-        Write(json, value, plain);
+        Write(json, value, form);
     }
 
-    private static void Write(Utf8JsonWriter json, RawValue value, bool plain)
+    private static void Write(Utf8JsonWriter json, RawValue value, JsonForm form)
     {
         switch (value.Type)
         {
@@ -48,26 +58,29 @@ internal static class JsonText
                 foreach (var element in value)
                 {
                     json.WritePropertyName(element.Name);
-                    Write(json, element, plain);
+                    Write(json, element, form);
                 }
 
                 json.WriteEndObject();
                 break;
             case BsonType.Array:
                 json.WriteStartArray();
-                foreach (var element in value) Write(json, element, plain);
+                foreach (var element in value) Write(json, element, form);
                 json.WriteEndArray();
                 break;
             case BsonType.String: json.WriteStringValue(value.Text); break;
             case BsonType.Int32: json.WriteNumberValue(BitConverter.ToInt32(value.Bytes)); break;
+            case BsonType.Int64 when form == JsonForm.Exact && BitConverter.ToInt64(value.Bytes) is var small && small == (int)small:
+                json.WriteRawValue(FormattableString.Invariant($"{{\"$numberLong\":\"{small}\"}}"));
+                break;
             case BsonType.Int64: json.WriteNumberValue(BitConverter.ToInt64(value.Bytes)); break;
             case BsonType.Boolean: json.WriteBooleanValue(value.Bytes[0] != 0); break;
             case BsonType.Null: json.WriteNullValue(); break;
             case BsonType.Double when BitConverter.ToDouble(value.Bytes) is var number && double.IsFinite(number):
                 string text = number.ToString(CultureInfo.InvariantCulture);
-                json.WriteRawValue(plain || text.AsSpan().ContainsAny('.', 'E') ? text : text + ".0");
+                json.WriteRawValue(form == JsonForm.Plain || text.AsSpan().ContainsAny('.', 'E') ? text : text + ".0");
                 break;
-            default: WriteExtended(json, RawBson.Decode(value), plain); break;
+            default: WriteExtended(json, RawBson.Decode(value), form == JsonForm.Plain); break;
         }
     }
 

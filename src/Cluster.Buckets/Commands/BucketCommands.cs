@@ -32,25 +32,31 @@ internal static class BucketCommands
                 return (bucket, cancellation) => bucket.Run<byte[]>(compiled, cancellation);
             case "count" or "explain":
                 var query = arguments.Query(needsFilter: false);
-                return Reply(bucket => name == "count" ? new { count = bucket.Count(query) } : bucket.Explain(query));
+                return Reply((bucket, cancellation) =>
+                    name == "count" ? new { count = bucket.Count(query, cancellation) } : bucket.Explain(query, cancellation));
             case "changes":
-                long? after = arguments.Number("after");
+                var after = arguments.Cursor("after");
                 int limit = (int)Math.Clamp(arguments.Number("limit") ?? 1000, 1, ChangesMax);
                 return (bucket, _) => bucket.ReadChanges(after, limit).Select(Describe);
             case "status" or "verify" or "vacuum":
-                return Reply(bucket =>
+                return Reply((bucket, cancellation) =>
                 {
-                    if (name == "verify") bucket.Verify();
-                    if (name == "vacuum") bucket.Vacuum();
+                    if (name == "verify") bucket.Verify(cancellation);
+                    if (name == "vacuum") bucket.Vacuum(cancellation);
                     return bucket.Status;
                 });
             case "transaction":
                 var steps = arguments.Documents("commands").ConvertAll(ParseStep);
-                return Reply(bucket =>
-                    bucket.Write(open => new BsonDocument("results", new BsonArray(steps.ConvertAll(step => step(open))))));
+                return Reply((bucket, cancellation) =>
+                    bucket.Write(open => new BsonDocument("results", new BsonArray(steps.ConvertAll(step => step(open)))), cancellation));
             default:
                 var write = ParseWrite(name, arguments);
-                return Reply(bucket => bucket.Write(write));
+                return Reply((bucket, cancellation) =>
+                {
+                    // An index on a mistyped name would otherwise look like a success.
+                    bool isNew = name == "index" && bucket.Sequence == 0;
+                    return bucket.Write(write, cancellation).Add("newBucket", true, isNew && bucket.Sequence > 0);
+                });
         }
     }
 
@@ -68,7 +74,7 @@ internal static class BucketCommands
         {
             case "insert":
                 var documents = arguments.Documents("documents").ConvertAll(RawBson.Encode);
-                return transaction => new("ids", new BsonArray(documents.ConvertAll(transaction.Insert)));
+                return transaction => new("ids", new BsonArray(transaction.InsertMany(documents)));
             case "replace":
                 var (id, document, upsert) = (arguments.Required("id"), arguments.Document("document"), arguments.Flag("upsert"));
                 return transaction => new("existed", transaction.Replace(id, document, upsert));
@@ -92,7 +98,8 @@ internal static class BucketCommands
         ? matches
         : throw new BucketException(BucketError.UnexpectedCount, $"the filter matches {matches} documents, not {expected}");
 
-    private static BucketCommand Reply(Func<Bucket, object> run) => (bucket, _) => [bucket.Types.Encode(run(bucket))];
+    private static BucketCommand Reply(Func<Bucket, CancellationToken, object> run) =>
+        (bucket, cancellation) => [bucket.Types.Encode(run(bucket, cancellation))];
 
     private static byte[] Describe(BucketChange change) => RawBson.Encode(new BsonDocument
     {
@@ -100,6 +107,7 @@ internal static class BucketCommands
         { "kind", change.Kind.ToString().ToLowerInvariant() },
         { "id", change.Id },
         { "time", change.Time.UtcDateTime.ToString("O") },
+        { "cursor", change.Cursor.ToString() },
         { "document", change.Document, change.Document is not null },
     });
 }

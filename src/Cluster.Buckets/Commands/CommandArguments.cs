@@ -23,6 +23,10 @@ internal sealed class CommandArguments(BsonDocument values)
     public long? Number(string name) => Optional(name) is not { } value ? null
         : value is BsonInt32 or BsonInt64 && value.ToInt64() >= 0 ? value.ToInt64() : throw Needs(name, "a whole number, at least 0");
 
+    public ChangeCursor? Cursor(string name) => Optional(name) is { } value
+        ? ChangeCursor.TryParse(value.ToString()!) ?? throw Needs(name, "the cursor or the sequence of a change")
+        : null;
+
     public BucketQuery Query(bool needsFilter) => new(needsFilter || Optional("filter") is not null ? Document("filter") : [])
     {
         Sort = Fields("sort") is { } sort ? string.Join(',', sort) : null,

@@ -5,18 +5,18 @@ namespace Cluster.Buckets;
 /// <summary>Checks all pages, all documents, and that each index has exactly the keys of the documents.</summary>
 internal static class BucketVerifier
 {
-    public static void Verify(PageSnapshot pages)
+    public static void Verify(PageSnapshot pages, CancellationToken cancellation)
     {
         if (pages.PageCount == 0) return;
         try
         {
             var (_, counters, indexes) = Catalog.Read(pages);
-            var trees = new TreeVerifier(pages);
+            var trees = new TreeVerifier(pages, cancellation);
             Require(trees.CheckTree(counters.DocumentRoot) == counters.Documents, "the number of documents is wrong");
             Require(trees.CheckTree(counters.ChangeRoot) == counters.LastChange - counters.TrimmedChange, "the number of changes is wrong");
             long entries = indexes.Sum(index => trees.CheckTree(index.Root));
             trees.CheckRemainingPages();
-            Require(CheckDocuments(pages, counters, indexes) == entries, "an index has entries without a document");
+            Require(CheckDocuments(pages, counters, indexes, cancellation) == entries, "an index has entries without a document");
         }
         catch (Exception e) when (e is ArgumentOutOfRangeException or BucketException { Error: BucketError.InvalidInput })
         {
@@ -25,13 +25,14 @@ internal static class BucketVerifier
     }
 
     /// <summary>Returns the number of index entries that the documents account for.</summary>
-    private static long CheckDocuments(PageSnapshot pages, CatalogCounters counters, StoredIndex[] indexes)
+    private static long CheckDocuments(PageSnapshot pages, CatalogCounters counters, StoredIndex[] indexes, CancellationToken cancellation)
     {
         long entries = 0;
         var keys = new List<byte[]>();
         using var documents = new TreeCursor(pages, counters.DocumentRoot);
         for (bool more = documents.Seek([]); more; more = documents.Move(1))
         {
+            cancellation.ThrowIfCancellationRequested();
             long record = NumberKey.Read(documents.Key);
             var document = documents.Value;
             RawBson.Validate(document);

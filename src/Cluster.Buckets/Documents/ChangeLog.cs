@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using Cluster.Storage.Buckets;
+using Cluster.Storage.Checksums;
 
 namespace Cluster.Buckets;
 
@@ -11,8 +12,18 @@ internal sealed class ChangeLog(TreeWriter trees, long retainedBytes, DateTimeOf
 
     private byte[] _entry = [];
 
-    public static List<BucketChange> Read(IPageReader pages, CatalogCounters counters, long after, int limit)
+    /// <summary>The cursor has no checksum if the change is not retained.</summary>
+    public static ChangeCursor CursorOf(IPageReader pages, CatalogCounters counters, long sequence)
     {
+        if (sequence <= counters.TrimmedChange) return sequence;
+        using var cursor = new TreeCursor(pages, counters.ChangeRoot);
+        NumberKey.GoTo(cursor, sequence);
+        return new ChangeCursor(sequence, Crc32C.Compute(cursor.Value));
+    }
+
+    public static List<BucketChange> Read(IPageReader pages, CatalogCounters counters, ChangeCursor from, int limit)
+    {
+        long after = from.Sequence;
         if (after < counters.TrimmedChange)
         {
             throw new BucketException(
@@ -20,7 +31,18 @@ internal sealed class ChangeLog(TreeWriter trees, long retainedBytes, DateTimeOf
         }
 
         if (after > counters.LastChange)
-            throw new BucketException(BucketError.InvalidCursor, $"change {after} is ahead of the last change, {counters.LastChange}");
+        {
+            throw new BucketException(
+                BucketError.InvalidCursor,
+                $"change {after} is ahead of the last change, {counters.LastChange}: this copy is behind, recreated or restored");
+        }
+
+        if (from.Checksum is { } seen && CursorOf(pages, counters, after).Checksum is { } stored && seen != stored)
+        {
+            throw new BucketException(
+                BucketError.ChangeGap, $"change {from} is from a deleted bucket or another history; read the documents again");
+        }
+
         var changes = new List<BucketChange>();
         if (after == counters.LastChange) return changes;
         using var cursor = new TreeCursor(pages, counters.ChangeRoot);
@@ -30,8 +52,9 @@ internal sealed class ChangeLog(TreeWriter trees, long retainedBytes, DateTimeOf
             var entry = cursor.Value;
             var time = DateTimeOffset.FromUnixTimeMilliseconds(BinaryPrimitives.ReadInt64LittleEndian(entry[2..]));
             var document = RawBson.Decode(entry[HeaderSize..].ToArray());
+            var position = new ChangeCursor(sequence, Crc32C.Compute(entry));
             changes.Add(
-                new BucketChange(sequence, (BucketChangeKind)entry[0], document[RawBson.IdName], time, entry[1] != 0 ? document : null));
+                new BucketChange(position, (BucketChangeKind)entry[0], document[RawBson.IdName], time, entry[1] != 0 ? document : null));
         }
 
         return changes;

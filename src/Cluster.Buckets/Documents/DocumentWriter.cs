@@ -13,11 +13,13 @@ internal sealed class DocumentWriter
     private readonly ChangeLog _changes;
     private readonly List<StoredIndex> _indexes;
     private readonly List<byte[]> _oldKeys = [], _newKeys = [];
+    private readonly CancellationToken _cancellation;
     private CatalogCounters _counters;
 
-    public DocumentWriter(PageTransaction pages, Catalog catalog, long changeBytes, DateTimeOffset now)
+    public DocumentWriter(PageTransaction pages, Catalog catalog, long changeBytes, DateTimeOffset now, CancellationToken cancellation)
     {
-        (_pages, _trees, _counters, _indexes, Now) = (pages, new TreeWriter(pages), catalog.Counters, [.. catalog.Indexes], now);
+        (_pages, _counters, _indexes, Now, _cancellation) = (pages, catalog.Counters, [.. catalog.Indexes], now, cancellation);
+        _trees = new TreeWriter(pages, cancellation);
         _changes = new ChangeLog(_trees, changeBytes, now);
     }
 
@@ -25,7 +27,7 @@ internal sealed class DocumentWriter
 
     public Catalog Catalog => new(_pages.After.Sequence, _counters, [.. _indexes]);
 
-    public QueryCursor Query(CompiledQuery query) => new(_pages, Catalog, query);
+    public QueryCursor Query(CompiledQuery query) => new(_pages, Catalog, query, _cancellation);
 
     public BsonValue Insert(ReadOnlySpan<byte> document)
     {
@@ -48,6 +50,7 @@ internal sealed class DocumentWriter
             while (matches.MoveNext()) records.Add(matches.Record);
         foreach (long record in records)
         {
+            _cancellation.ThrowIfCancellationRequested();
             byte[] before = Load(record);
             byte[] after = rewrite(before) is { } replacement ? KeepId(before, replacement) : [];
             if (!before.AsSpan().SequenceEqual(after)) Store(record, before, after);
@@ -178,6 +181,7 @@ internal sealed class DocumentWriter
         bool more = documents.Seek(start);
         for (; more && run.Count < KeysPerSortedRun; more = documents.Move(1))
         {
+            _cancellation.ThrowIfCancellationRequested();
             long record = NumberKey.Read(documents.Key);
             AddTraits(_indexes.Count - 1, _indexes[^1].GetKeys(documents.Value, record, _newKeys));
             foreach (byte[] key in _newKeys) run.Add((key, record));

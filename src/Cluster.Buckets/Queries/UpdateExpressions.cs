@@ -1,4 +1,3 @@
-using System.Globalization;
 using MongoDB.Bson;
 
 namespace Cluster.Buckets;
@@ -8,8 +7,6 @@ internal sealed class UpdateExpressions(DateTimeOffset now)
 {
     private const long CopiedBytesMax = 2L * RawBson.SizeMax;
     private const int BytesPerValue = 8;
-
-    private static readonly string[] IsoFormats = ["yyyy-MM-dd'T'HH:mm:ss.FFFFFFFK", "yyyy-MM-dd'T'HH:mmK", "yyyy-MM-dd"];
 
     private long _copiedBytes;
 
@@ -44,7 +41,7 @@ internal sealed class UpdateExpressions(DateTimeOffset now)
     {
         if (name == "$literal") return _ => operand.DeepClone();
         var argument = Compile(operand, depth + 1);
-        if (name == "$isoDateTime") return document => ParseTime(argument(document));
+        if (name == "$isoDateTime") return document => IsoDate.Parse((argument(document) as BsonString)?.Value, name);
         Func<BsonArray, BsonValue> combine = name switch
         {
             "$plus" => values => values.Skip(1).DefaultIfEmpty(0).Aggregate(values[0], (a, b) => Add(a, b, 1)),
@@ -102,11 +99,4 @@ internal sealed class UpdateExpressions(DateTimeOffset now)
             throw BucketException.Invalid($"{a} {(sign > 0 ? '+' : '-')} {b} overflows");
         }
     }
-
-    private static BsonDateTime ParseTime(BsonValue text) =>
-        text.IsString
-        && DateTimeOffset.TryParseExact(
-            text.AsString, IsoFormats, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var time)
-            ? new BsonDateTime(time.ToUnixTimeMilliseconds())
-            : throw BucketException.Invalid("$isoDateTime needs a string such as 2026-01-31T12:00:00Z");
 }

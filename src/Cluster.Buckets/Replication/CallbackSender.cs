@@ -10,6 +10,9 @@ namespace Cluster.Buckets;
 /// </summary>
 internal sealed class CallbackSender : IDisposable
 {
+    /// <summary>Rare, because an outage that ends at just that attempt costs a needless full copy.</summary>
+    private const int StallsPerFullCopy = 30;
+
     private readonly BatchSource _source;
     private readonly Func<ReplicationBatch, CancellationToken, Task<ReplicationResult>> _callback;
     private readonly ReplicationOptions _options;
@@ -20,6 +23,9 @@ internal sealed class CallbackSender : IDisposable
     private ReplicationCursor? _next;
     private Task _lastCall = Task.CompletedTask;
     private int _isSignaled;
+
+    /// <summary>Failures since the last accepted batch.</summary>
+    private long _stalls;
 
     /// <summary>The acknowledged state, from which deltas are made. Dropped after a failure, when the replica's state is unknown.</summary>
     private PageSnapshot? _basis;
@@ -88,7 +94,7 @@ internal sealed class CallbackSender : IDisposable
                 if (_isDisposed) return ReplicationResult.ReplicaUnavailable;
                 var result = await CallAsync(cancellation => _callback(batch, cancellation)).ConfigureAwait(false);
                 if (result != ReplicationResult.Ok) return result;
-                (_next, _status) = (batch.Next, _status with { Failures = 0 });
+                (_next, _stalls) = (batch.Next, 0);
             }
 
             _status = _status with { Acknowledged = ReplicationCursor.At(snapshot.State.Commit) };
@@ -116,8 +122,9 @@ internal sealed class CallbackSender : IDisposable
     {
         var before = _status;
         long failures = result == ReplicationResult.Ok ? 0 : before.Failures + 1;
-        if (failures > 0) Rewind(result, error, isPersistent: failures >= _options.MaxRetries);
-        bool alarm = failures >= _options.MaxRetries || (before.Alarm && failures > 0);
+        if (failures > 0) Rewind(result, error);
+        else _stalls = 0;
+        bool alarm = failures >= _options.MaxRetries;
         _status = new ReplicationStatus(before.Acknowledged, failures, alarm, result, error);
         try
         {
@@ -131,13 +138,19 @@ internal sealed class CallbackSender : IDisposable
         return result;
     }
 
-    /// <summary>A restarted replica has lost its unfinished transfer. One that keeps rejecting batches may have lost everything.</summary>
-    private void Rewind(ReplicationResult result, Exception? error, bool isPersistent)
+    /// <summary>
+    /// A replica that has restarted or run out of space has lost its unfinished transfer. One that keeps rejecting batches may have lost
+    /// everything, and its transport may report that with any result.
+    /// </summary>
+    private void Rewind(ReplicationResult result, Exception? error)
     {
         _basis?.Dispose();
         _basis = null;
+        bool isPersistent = ++_stalls >= _options.MaxRetries;
+        bool mayBeEmpty = result is ReplicationResult.InvalidFormat or ReplicationResult.UnknownError || _stalls % StallsPerFullCopy == 0;
         if (error is BucketException { Cursor: { } reported }) _next = reported;
-        else if (isPersistent && result is ReplicationResult.InvalidFormat or ReplicationResult.UnknownError) _next = null;
-        else if (isPersistent && _next is { IsPartial: true }) _next = _status.Acknowledged;
+        else if (isPersistent && mayBeEmpty) _next = null;
+        else if ((isPersistent || result == ReplicationResult.DiskFull) && _next is not { IsPartial: false })
+            _next = _options.ReplicaCursor is null ? _status.Acknowledged : null;
     }
 }

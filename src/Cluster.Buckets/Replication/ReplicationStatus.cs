@@ -13,7 +13,7 @@ public enum ReplicationResult : byte
 }
 
 /// <param name="Acknowledged">The last whole state that the callback has accepted.</param>
-/// <param name="Failures">Failed attempts since the last accepted batch.</param>
+/// <param name="Failures">Failed attempts since the replica was last current.</param>
 /// <param name="Alarm">Set when the failures reach <see cref="ReplicationOptions.MaxRetries"/>, until the replica is current.</param>
 /// <param name="LastError">What the last attempt threw.</param>
 public sealed record ReplicationStatus(

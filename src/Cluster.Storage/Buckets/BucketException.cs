@@ -32,7 +32,7 @@ public enum BucketError
     /// <summary>A cursor is ahead of the bucket.</summary>
     InvalidCursor,
 
-    /// <summary>The requested changes are no longer retained.</summary>
+    /// <summary>The requested changes are no longer retained, or the cursor is from another history.</summary>
     ChangeGap,
 
     /// <summary>A write over HTTP matched another number of documents than it expected.</summary>
@@ -45,6 +45,9 @@ public sealed class BucketException(BucketError error, string message, Exception
 
     /// <summary>With <see cref="BucketError.ReplicationGap"/>: where the replica can continue.</summary>
     public ReplicationCursor? Cursor { get; init; }
+
+    /// <summary>When several documents are inserted: the position of the rejected one, from 0.</summary>
+    public int? DocumentIndex { get; init; }
 
     internal static BucketException Invalid(string message) => new(BucketError.InvalidInput, message);
 

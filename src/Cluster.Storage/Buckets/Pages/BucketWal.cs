@@ -40,8 +40,8 @@ internal sealed class BucketWal(IDataFile file) : IDisposable
     /// <summary>Collects the offsets of the committed pages. Returns the last committed state, or null without one.</summary>
     public BucketState? Recover(Dictionary<int, long> committed)
     {
-        if (file.Length <= FirstFrameOffset) return null;
         _header = SealedBlock.Read<Header>(file, 0) ?? SealedBlock.Read<Header>(file, SpareHeaderOffset) ?? default;
+        if (Math.Max(file.Length, _header.SyncedEnd) <= FirstFrameOffset) return null;
         if (_header is not { Magic: Magic, Version: BucketFile.Version })
             throw BucketException.Corrupt($"{file.Path} is not a bucket's WAL of version {BucketFile.Version}, or its header is damaged");
         BucketState? state = null;

@@ -18,7 +18,11 @@ internal sealed partial class Pager
     private readonly PageCache _cache;
     private readonly PageVersions _versions;
     private BucketState _state;
+    private long _sequence;
     private uint _misses;
+
+    /// <summary>The number of the last commit. Unlike <see cref="State"/>, it never waits for a commit.</summary>
+    public long Sequence => Volatile.Read(ref _sequence);
 
     public BucketState State
     {
@@ -117,6 +121,7 @@ internal sealed partial class Pager
         }
 
         _state = state;
+        Volatile.Write(ref _sequence, state.Commit.Sequence);
     }
 
     private ViewScope Shared()

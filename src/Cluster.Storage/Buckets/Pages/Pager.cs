@@ -18,6 +18,9 @@ internal sealed partial class Pager : IDisposable
 
     private const int PagesPerWrite = 32;
 
+    /// <summary>A cursor in JSON must survive readers that hold numbers as doubles.</summary>
+    private const long GenerationLimit = 1L << 53;
+
     /// <summary>Serializes changes of the two files. Taken before <see cref="_view"/>.</summary>
     private readonly Lock _disk = new();
     private readonly PagerOptions _options;
@@ -37,7 +40,7 @@ internal sealed partial class Pager : IDisposable
         try
         {
             Recover(existed);
-            _versions = new PageVersions(_state);
+            (_versions, _sequence) = (new PageVersions(_state), _state.Commit.Sequence);
         }
         catch
         {
@@ -68,7 +71,7 @@ internal sealed partial class Pager : IDisposable
         {
             CheckWritable();
             if (WalBytes >= CheckpointBytes) Checkpoint(keepBytes: 2 * CheckpointBytes);
-            if (_generation == 0 || _generation != _state.Commit.Generation) _generation = Random.Shared.NextInt64(1, long.MaxValue);
+            if (_generation == 0 || _generation != _state.Commit.Generation) _generation = Random.Shared.NextInt64(1, GenerationLimit);
             return new PageTransaction(this, _state, _generation);
         }
     }

@@ -4,7 +4,7 @@ using Cluster.Buckets;
 namespace Cluster.Storage.Buckets;
 
 /// <summary>Checks the order of each tree, and that every page has exactly one owner and is intact on the disk.</summary>
-internal sealed class TreeVerifier(PageSnapshot pages)
+internal sealed class TreeVerifier(PageSnapshot pages, CancellationToken cancellation = default)
 {
     private readonly BitArray _owned = new(pages.PageCount);
     private readonly Page _scratch = Page.Uninitialized();
@@ -57,6 +57,7 @@ internal sealed class TreeVerifier(PageSnapshot pages)
 
     private Page Claim(int id)
     {
+        cancellation.ThrowIfCancellationRequested();
         Require((uint)id < (uint)pages.PageCount && !_owned[id], id, "is used twice or does not exist");
         _owned[id] = true;
         return pages.ReadUncached(id, _scratch);

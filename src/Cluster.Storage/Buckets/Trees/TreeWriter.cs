@@ -4,7 +4,7 @@ namespace Cluster.Storage.Buckets;
 /// Changes B+trees of byte keys, which compare bytewise and are shorter than 1,000 bytes.
 /// Invariants: a tree keeps its root page; all its leaves have the same depth; only the root may be empty.
 /// </summary>
-internal sealed class TreeWriter(PageTransaction pages)
+internal sealed class TreeWriter(PageTransaction pages, CancellationToken cancellation = default)
 {
     private readonly List<(int Page, int Index)> _path = [];
     private readonly byte[] _cell = new byte[TreeNode.CellSizeMax];
@@ -87,6 +87,7 @@ internal sealed class TreeWriter(PageTransaction pages)
 
     private TreeNode Descend(int root, ReadOnlySpan<byte> key)
     {
+        cancellation.ThrowIfCancellationRequested();
         pages.LimitMemory();
         _path.Clear();
         _isRightmost = true;

@@ -26,6 +26,9 @@ public sealed class PageLog : IPageLogReader
 
     internal IShardKeys Keys { get; }
 
+    /// <summary>The key that the first entry of a level sets, in a new or cleared log.</summary>
+    public static byte[] FirstEntryKey(string name, int level) => PageLogFormat.EntryKey(name, level, 0);
+
     public async Task<PageLogHead> ReadHeadAsync(CancellationToken cancellation) =>
         PageLogFormat.ReadHead(await GetAsync(PageLogFormat.HeadKey(Name), cancellation).ConfigureAwait(false));
 

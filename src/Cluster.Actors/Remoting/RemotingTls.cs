@@ -20,7 +20,9 @@ public sealed class RemotingTls(Func<SslStreamCertificateContext> certificate) :
     /// <summary>Null: the roots of the machine.</summary>
     public X509Certificate2Collection? Roots { get; init; }
 
-    internal Task ConnectAsync(Socket socket, SslStream stream, CancellationToken cancellation)
+    public SslStreamCertificateContext Certificate => certificate();
+
+    public Task ConnectAsync(Socket socket, SslStream stream, CancellationToken cancellation)
     {
         var own = certificate();
         var options = new SslClientAuthenticationOptions

@@ -17,13 +17,13 @@ internal static class BucketCommands
 
     public static BucketCommand Parse(string name, BsonDocument values)
     {
-        var arguments = new CommandArguments(values);
+        var arguments = new BucketArguments(values);
         var command = Parse(name, arguments);
         arguments.RejectUnknown();
         return command;
     }
 
-    private static BucketCommand Parse(string name, CommandArguments arguments)
+    private static BucketCommand Parse(string name, BucketArguments arguments)
     {
         switch (name)
         {
@@ -62,13 +62,13 @@ internal static class BucketCommands
 
     private static Func<BucketTransaction, BsonDocument> ParseStep(BsonDocument step)
     {
-        var arguments = new CommandArguments(step);
+        var arguments = new BucketArguments(step);
         var write = ParseWrite(arguments.Text("command"), arguments);
         arguments.RejectUnknown();
         return write;
     }
 
-    private static Func<BucketTransaction, BsonDocument> ParseWrite(string name, CommandArguments arguments)
+    private static Func<BucketTransaction, BsonDocument> ParseWrite(string name, BucketArguments arguments)
     {
         switch (name)
         {

@@ -2,6 +2,7 @@ using Cluster.Actors.PageLogs;
 using Cluster.Buckets;
 using Cluster.Node.SqliteCluster;
 using Cluster.Storage;
+using Cluster.Storage.Files;
 using Microsoft.Extensions.Logging;
 
 namespace Cluster.Node.BucketCluster;
@@ -18,11 +19,18 @@ internal sealed class BucketCopy(BucketContext context, Action<IEnumerable<Repli
 
     public bool IsOpen => _opened is not null;
 
+    public long Sequence => _opened?.Bucket.Sequence ?? 0;
+
+    /// <summary>Whether the folder holds only what is left of a deleted bucket.</summary>
+    public static bool IsObsolete(string folder, PageLogHead head) =>
+        Directory.Exists(folder) && !(BucketLog.Exists(head) && File.Exists(PathOf(folder, head.ClearedIn)));
+
     public static bool IsDamage(Exception e) => e is BucketException { Error: BucketError.Corrupt or BucketError.Failed };
 
     /// <summary>The bucket, if it has everything up to that head.</summary>
     public Bucket? At(PageLogHead head, bool local) =>
-        _opened is { } open && open.ClearedIn >= head.ClearedIn && (local || open.IsChecked) && open.Bucket.Sequence >= head.Position
+        _opened is { } open && (local || open.IsChecked)
+        && (open.ClearedIn, open.Bucket.Sequence).CompareTo((head.ClearedIn, head.Position)) >= 0
             ? open.Bucket
             : null;
 
@@ -101,14 +109,16 @@ internal sealed class BucketCopy(BucketContext context, Action<IEnumerable<Repli
     private PageLogException Trimmed() => new(PageLogProblem.NotFound, $"{context.Log.Name} was trimmed or deleted during the read");
 
     /// <summary>The file's name distinguishes a bucket from a deleted one of the same name.</summary>
+    private static string PathOf(string folder, long clearedIn) => Path.Combine(folder, $"{clearedIn}.bucket");
+
     private Opened Open(long clearedIn)
     {
-        string path = Path.Combine(context.Folder, $"{clearedIn}.bucket");
+        string path = PathOf(context.Folder, clearedIn);
         if (IsOpen || !File.Exists(path)) Discard();
-        Directory.CreateDirectory(context.Folder);
+        new PosixFileLayer().CreateFolder(context.Folder);
         var options = new BucketOptions
         {
-            Durability = Durability.Manual, CacheBytes = 32 << 20, DeltaBatches = true, CompressBatches = true, CommitLog = commit,
+            Durability = Durability.Manual, CacheBytes = 8 << 20, DeltaBatches = true, CompressBatches = true, CommitLog = commit,
         };
         return _opened = new Opened(Bucket.Open(path, options), clearedIn, IsChecked: false);
     }

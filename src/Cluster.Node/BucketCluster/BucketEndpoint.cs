@@ -30,12 +30,15 @@ internal sealed class BucketEndpoint(RespServices resp, NodeHealth health, HttpC
     {
         context.Response.Headers.CacheControl = "no-store";
         context.Response.ContentType = Json;
+        BucketRequest? request = null;
         try
         {
-            await RouteAsync(new BucketRequest(context)).ConfigureAwait(false);
+            await RouteAsync(request = new BucketRequest(context)).ConfigureAwait(false);
+            Count(request, context.Response.StatusCode);
         }
         catch (Exception e) when (Classify(e) is var (status, code))
         {
+            Count(request, Aborted.IsCancellationRequested ? Status499ClientClosedRequest : status);
             if (context.Response.HasStarted || Aborted.IsCancellationRequested)
             {
                 context.Abort(); // The client must not take a part of the result for all of it.
@@ -49,7 +52,9 @@ internal sealed class BucketEndpoint(RespServices resp, NodeHealth health, HttpC
                 ObjectDisposedException => "this node has closed its copy of the bucket; repeat the request",
                 _ => e.Message,
             };
-            await ReplyAsync(new BsonDocument { ["error"] = message, ["code"] = code }).ConfigureAwait(false);
+            var reply = new BsonDocument { ["error"] = message, ["code"] = code };
+            if (e is BucketException { DocumentIndex: { } index }) reply["documentIndex"] = index;
+            await ReplyAsync(reply).ConfigureAwait(false);
         }
     }
 
@@ -71,6 +76,12 @@ internal sealed class BucketEndpoint(RespServices resp, NodeHealth health, HttpC
     };
 
     private static BadHttpRequestException NoBucket(string name) => new($"the cluster has no bucket {name}", Status404NotFound);
+
+    private void Count(BucketRequest? request, int status)
+    {
+        if (resp.Backend is not null && !context.Request.Headers.ContainsKey(BucketPeers.TargetHeader))
+            Buckets.Metrics.Count(request?.Command ?? "unknown", status);
+    }
 
     private async Task RouteAsync(BucketRequest request)
     {
@@ -98,20 +109,15 @@ internal sealed class BucketEndpoint(RespServices resp, NodeHealth health, HttpC
         var head = await Buckets.ReadHeadAsync(name).ConfigureAwait(false);
         if (isDrop ? head.Position == 0 : !BucketLog.Exists(head) && !BucketCommands.MayCreate(request.Command)) throw NoBucket(name);
         if (await Buckets.Peers.TryForwardAsync(context, body, shard).ConfigureAwait(false)) return;
-        byte[] reply = [];
-        if (isDrop)
+        var command = isDrop ? null : await ParseAsync(request, body).ConfigureAwait(false);
+        if (head.Position == 0) await Buckets.RegisterAsync(name).ConfigureAwait(false);
+        byte[] reply = isDrop ? RawBson.Encode(new BsonDocument("deletedBytes", head.Bytes)) : [];
+        await Buckets.UseAsync(name, async bucket =>
         {
-            await Buckets[name].DeleteAsync().ConfigureAwait(false);
-            reply = RawBson.Encode(new BsonDocument("deletedBytes", head.Bytes));
-        }
-        else
-        {
-            var command = await ParseAsync(request, body).ConfigureAwait(false);
-            if (head.Position == 0) await Buckets.RegisterAsync(name).ConfigureAwait(false);
-            await Buckets[name].WriteAsync(head, bucket => reply = command(bucket, Aborted).Single()).ConfigureAwait(false);
-        }
-
-        Buckets.Peers.WakeReplicas(name, shard, now: isDrop || head.Position == 0);
+            var change = command is null ? bucket.DeleteAsync() : bucket.WriteAsync(head, copy => reply = command(copy, Aborted).Single());
+            await change.ConfigureAwait(false);
+            Buckets.Peers.WakeReplicas(name, bucket, shard, now: isDrop || head.Position == 0);
+        }).ConfigureAwait(false);
         await SendAsync([reply], isAll: true).ConfigureAwait(false);
     }
 
@@ -119,16 +125,19 @@ internal sealed class BucketEndpoint(RespServices resp, NodeHealth health, HttpC
     {
         if (request.IsList) context.Response.ContentType = "application/x-ndjson";
         long start = Stopwatch.GetTimestamp();
+        long? clearedIn = null;
         do
         {
             var head = await Buckets.ReadHeadAsync(request.Bucket, request.IsLocal).ConfigureAwait(false);
             if (!BucketLog.Exists(head))
             {
-                await Buckets.DiscardDeletedAsync(request.Bucket, head).ConfigureAwait(false);
+                if (!request.IsLocal) await Buckets.DiscardDeletedAsync(request.Bucket, head).ConfigureAwait(false);
                 throw NoBucket(request.Bucket);
             }
 
-            var reading = Buckets[request.Bucket].ReadAsync(head, request.IsLocal, bucket => StreamAsync(request, bucket, command));
+            if ((clearedIn ??= head.ClearedIn) != head.ClearedIn)
+                throw new BucketException(BucketError.ChangeGap, "the bucket was deleted and recreated; read the documents again");
+            var reading = Buckets.ReadAsync(request.Bucket, head, request.IsLocal, bucket => StreamAsync(request, bucket, command));
             if (await reading.ConfigureAwait(false)) return;
             if (request.IsOneDocument) throw new BadHttpRequestException("no document has that _id", Status404NotFound);
             while (MayWait() && (await Buckets.ReadHeadAsync(request.Bucket, local: true).ConfigureAwait(false)).Revision <= head.Revision)
@@ -148,7 +157,7 @@ internal sealed class BucketEndpoint(RespServices resp, NodeHealth health, HttpC
             var some = await Buckets.RunBlockingAsync(() => Bucket.ReadSome(results), Aborted).ConfigureAwait(false);
             if (some.Count == 0) return !isFirst;
             bool isLast = some.Sum(document => document.Length) < Bucket.BytesPerAsyncRead;
-            await SendAsync(some, isAll: isFirst && isLast).ConfigureAwait(false);
+            await SendAsync(some, isAll: isFirst && isLast, request.Form).ConfigureAwait(false);
             if (isLast) return true;
         }
 
@@ -165,10 +174,10 @@ internal sealed class BucketEndpoint(RespServices resp, NodeHealth health, HttpC
 
     private Task ReplyAsync(BsonDocument reply) => SendAsync([RawBson.Encode(reply)], isAll: true);
 
-    private async Task SendAsync(List<byte[]> documents, bool isAll)
+    private async Task SendAsync(List<byte[]> documents, bool isAll, JsonForm form = default)
     {
         var lines = new ArrayBufferWriter<byte>();
-        JsonText.WriteLines(lines, documents);
+        JsonText.WriteLines(lines, documents, form);
         if (isAll) context.Response.ContentLength = lines.WrittenCount;
         await context.Response.Body.WriteAsync(lines.WrittenMemory, Aborted).ConfigureAwait(false);
     }

@@ -1,6 +1,7 @@
 using Cluster.Actors.PageLogs;
 using Cluster.Buckets;
 using Cluster.Node.SqliteCluster;
+using Microsoft.Extensions.Logging;
 
 namespace Cluster.Node.BucketCluster;
 
@@ -40,13 +41,15 @@ internal sealed class BucketLease : IDisposable
 
     public string? Problem => _compaction.Problem;
 
+    public bool IsCompacting => !_snapshot.IsCompleted;
+
     /// <summary>Returns when a quorum has the transaction.</summary>
     public void Commit(IEnumerable<ReplicationBatch> batches) => Append(BucketLog.TransactionLevel, batches);
 
     /// <summary>Replaces the transactions by a snapshot, in the background, once they outweigh the last one.</summary>
     public void CompactIfDue(Bucket bucket)
     {
-        if (!_snapshot.IsCompleted || Environment.TickCount64 < _retryAt) return;
+        if (IsCompacting || Environment.TickCount64 < _retryAt) return;
         var (transactions, snapshots) = (Head.Levels[BucketLog.TransactionLevel], Head.Levels[BucketLog.SnapshotLevel]);
         long weight = transactions.Bytes + (transactions.End - transactions.Start) * EntryWeight;
         if (weight <= Math.Max(snapshots.Bytes, _context.SnapshotAfterBytes) || snapshots.Last == Head.Position) return;
@@ -59,8 +62,14 @@ internal sealed class BucketLease : IDisposable
     /// <summary>The mark deletes the bucket in one record. If the rest is interrupted, the next lease finishes it.</summary>
     public void Delete()
     {
-        var mark = new PageLogEntry(BucketLog.DeletionLevel, 1, Head.Position, 1, DateTimeOffset.UtcNow);
-        if (BucketLog.Exists(Head)) AwaitProgress(_writer.AppendAsync(mark, new MemoryStream([0]), _lifetime.Token));
+        if (BucketLog.Exists(Head))
+        {
+            _context.Logger.LogWarning(
+                "deleting the bucket after commit {Sequence}; `cluster archive find --bucket` prints the time to restore", Head.Position);
+            var mark = new PageLogEntry(BucketLog.DeletionLevel, 1, Head.Position, 1, DateTimeOffset.UtcNow);
+            AwaitProgress(_writer.AppendAsync(mark, new MemoryStream([0]), _lifetime.Token));
+        }
+
         AwaitProgress(_writer.ClearAsync());
     }
 

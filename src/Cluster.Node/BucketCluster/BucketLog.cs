@@ -11,6 +11,11 @@ internal static class BucketLog
     public const int DeletionLevel = 8;
     public const int SnapshotLevel = 9;
 
+    public static string NameOf(string bucket) => "bucket/" + bucket;
+
+    /// <summary>The key of the shard that each deletion of the bucket sets first.</summary>
+    public static byte[] DeletionKey(string bucket) => PageLog.FirstEntryKey(NameOf(bucket), DeletionLevel);
+
     public static bool IsBeingDeleted(PageLogHead head) => head.Levels[DeletionLevel].Last > 0;
 
     public static bool Exists(PageLogHead head) => head.Position > 0 && !IsBeingDeleted(head);

@@ -1,6 +1,6 @@
-using System.Collections.Concurrent;
 using System.Net;
 using Cluster.Actors.Peers.Security;
+using Cluster.Actors.Remoting;
 using Cluster.Actors.Shards;
 using Cluster.Node.Http;
 using Cluster.Node.Resp;
@@ -15,19 +15,18 @@ internal sealed class BucketPeers : IDisposable
     /// <summary>Names the node for which a request is meant. Such a request is not forwarded again.</summary>
     public const string TargetHeader = "Cluster-Node";
 
-    private const long WakeIntervalMillis = 10_000;
+    public const long WakeIntervalMillis = 10_000;
 
     /// <summary>Normalizing a path would turn the deletion of the document ".." into the deletion of its bucket.</summary>
     private static readonly UriCreationOptions Verbatim = new() { DangerousDisablePathAndQueryCanonicalization = true };
 
-    private readonly ConcurrentDictionary<string, long> _nextWake = [];
     private readonly RespServices _resp;
     private readonly NodeHttp _http;
     private readonly ILogger _log;
 
-    public BucketPeers(RespServices resp, SharedSecrets secrets, ILogger log)
+    public BucketPeers(RespServices resp, SharedSecrets secrets, RemotingTls? tls, ILogger log)
     {
-        (_resp, _http, _log) = (resp, new NodeHttp(secrets, resp.WriteTimeout), log);
+        (_resp, _http, _log) = (resp, new NodeHttp(secrets, resp.WriteTimeout, tls), log);
         _http.Client.Timeout = Timeout.InfiniteTimeSpan; // Building an index may take long.
     }
 
@@ -67,10 +66,10 @@ internal sealed class BucketPeers : IDisposable
     }
 
     /// <summary>Makes the shard's other replicas open their copies, so that one of them can take over without a rebuild.</summary>
-    public void WakeReplicas(string name, ShardCell shard, bool now)
+    public void WakeReplicas(string name, ClusterBucket bucket, ShardCell shard, bool now)
     {
-        if (!now && Environment.TickCount64 < _nextWake.GetValueOrDefault(name)) return;
-        _nextWake[name] = Environment.TickCount64 + WakeIntervalMillis;
+        if (!now && Environment.TickCount64 < bucket.NextWake) return;
+        bucket.NextWake = Environment.TickCount64 + WakeIntervalMillis;
         foreach (var replica in shard.Replicas) _ = WakeAsync(name, replica.Node);
     }
 

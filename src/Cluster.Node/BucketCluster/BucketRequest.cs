@@ -58,6 +58,9 @@ internal sealed class BucketRequest
     /// <summary>Set by <see cref="Parse"/>.</summary>
     public TimeSpan Wait { get; private set; }
 
+    /// <summary>Set by <see cref="Parse"/>.</summary>
+    public JsonForm Form { get; private set; }
+
     /// <summary>The decoded path cannot distinguish an escaped slash in an id from an escaped percent sign.</summary>
     public static string RawTarget(HttpContext context) =>
         context.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget is ['/', ..] raw
@@ -70,6 +73,8 @@ internal sealed class BucketRequest
         {
             ([_, "documents"], "insert") => new("documents", JsonInput.ParseMany(body)),
             ([_, _, var id], "replace") => new() { ["id"] = IdOf(id), ["document"] = JsonInput.Parse(body), ["upsert"] = true },
+            ([_, _, _], "delete") when body.Span.Trim("{} \r\n"u8).Length > 0 =>
+                throw new BadHttpRequestException("this route takes no body; for a condition, POST a filter to the bucket's delete"),
             ([_, _, var id], _) => new("filter", BucketQuery.ById(IdOf(id)).Filter),
             _ => body.IsEmpty ? [] : JsonInput.AsDocument(JsonInput.Parse(body), "the body"),
         };
@@ -79,10 +84,11 @@ internal sealed class BucketRequest
             arguments[name] = text is "true" or "false" or ['{' or '[' or '"', ..] || IsInteger(text) ? Json(text) : text;
         }
 
-        var options = new CommandArguments(arguments);
+        var options = new BucketArguments(arguments);
         if (BucketCommands.Reads.Contains(Command))
         {
-            IsLocal = options.Flag("local");
+            (IsLocal, Form) = (options.Flag("local"), options.Flag("exact") ? JsonForm.Exact : JsonForm.Relaxed);
+            arguments.Remove("exact");
             arguments.Remove("local");
         }
 

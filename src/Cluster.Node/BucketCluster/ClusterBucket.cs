@@ -12,18 +12,12 @@ namespace Cluster.Node.BucketCluster;
 /// </summary>
 internal sealed class ClusterBucket : IAsyncDisposable
 {
-    private const long IdleMillis = 300_000;
-
     private readonly BucketContext _context;
     private readonly SemaphoreSlim _turn = new(1);
-    private readonly Lock _gate = new();
     private readonly BucketCopy _copy;
     private readonly RepeatedStep _following;
     private volatile BucketLease? _lease;
     private bool _hasAppended;
-    private bool _isClosing;
-    private int _readers;
-    private long _usedAt = Environment.TickCount64;
 
     public ClusterBucket(BucketContext context) =>
         (_context, _copy, _following) = (context, new BucketCopy(context, Append), new RepeatedStep("catching up", context.Logger));
@@ -32,24 +26,32 @@ internal sealed class ClusterBucket : IAsyncDisposable
 
     public string? Problem => IsOpen ? _following.Problem ?? _lease?.Problem : null;
 
+    /// <summary>Closing it now would wait for work, or abandon a snapshot.</summary>
+    public bool IsBusy => _turn.CurrentCount == 0 || _lease?.IsCompacting == true;
+
+    /// <summary>The last one that <see cref="TendAsync"/> has seen.</summary>
+    public PageLogHead Head { get; private set; } = PageLogHead.Empty;
+
+    public long CopySequence => _copy.Sequence;
+
+    /// <summary>When a write should wake the other replicas again, as a tick count.</summary>
+    public long NextWake { get; set; }
+
     /// <summary>The bucket has everything up to the head. It stays open during the read, unless it is deleted or damaged.</summary>
     public async Task<T> ReadAsync<T>(PageLogHead head, bool local, Func<Bucket, Task<T>> read)
     {
-        Bucket? bucket;
-        lock (_gate) (bucket, _readers) = (_isClosing ? null : _copy.At(head, local), _readers + 1);
+        var bucket = _copy.At(head, local);
         try
         {
             if (bucket is null) await InTurnAsync(() => bucket = _copy.At(head, local) ?? _copy.CatchUp(local)).ConfigureAwait(false);
-            return await read(bucket!).ConfigureAwait(false);
+            return bucket!.Sequence > 0
+                ? await read(bucket).ConfigureAwait(false)
+                : throw new PageLogException(PageLogProblem.NotFound, $"{_context.Log.Name} was deleted during the read");
         }
         catch (Exception e) when (BucketCopy.IsDamage(e))
         {
             await InTurnAsync(() => Rebuild(e)).ConfigureAwait(false);
             throw;
-        }
-        finally
-        {
-            lock (_gate) (_usedAt, _readers) = (Environment.TickCount64, _readers - 1);
         }
     }
 
@@ -74,13 +76,22 @@ internal sealed class ClusterBucket : IAsyncDisposable
         _copy.Discard();
     });
 
-    /// <summary>Applies new transactions of this node's replica, and closes a copy that is deleted or idle. Skips a busy bucket.</summary>
+    /// <summary>Applies new transactions of this node's replica to an open copy, or discards a deleted one. Skips a busy bucket.</summary>
     public async Task TendAsync(PageLogHead local)
     {
+        Head = local;
         bool isCurrent = _copy.At(local, local: true) is not null && _lease?.HasEnded(local) != true && _following.Problem is null;
-        if ((isCurrent && !IsIdle()) || !await _turn.WaitAsync(0).ConfigureAwait(false)) return;
+        if (isCurrent || !await _turn.WaitAsync(0).ConfigureAwait(false)) return;
         await RunAndReleaseAsync(() => _following.TryRun(() => Tend(local), _context.Stop)).ConfigureAwait(false);
     }
+
+    /// <summary>Reads the head itself, in its turn, because this node may just have recreated the bucket.</summary>
+    public Task DiscardIfObsoleteAsync() => InTurnAsync(() =>
+    {
+        if (!BucketCopy.IsObsolete(_context.Folder, _context.Log.ReadHeadAsync(_context.Stop).Await())) return;
+        EndLease();
+        _copy.Discard();
+    });
 
     public async ValueTask DisposeAsync()
     {
@@ -91,21 +102,9 @@ internal sealed class ClusterBucket : IAsyncDisposable
     private void Tend(PageLogHead local)
     {
         if (_lease?.HasEnded(local) == true) EndLease();
-        if (_lease is null && _copy.At(local, local: true) is null)
-        {
-            if (BucketLog.Exists(local)) _copy.CatchUp(local: true);
-            else _copy.Discard();
-            lock (_gate) _usedAt = Environment.TickCount64;
-        }
-
-        lock (_gate) _isClosing = IsIdle();
-        if (_isClosing) Close();
-        lock (_gate) _isClosing = false;
-    }
-
-    private bool IsIdle()
-    {
-        lock (_gate) return _readers == 0 && Environment.TickCount64 - _usedAt > IdleMillis;
+        if (!IsOpen || _lease is not null || _copy.At(local, local: true) is not null) return;
+        if (BucketLog.Exists(local)) _copy.CatchUp(local: true);
+        else _copy.Discard();
     }
 
     private Task ChangeAsync(Action change) => InTurnAsync(() =>
@@ -124,10 +123,6 @@ internal sealed class ClusterBucket : IAsyncDisposable
         {
             Rebuild(e);
             throw;
-        }
-        finally
-        {
-            lock (_gate) _usedAt = Environment.TickCount64;
         }
     });
 

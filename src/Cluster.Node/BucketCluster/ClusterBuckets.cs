@@ -1,9 +1,10 @@
-using System.Collections.Concurrent;
 using Cluster.Actors.PageLogs;
+using Cluster.Actors.Remoting;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Topology;
 using Cluster.Buckets;
 using Cluster.Node.Configuration;
+using Cluster.Node.Hosting;
 using Cluster.Node.Resp;
 using Cluster.Node.SqliteCluster;
 using Microsoft.Extensions.Logging;
@@ -11,16 +12,28 @@ using MongoDB.Bson;
 
 namespace Cluster.Node.BucketCluster;
 
-/// <summary>The buckets that this node has used. The first request for a bucket creates this object and loads the library.</summary>
+/// <summary>The buckets of this node. A node that has no copy of any creates this object on the first request for one.</summary>
 internal sealed class ClusterBuckets : IAsyncDisposable
 {
     /// <summary>A bucket with every name that was ever used. A name is added before its first transaction.</summary>
     private const string Names = ".names";
     private const int ReadThreadsMax = 32;
+    private const int HeadsPerRound = 64;
+    private const int OpenMin = 8;
+    private const int OpenMax = 256;
+
+    /// <summary>A copy has two open files. Most descriptors must remain for clients and shards.</summary>
+    private const int DescriptorsPerCopy = 32;
+    private const long CloseAfterMillis = 300_000;
+
+    /// <summary>A writer would have woken this node by then. A quiet bucket is polled less often.</summary>
+    private const long QuietAfterMillis = 2 * BucketPeers.WakeIntervalMillis;
+    private const int TicksPerQuietPoll = 20;
 
     private static readonly TimeSpan FollowInterval = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan SweepInterval = TimeSpan.FromMinutes(5);
 
-    private readonly ConcurrentDictionary<string, ClusterBucket> _buckets = [];
+    private readonly OpenBuckets _open;
     private readonly CancellationTokenSource _stop = new();
     private readonly SemaphoreSlim _readThreads = new(ReadThreadsMax);
     private readonly RespServices _resp;
@@ -28,24 +41,38 @@ internal sealed class ClusterBuckets : IAsyncDisposable
     private readonly string _folder;
     private readonly Task _following;
 
-    public ClusterBuckets(ClusterSettings settings, RespServices resp, ILoggerFactory logs)
+    public ClusterBuckets(ClusterSettings settings, RespServices resp, RemotingTls? tls, ILoggerFactory logs)
     {
-        (_resp, _logs, _folder) = (resp, logs, Path.Combine(settings.DataDir, "buckets"));
-        Peers = new BucketPeers(resp, settings.Secret, logs.CreateLogger("buckets"));
-        _following = FollowAsync();
+        (_resp, _logs, _folder) = (resp, logs, FolderOf(settings));
+        _open = new OpenBuckets((int)Math.Clamp(ConnectionCapacity.DescriptorsOfProcess() / DescriptorsPerCopy, OpenMin, OpenMax), Create);
+        Peers = new BucketPeers(resp, settings.Secret, tls, logs.CreateLogger("buckets"));
+        Metrics = new BucketMetrics(_open);
+        _following = Task.WhenAll(FollowAsync(), Task.Run(SweepAsync));
     }
+
+    public BucketMetrics Metrics { get; }
 
     public BucketPeers Peers { get; }
 
     public BodyBudget Bodies { get; } = new();
 
     public IEnumerable<string> Alarms =>
-        from pair in _buckets let problem = pair.Value.Problem where problem is not null select $"bucket {pair.Key}: {problem}";
+        from entry in _open.All let problem = entry.Bucket.Problem where problem is not null select $"bucket {entry.Name}: {problem}";
 
     private ShardRouter Router => _resp.Backend!.Router;
 
-    public ClusterBucket this[string name] => _buckets.GetOrAdd(name, _ => new ClusterBucket(new BucketContext(
-        LogOf(name), _resp.NodeId, Path.Combine(_folder, name), _resp.WriteTimeout, _logs.CreateLogger($"bucket/{name}"), _stop.Token)));
+    public static string FolderOf(ClusterSettings settings) => Path.Combine(settings.DataDir, "buckets");
+
+    public Task UseAsync(string name, Func<ClusterBucket, Task> use) => _open.UseAsync(name, use, _stop.Token);
+
+    /// <inheritdoc cref="ClusterBucket.ReadAsync"/>
+    public async Task<T> ReadAsync<T>(string name, PageLogHead head, bool local, Func<Bucket, Task<T>> read)
+    {
+        T result = default!;
+        await UseAsync(name, async bucket => result = await bucket.ReadAsync(head, local, read).ConfigureAwait(false))
+            .ConfigureAwait(false);
+        return result;
+    }
 
     public ShardCell ShardOf(string name) => _resp.Backend!.Directory[DatabaseContext.ShardOf(Router, name)];
 
@@ -54,7 +81,9 @@ internal sealed class ClusterBuckets : IAsyncDisposable
 
     /// <summary>Removes the copy of a bucket that was deleted while this node did not follow it.</summary>
     public Task DiscardDeletedAsync(string name, PageLogHead head) =>
-        Directory.Exists(Path.Combine(_folder, name)) ? this[name].TendAsync(head) : Task.CompletedTask;
+        BucketCopy.IsObsolete(Path.Combine(_folder, name), head)
+            ? UseAsync(name, bucket => bucket.DiscardIfObsoleteAsync())
+            : Task.CompletedTask;
 
     /// <summary>Runs a read of a file off the thread pool, which the shards need.</summary>
     public async Task<T> RunBlockingAsync<T>(Func<T> read, CancellationToken cancellation)
@@ -76,12 +105,16 @@ internal sealed class ClusterBuckets : IAsyncDisposable
     {
         var head = await ReadHeadAsync(Names).ConfigureAwait(false);
         if (!BucketLog.Exists(head)) return [];
-        var used = await this[Names]
-            .ReadAsync(head, local: false, names => RunBlockingAsync(names.Find(new BucketQuery { Sort = "_id" }).ToList, _stop.Token))
+        var sorted = new BucketQuery { Sort = RawBson.IdName };
+        var used = await ReadAsync(Names, head, local: false, names => RunBlockingAsync(names.Find(sorted).ToList, _stop.Token))
             .ConfigureAwait(false);
         var existing = new List<string>();
-        foreach (string name in used.Select(document => document[0].AsString))
-            if (BucketLog.Exists(await ReadHeadAsync(name).ConfigureAwait(false))) existing.Add(name);
+        foreach (string[] names in used.Select(document => document[0].AsString).Chunk(HeadsPerRound))
+        {
+            var heads = await Task.WhenAll(names.Select(name => ReadHeadAsync(name))).ConfigureAwait(false);
+            existing.AddRange(names.Where((_, i) => BucketLog.Exists(heads[i])));
+        }
+
         return existing;
     }
 
@@ -96,7 +129,8 @@ internal sealed class ClusterBuckets : IAsyncDisposable
             try
             {
                 var head = await ReadHeadAsync(Names).ConfigureAwait(false);
-                await this[Names].WriteAsync(head, names => names.Replace(name, new BsonDocument(), upsert: true)).ConfigureAwait(false);
+                await UseAsync(Names, bucket => bucket.WriteAsync(head, names => names.Replace(name, new BsonDocument(), upsert: true)))
+                    .ConfigureAwait(false);
                 return;
             }
             catch (Exception e) when (e is UnknownOutcomeException or PageLogException { Problem: PageLogProblem.LeaseLost })
@@ -112,26 +146,64 @@ internal sealed class ClusterBuckets : IAsyncDisposable
     {
         await _stop.CancelAsync().ConfigureAwait(false);
         await _following.ConfigureAwait(false);
-        await Task.WhenAll(_buckets.Values.Select(bucket => bucket.DisposeAsync().AsTask())).ConfigureAwait(false);
+        await _open.CloseAllAsync().ConfigureAwait(false);
         Peers.Dispose();
     }
 
     private static PageLogException Unavailable(string message) => new(PageLogProblem.Unavailable, message);
 
-    private PageLog LogOf(string name) => new(Router, DatabaseContext.ShardOf(Router, name), "bucket/" + name);
+    private PageLog LogOf(string name) => new(Router, DatabaseContext.ShardOf(Router, name), BucketLog.NameOf(name));
+
+    private ClusterBucket Create(string name) => new(new BucketContext(
+        LogOf(name), _resp.NodeId, Path.Combine(_folder, name), _resp.WriteTimeout, _logs.CreateLogger($"bucket/{name}"), _stop.Token));
 
     private async Task FollowAsync()
     {
         var running = new Dictionary<string, Task>();
         using var timer = new PeriodicTimer(FollowInterval);
         using var stopping = _stop.Token.Register(timer.Dispose);
-        while (await timer.WaitForNextTickAsync().ConfigureAwait(false))
+        for (long tick = 0; await timer.WaitForNextTickAsync().ConfigureAwait(false); tick++)
         {
-            foreach (var (name, bucket) in _buckets)
-                if (bucket.IsOpen && running.GetValueOrDefault(name)?.IsCompleted != false) running[name] = TendAsync(name, bucket);
+            _open.CloseIdle(CloseAfterMillis);
+            foreach (var (name, task) in running)
+                if (task.IsCompleted) running.Remove(name);
+            foreach (var (name, bucket, idle) in _open.All)
+            {
+                if (bucket.IsOpen && !running.ContainsKey(name) && (idle < QuietAfterMillis || tick % TicksPerQuietPoll == 0))
+                    running[name] = TendAsync(name, bucket);
+            }
         }
 
         await Task.WhenAll(running.Values).ConfigureAwait(false);
+    }
+
+    /// <summary>Without this, the documents of a deleted bucket would stay on every node that had closed its copy or was down.</summary>
+    private async Task SweepAsync()
+    {
+        var log = _logs.CreateLogger("buckets");
+        while (!_stop.IsCancellationRequested)
+        {
+            var pause = SweepInterval;
+            try
+            {
+                foreach (var copy in Directory.Exists(_folder) ? new DirectoryInfo(_folder).GetDirectories() : [])
+                {
+                    if (SqliteClusterSettings.IsName(copy.Name))
+                        await DiscardDeletedAsync(copy.Name, await ReadHeadAsync(copy.Name).ConfigureAwait(false)).ConfigureAwait(false);
+                }
+            }
+            catch (Exception e) when (e is PageLogException or OperationCanceledException)
+            {
+                log.LogDebug("the search for copies of deleted buckets will be repeated: {Problem}", e.Message);
+                pause = _resp.WriteTimeout;
+            }
+            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+            {
+                log.LogWarning("copies of deleted buckets cannot be removed: {Problem}", e.Message);
+            }
+
+            await Task.Delay(pause, _stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
     }
 
     private async Task TendAsync(string name, ClusterBucket bucket)

@@ -5,6 +5,7 @@ using Akka.Actor.Internal;
 using Akka.Actor.Setup;
 using Akka.Configuration;
 using Cluster.Actors.Peers.Security;
+using Cluster.Actors.Remoting;
 using Cluster.Node.Configuration;
 using Microsoft.Extensions.Logging;
 
@@ -33,6 +34,9 @@ internal sealed class ActorSystemRunner(
     private ActorSystem? _system;
     private Task? _running;
     private RemotingCertificate? _remotingCertificate;
+
+    /// <summary>Null before <see cref="Open"/>, and without TLS.</summary>
+    public RemotingTls? Tls => _remotingCertificate?.Tls;
 
     /// <summary>Builds the first ActorSystem, still without the node's actors.</summary>
     /// <exception cref="SettingsException">The remoting port is occupied.</exception>

@@ -129,6 +129,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         try
         {
             _actors.Open();
+            _health.PeerTls = _actors.Tls;
         }
         finally
         {
@@ -320,7 +321,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         while (MayWait() && !(availability.KnowsAllLeaders && queues.All(queue => queue.IsServed)))
             await timer.WaitForNextTickAsync().ConfigureAwait(false);
         if (_stopping) return;
-        _health.Buckets = new(() => new ClusterBuckets(_settings, _resp!, _logs));
+        _health.Buckets = new(() => new ClusterBuckets(_settings, _resp!, _health.PeerTls, _logs));
         _health.Sqlite?.Start(_node!, _logs);
         _resp!.Backend = new RespBackend(shards.Router, shards.Directory)
         {
@@ -328,6 +329,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
                 Slots = new SlotManagerClient(_node),
         };
         _admission.TrySetResult();
+        if (Directory.Exists(ClusterBuckets.FolderOf(_settings))) _ = _health.Buckets.Value; // starts the removal of deleted buckets
         // Commands are now forwarded to other nodes' replicas. This node is ready once its own are open.
         while (!_stopping && shards is HostedShards { Opening: > 0 and var opening })
         {

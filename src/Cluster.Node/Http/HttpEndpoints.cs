@@ -87,6 +87,7 @@ internal sealed class HttpEndpoints(
             case "/metrics":
                 NodeMetrics.Write(new PrometheusWriter(body), resp, health);
                 health.Sqlite?.WriteMetrics(new PrometheusWriter(body));
+                if (health.Buckets is { IsValueCreated: true } buckets) buckets.Value.Metrics.Write(new PrometheusWriter(body));
                 health.Restore?.Test?.Write(new PrometheusWriter(body));
                 await Answer(context, StatusCodes.Status200OK, PrometheusWriter.ContentType, body, null).ConfigureAwait(false);
                 break;

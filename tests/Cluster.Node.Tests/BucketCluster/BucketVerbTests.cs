@@ -14,7 +14,8 @@ public sealed class BucketVerbTests : IDisposable
     [Fact]
     public async Task Imported_lines_can_be_indexed_changed_and_exported()
     {
-        const string First = """{"_id":1,"n":0.1,"at":{"$date":"2026-01-31T12:00:00Z"},"s":"é"}""", Second = """{"_id":2,"n":2.0}""";
+        const string First = """{"_id":1,"n":0.1,"at":{"$date":"2026-01-31T12:00:00Z"},"s":"é😀\n😀\"","l":{"$numberLong":"5"}}""";
+        const string Second = """{"_id":2,"n":2.0}""";
         Assert.Equal("""{"imported":2}""", await ImportAsync(0, $"\uFEFF{First}\r\n\r\n  {Second}"));
         Assert.Equal($"{First}\n{Second}", await RunAsync(0, "export"));
         await RunAsync(0, "index", "-n", "--unique");
@@ -37,9 +38,17 @@ public sealed class BucketVerbTests : IDisposable
         Assert.Equal("""{"count":1}""", await RunAsync(0, "count"));
     }
 
+    [Fact]
+    public async Task A_new_bucket_is_announced_and_a_duplicate_is_reported_with_its_line()
+    {
+        Assert.Equal("""{"created":true,"newBucket":true}""", await RunAsync(0, "index", "n", "--unique"));
+        Assert.Contains("line 3: the unique index n", await ImportAsync(2, "[{\"n\":1},{\"n\":2},{\"n\":3}]\n\n{\"n\":2}\n{}"));
+    }
+
     [Theory]
+    [InlineData("FILTER cannot be ''", "delete", "")]
     [InlineData("there is no file", "find")]
-    [InlineData("invalid JSON", "find", "{a: 1}")]
+    [InlineData("invalid JSON at byte 2", "find", "{a: 1}")]
     [InlineData("--uniq", "index", "--uniq")]
     [InlineData("at least 0", "find", "--limit", "-1")]
     public async Task A_wrong_invocation_is_refused_and_creates_nothing(string message, string verb, params string[] rest)

@@ -108,6 +108,47 @@ public sealed class ClusterBucketTests : IAsyncLifetime
         await using (var a = Node("a")) Assert.Equal("2", await IdsAsync(a));
     }
 
+    [Fact]
+    public async Task A_read_that_a_deletion_overtakes_fails_instead_of_finding_no_documents()
+    {
+        await using ClusterBucket a = Node("a"), b = Node("b");
+        await InsertAsync(a, 1);
+        var before = await HeadAsync();
+        await a.DeleteAsync();
+        await Assert.ThrowsAsync<PageLogException>(() => b.ReadAsync(before, local: false, bucket => Task.FromResult(bucket.Count())));
+    }
+
+    [Fact]
+    public async Task A_closed_copy_is_private_and_is_discarded_only_after_its_bucket_was_deleted()
+    {
+        string folder = Path.Combine(_folder.Path, "a");
+        await using (var before = Node("a")) await InsertAsync(before, 1);
+        await using ClusterBucket a = Node("a"), b = Node("b");
+        await a.DiscardIfObsoleteAsync();
+        Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute, new DirectoryInfo(folder).UnixFileMode);
+        await b.DeleteAsync();
+        await InsertAsync(b, 2);
+        await a.DiscardIfObsoleteAsync();
+        Assert.False(Directory.Exists(folder));
+    }
+
+    [Fact]
+    public async Task At_the_limit_an_unused_copy_is_closed_and_a_used_one_never()
+    {
+        var open = new OpenBuckets(2, Node);
+        await open.UseAsync("a", async a =>
+        {
+            await InsertAsync(a, 1);
+            foreach (var (id, name) in new[] { (2, "b"), (3, "c"), (4, "b") })
+                await open.UseAsync(name, bucket => InsertAsync(bucket, id), default);
+            Assert.Equal(["a", "b"], open.All.Where(entry => entry.Bucket.IsOpen).Select(entry => entry.Name).Order());
+            Assert.Equal(2, Directory.GetFiles(_folder.Path, "*-wal", SearchOption.AllDirectories).Length);
+            await Assert.ThrowsAsync<PageLogException>(() => open.UseAsync("b", _ => open.UseAsync("c", IdsAsync, default), default));
+            Assert.Equal("1 2 3 4", await IdsAsync(a));
+        }, default);
+        await open.CloseAllAsync();
+    }
+
     private ClusterBucket Node(string name) => new(
         new BucketContext(_log, Guid.NewGuid(), Path.Combine(_folder.Path, name), Patience, NullLogger.Instance, default)
         {

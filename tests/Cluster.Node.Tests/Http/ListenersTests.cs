@@ -6,6 +6,7 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using Cluster.Actors.Peers.Security;
+using Cluster.Actors.Remoting;
 using Cluster.Node.CommandLine;
 using Cluster.Node.Configuration;
 using Cluster.Node.Hosting;
@@ -160,6 +161,33 @@ public class ListenersTests
             using var reader = new StreamReader(stream, Encoding.ASCII);
             Assert.StartsWith("-LOADING", await reader.ReadLineAsync());
             return stream.RemoteCertificate!.GetCertHashString();
+        }
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task An_encrypting_node_reaches_the_HTTP_port_only_with_trusted_TLS_and_plain_clients_still_do(bool hasTls)
+    {
+        using var folder = new TemporaryFolder();
+        string file = Path.Combine(folder.Path, "node.pfx");
+        Issue(file);
+        string[] definitions = ["cluster.resp.port=0", "cluster.http.port=0", $"cluster.tls.certificate={file}"];
+        var settings = SettingsLoader.Load([], definitions, null).Settings;
+        using var certificate = new NodeCertificate(settings.Tls, NullLogger.Instance);
+        var trusting = new RemotingTls(() => certificate.Chain) { Roots = [certificate.Current] };
+        _health.PeerTls = hasTls ? trusting : null;
+        await using var listeners = await Listeners.StartAsync(settings, _services, _health, NullLoggerFactory.Instance);
+        Assert.Equal("live\n", await ProbeAsync(null));
+        if (hasTls) Assert.Equal("live\n", await ProbeAsync(trusting));
+        var failing = hasTls ? new RemotingTls(() => certificate.Chain) { Roots = [] } : trusting;
+        var error = await Assert.ThrowsAsync<HttpRequestException>(() => ProbeAsync(failing));
+        Assert.Equal(HttpRequestError.ConnectionError, error.HttpRequestError);
+
+        async Task<string> ProbeAsync(RemotingTls? tls)
+        {
+            using var http = new NodeHttp(settings.Secret, TimeSpan.FromMinutes(2), tls);
+            return await http.Client.GetStringAsync($"http://127.0.0.1:{listeners.HttpPort}/health/live");
         }
     }
 

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
+using System.Text.Json;
 using Cluster.Scenarios.Harness;
 using Xunit;
 using Xunit.Abstractions;
@@ -27,8 +28,7 @@ public class BucketFailoverScenarios(ITestOutputHelper output)
             await cluster.StartAsync();
             int[] stored = await KillUnderLoadAsync(cluster);
             await AssertForwardingKeepsIdsAsync(cluster);
-            long moment = (DateTime.UtcNow - DateTime.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond;
-            await LinesAsync(cluster.All[0], "POST /b/delete {'filter':{}}");
+            long moment = await DeleteAndFindAsync(cluster.All[0], archive) - 1;
             await ArchiveCommand.SucceedsAsync(
                 "restored", new NodeLog("command"), "restore", "--from", archive, "--time", $"{moment}", "--to", target);
             await Task.WhenAll(cluster.All.Select(node => node.KillAsync()));
@@ -43,6 +43,19 @@ public class BucketFailoverScenarios(ITestOutputHelper output)
             output.WriteLine(cluster.Logs());
             throw;
         }
+    }
+
+    /// <summary>Returns the microsecond of the deletion.</summary>
+    private static async Task<long> DeleteAndFindAsync(Member node, string archive)
+    {
+        await Poll.UntilAsync("deleted", async () => await SendAsync(node, "DELETE /b") is (not (200 or 404), var error) ? error : null);
+        (int Code, string Text) found = default;
+        await Poll.UntilAsync("the deletion is archived", async () =>
+        {
+            found = await ArchiveCommand.RunAsync(new NodeLog("command"), "find", "--from", archive, "--bucket", "b", "--json");
+            return found.Code == 0 ? null : found.Text;
+        });
+        return Assert.Single(JsonElement.Parse(found.Text).GetProperty("changes").EnumerateArray()).GetProperty("time").GetInt64();
     }
 
     private static async Task AssertForwardingKeepsIdsAsync(ThreeNodes cluster)
@@ -118,13 +131,15 @@ public class BucketFailoverScenarios(ITestOutputHelper output)
     /// <summary>Continues on another node with each request.</summary>
     private async Task WatchAsync(Member[] nodes)
     {
+        string? cursor = "0";
         for (int turn = 0; _isWatching; turn++)
         {
-            var reply = await SendAsync(nodes[turn % nodes.Length], $"GET /b/changes?after={_streamed.Count}&wait=1");
+            var reply = await SendAsync(nodes[turn % nodes.Length], $"GET /b/changes?after={cursor}&wait=1");
             Assert.True(reply.Status is 0 or 200 or 503, reply.ToString());
             foreach (var change in reply.Status == 200 ? Lines(reply.Body) : [])
             {
                 Assert.Equal(_streamed.Count + 1, change.GetProperty("sequence").GetInt32());
+                cursor = change.GetProperty("cursor").GetString();
                 _streamed.Enqueue(change.GetProperty("id").GetInt32());
             }
         }

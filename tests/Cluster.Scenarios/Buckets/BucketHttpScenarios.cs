@@ -13,7 +13,7 @@ public class BucketHttpScenarios
         ("GET /b", 404, "no bucket b"),
         ("GET /a.b", 400, "bucket name"),
         ("POST /b/documents {'_id':1,'n':5}\r\n[{'_id':'1','n':6}]", 200, "{'ids':[1,'1']}"),
-        ("POST /b/documents {'_id':2} {'_id':1}", 409, "DuplicateKey"),
+        ("POST /b/documents {'_id':2} {'_id':1}", 409, "'DuplicateKey','documentIndex':1"),
         ("POST /b/documents {'_id':2", 400, "invalid JSON"),
         ("GET /b/documents/2", 404, "no document"),
         ("GET /b/documents/'1'", 200, "'n':6"),
@@ -24,6 +24,7 @@ public class BucketHttpScenarios
         ("POST /b/update {'filter':{'n':5},'update':{'n':8}}", 200, "{'matched':1}"),
         ($"POST /b/transaction {{'commands':[{Insert},{{'command':'delete','filter':{{}},'expect':1}}]}}", 409, "UnexpectedCount"),
         ($"POST /b/transaction {{'commands':[{Insert}]}}", 200, "{'results':[{'ids':[9]}]}"),
+        ("DELETE /b/documents/9 {'filter':{'n':1}}", 400, "no body"),
         ("DELETE /b/documents/9", 200, "{'deleted':1}"),
         ("POST /b/delete", 400, "is required"),
         ("POST /b/find {'n':1}", 400, "unknown argument"),
@@ -37,7 +38,9 @@ public class BucketHttpScenarios
         ("GET /", 200, "{'buckets':['b']}"),
         ("DELETE /b", 200, "deletedBytes"),
         ("GET /", 200, "{'buckets':[]}"),
-        ("PUT /b/documents/7 {}", 200, "{'existed':false}"),
+        ("PUT /b/documents/7 {'n':{'$numberLong':'5'}}", 200, "{'existed':false}"),
+        ("GET /b/changes?after=1-00000000", 410, "ChangeGap"),
+        ("GET /b", 200, "'changeCursor':'1-"),
     ];
 
     [Fact]
@@ -53,10 +56,19 @@ public class BucketHttpScenarios
             Assert.True(reply.Status == status && reply.Body.Contains(text.Replace('\'', '"')), $"{request}: {reply}\n{node.Log.Tail()}");
         }
 
-        using var export = NodeProcess.Start(node.Log, "bucket", "export", $"cluster://127.0.0.1:{node.HttpPort}/b");
+        using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
+        string metrics = await http.GetStringAsync($"http://127.0.0.1:{node.HttpPort}/metrics");
+        Assert.Contains("""cluster_bucket_requests_total{status="409",command="insert"} 1""", metrics);
+        Assert.Contains("""cluster_bucket_copy_sequence{bucket="b"} 1""", metrics);
+        await Poll.UntilAsync("the deletion is logged", () => node.Log.Find(0, "deleting the bucket").Length == 1);
+        using var export = NodeProcess.Start(node.Log, "bucket", "export", $"cluster://127.0.0.1:{node.HttpPort}/b", "--local");
         Assert.Equal(0, await export.ExitCodeAsync());
-        Assert.Equal(["""{"_id":7}"""], export.Output);
+        Assert.Equal(["""{"_id":7,"n":{"$numberLong":"5"}}"""], export.Output);
         node.Process.Send(Signal.Terminate);
         Assert.Equal(0, await node.Process.ExitCodeAsync());
+
+        string left = Directory.CreateDirectory(Path.Combine(folder.Path, "buckets", "deleted")).FullName;
+        await node.StartAsync();
+        await Poll.UntilAsync("the copy of a deleted bucket is removed without a request", () => !Directory.Exists(left));
     }
 }

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Globalization;
 using System.Text;
+using Cluster.Node.BucketCluster;
 using Cluster.Node.Resp;
 using Cluster.Storage.Archive.Layout;
 using Cluster.Storage.Archive.Restore;
@@ -9,7 +10,7 @@ using Cluster.Storage.Archive.Verify;
 namespace Cluster.Node.CommandLine.Archive;
 
 /// <summary>
-/// `archive find --from URL --key K | --command FLUSHALL`: finds when data was changed, so that a restore can stop just before.
+/// `archive find --from URL --key K | --bucket NAME | --command FLUSHALL`: finds a change, so that a restore can stop just before it.
 /// </summary>
 internal static class ArchiveFindVerb
 {
@@ -20,6 +21,7 @@ internal static class ArchiveFindVerb
     {
         var source = new ArchiveArguments();
         var key = new Option<string?>("--key") { Description = "Prints every change of this key.", HelpName = "K" };
+        var bucket = new Option<string?>("--bucket") { Description = "Prints every deletion of this document bucket.", HelpName = "NAME" };
         var commandName = new Option<string?>("--command")
         {
             Description = "Prints every use of this command. Only FLUSHALL is supported.",
@@ -29,13 +31,15 @@ internal static class ArchiveFindVerb
         var until = new Option<string?>("--until") { Description = "Ignores changes after this time.", HelpName = "T" };
         var json = SharedOptions.Json();
         var command = new Command("find", "Finds the time, shard and record of a key's changes or of a FLUSHALL, so that you can restore "
-            + "to just before.") { key, commandName, since, until, json };
+            + "to just before.") { key, bucket, commandName, since, until, json };
         source.AddTo(command);
         command.SetAction((parsed, cancellation) =>
         {
-            string? name = parsed.GetValue(key);
+            string? bucketName = parsed.GetValue(bucket);
+            string? name = parsed.GetValue(key) ?? bucketName;
             string? what = parsed.GetValue(commandName);
-            if ((name is null) == (what is null)) throw new NodeRefusedException("specify either --key K or --command FLUSHALL");
+            if (new[] { key, bucket, commandName }.Count(option => parsed.GetValue(option) is not null) != 1)
+                throw new NodeRefusedException("specify either --key K or --command FLUSHALL or --bucket NAME");
             if (what is not null && !what.Equals("FLUSHALL", StringComparison.OrdinalIgnoreCase))
                 throw new NodeRefusedException($"--command: only FLUSHALL can be searched for, not {what}; use --key to search for a key");
             long from = parsed.GetValue(since) is { } after ? RestoreTime.Parse(after) : long.MinValue;
@@ -57,8 +61,11 @@ internal static class ArchiveFindVerb
                 foreach (int shard in ShardsOf(catalog, bytes))
                 {
                     var wanted = bytes is null ? null : (ReadOnlyMemory<byte>?)bytes;
+                    if (bucketName is not null) wanted = BucketLog.DeletionKey(bucketName);
                     missing.AddRange((await search.RunAsync(shard, wanted, changes.Add, token).ConfigureAwait(false)).Select(Describe));
                 }
+
+                if (bucketName is not null) changes = DeletionsOf(changes);
 
                 // The changes of one key are already in log order.
                 if (bytes is null || catalog.Info is null) changes = [.. changes.OrderBy(static change => (change.Time, change.Lsn.Value))];
@@ -70,6 +77,10 @@ internal static class ArchiveFindVerb
         });
         return command;
     }
+
+    /// <summary>A bucket ends when its deletion mark is set. FLUSHALL does not affect it.</summary>
+    private static List<ArchivedChange> DeletionsOf(List<ArchivedChange> ofMark) =>
+        [.. from change in ofMark where change.Kind == ArchivedChangeKind.Set select change with { Kind = ArchivedChangeKind.Delete }];
 
     private static string Describe(UnsearchedRecords records) => records.Last.IsNone
         ? $"all records of {ArchiveNames.Shard(records.Shard)} are missing"

@@ -13,6 +13,7 @@ internal sealed class BucketImport(BucketTarget target, TextWriter errors)
     private const int LineBytesMax = 128 << 20;
 
     private readonly BsonArray _pending = [];
+    private readonly List<long> _pendingLines = [];
     private long _pendingBytes;
     private long _line;
     private long _committedLine;
@@ -48,12 +49,26 @@ internal sealed class BucketImport(BucketTarget target, TextWriter errors)
             if (isEnd) Add(rest);
             reader.AdvanceTo(rest.Start, rest.End);
             if (!isEnd && _pendingBytes < TransactionBytes) continue;
-            await target.RunAsync("insert", new BsonDocument("documents", _pending), print: _ => { }).ConfigureAwait(false);
-            (_imported, _committedLine, _pendingBytes) = (_imported + _pending.Count, _line, 0);
-            _pending.Clear();
+            await CommitAsync().ConfigureAwait(false);
             if (input.CanSeek) progress.Show($"{_imported} documents", input.Position, input.Length);
             else progress.Show($"{_imported} documents");
         }
+    }
+
+    private async Task CommitAsync()
+    {
+        try
+        {
+            await target.RunAsync("insert", new BsonDocument("documents", _pending), print: _ => { }).ConfigureAwait(false);
+        }
+        catch (BucketException e) when (e.DocumentIndex is { } index)
+        {
+            throw new SettingsException($"line {_pendingLines[index]}: {e.Message}");
+        }
+
+        (_imported, _committedLine, _pendingBytes) = (_imported + _pending.Count, _line, 0);
+        _pending.Clear();
+        _pendingLines.Clear();
     }
 
     private void Add(ReadOnlySequence<byte> line)
@@ -62,6 +77,7 @@ internal sealed class BucketImport(BucketTarget target, TextWriter errors)
         try
         {
             _pending.AddRange(JsonInput.ParseMany(line.IsSingleSegment ? line.First : line.ToArray()));
+            while (_pendingLines.Count < _pending.Count) _pendingLines.Add(_line);
         }
         catch (BucketException e)
         {

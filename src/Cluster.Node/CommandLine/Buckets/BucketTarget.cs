@@ -14,6 +14,11 @@ internal sealed class BucketTarget(string location, CancellationToken cancellati
     private Bucket? _bucket;
     private HttpClient? _http;
 
+    /// <summary>Reads from a cluster need no quorum.</summary>
+    public bool IsLocal { get; init; }
+
+    public JsonForm Form { get; init; }
+
     public async Task RunAsync(string command, BsonDocument arguments, Action<string> print)
     {
         cancellation.ThrowIfCancellationRequested();
@@ -36,7 +41,7 @@ internal sealed class BucketTarget(string location, CancellationToken cancellati
         using var results = command(_bucket, cancellation).GetEnumerator();
         for (var lines = new ArrayBufferWriter<byte>(); Bucket.ReadSome(results) is { Count: > 0 } some; lines.ResetWrittenCount())
         {
-            JsonText.WriteLines(lines, some);
+            JsonText.WriteLines(lines, some, Form);
             print(Encoding.UTF8.GetString(lines.WrittenSpan));
         }
     }
@@ -45,8 +50,9 @@ internal sealed class BucketTarget(string location, CancellationToken cancellati
     {
         if (_http is null)
             OperatorSecret.ShowTo(_http = new(new SocketsHttpHandler { UseProxy = false }) { Timeout = Timeout.InfiniteTimeSpan });
-        using var request =
-            new HttpRequestMessage(HttpMethod.Post, $"{Url()}/{command}") { Content = new StringContent(JsonText.Of(arguments)) };
+        arguments.Add("local", true, IsLocal).Add("exact", true, Form == JsonForm.Exact);
+        using var request = new HttpRequestMessage(HttpMethod.Post, $"{Url()}/{command}");
+        request.Content = new StringContent(JsonText.Of(arguments, JsonForm.Exact));
         using var reply = await _http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancellation).ConfigureAwait(false);
         using var text = new StreamReader(await reply.Content.ReadAsStreamAsync(cancellation).ConfigureAwait(false));
         char[] buffer = new char[1 << 16];
@@ -60,10 +66,12 @@ internal sealed class BucketTarget(string location, CancellationToken cancellati
 
     private static Exception ErrorOf(int status, string body)
     {
-        string message = body.StartsWith("{\"error\":\"", StringComparison.Ordinal) && body.EndsWith("}\n", StringComparison.Ordinal)
-            ? JsonInput.ParseDocument(body)[0].AsString
-            : $"HTTP {status}: {body[..Math.Min(body.Length, 300)]}";
-        return status < 500 ? new SettingsException(message) : new IOException(message);
+        var reply = body.StartsWith("{\"error\":\"", StringComparison.Ordinal) && body.EndsWith("}\n", StringComparison.Ordinal)
+            ? JsonInput.ParseDocument(body)
+            : new BsonDocument("error", $"HTTP {status}: {body[..Math.Min(body.Length, 300)]}");
+        var (message, index) = (reply[0].AsString, reply.GetValue("documentIndex", null) as BsonInt32);
+        if (status >= 500) return new IOException(message);
+        return new BucketException(BucketError.InvalidInput, message) { DocumentIndex = index?.Value };
     }
 
     private string Url()

@@ -83,7 +83,7 @@ internal static class BucketVerb
         var unique = new Option<bool>("--unique") { Description = "Rejects duplicate keys." };
         var sparse = new Option<bool>("--sparse") { Description = "Leaves out documents that have none of the fields." };
         var drop = new Option<bool>("--drop") { Description = "Drops the index." };
-        return Verb("index", "Builds or drops an index.", [fields, unique, sparse, drop], (parsed, target, _) =>
+        return Verb("index", "Builds or drops an index. Creates the bucket if needed.", [fields, unique, sparse, drop], (parsed, target, _) =>
         {
             var arguments = new BsonDocument
             {
@@ -97,7 +97,8 @@ internal static class BucketVerb
     private static Command Plain(string name, string description) =>
         Verb(name, description, [], (parsed, target, _) => target.RunAsync(name, [], parsed.InvocationConfiguration.Output.Write));
 
-    private static Argument<string> Filter() => new("FILTER") { Description = """JSON such as '{"age": {"$gte": 18}}'.""" };
+    private static Argument<string> Filter() =>
+        new("FILTER") { Description = """JSON such as '{"age": {"$gte": 18}}', or '{}' for all.""" };
 
     private static BsonDocument Json(ParseResult parsed, Argument<string> argument) => parsed.GetValue(argument)!.Trim() is ['{', ..] text
         ? JsonInput.ParseDocument(text)
@@ -110,6 +111,9 @@ internal static class BucketVerb
         var verb = new Command(name, description) { bucket };
         foreach (var argument in inputs.OfType<Argument>()) verb.Add(argument);
         foreach (var option in inputs.OfType<Option>()) verb.Add(option);
+        var local = new Option<bool>("--local") { Description = "Reads that node's copy, which needs no quorum and may be behind." };
+        bool reads = name == "export" || BucketCommands.Reads.Contains(name);
+        if (reads) verb.Add(local);
         verb.SetAction(async (parsed, cancellation) =>
         {
             using var interrupt = new InterruptSignals(cancellation);
@@ -118,11 +122,14 @@ internal static class BucketVerb
                 foreach (var argument in verb.Arguments.OfType<Argument<string>>())
                 {
                     if (parsed.GetValue(argument) is ['-', '-', ..] flag) throw new SettingsException(UsageError.OfOption(verb, flag));
-                    if (parsed.GetValue(argument) is "" or ":memory:")
-                        throw new SettingsException($"{argument.Name}: {argument.Description}");
+                    if (parsed.GetValue(argument) is ("" or ":memory:") and var text)
+                        throw new SettingsException($"{argument.Name} cannot be '{text}'. {argument.Description}");
                 }
 
-                using var target = new BucketTarget(parsed.GetValue(bucket)!, interrupt.Token);
+                using var target = new BucketTarget(parsed.GetValue(bucket)!, interrupt.Token)
+                {
+                    IsLocal = reads && parsed.GetValue(local), Form = name == "export" ? JsonForm.Exact : JsonForm.Relaxed,
+                };
                 await run(parsed, target, interrupt.Token).ConfigureAwait(false);
                 return ExitCode.Ok;
             }

@@ -52,13 +52,13 @@ internal sealed class Listeners : IAsyncDisposable
         var (clientGate, httpGate) = LimitClients(settings, resp);
         var transports = new ClientTransports(clientGate, httpGate, logs);
         var kestrel = new KestrelServerOptions { AddServerHeader = false };
-        var tlsServices = settings.RespTls ? AddTlsServices(kestrel, logs) : null;
+        var tlsServices = settings.RespTls || settings.EnableSsl ? AddTlsServices(kestrel, logs) : null;
         kestrel.Listen(new ClientEndPoint(respAddress), listen =>
         {
             respOptions = listen;
             listen.Use(clientGate.Wrap);
             // New connections get the current certificate. Open ones are not affected by a renewal.
-            if (settings.RespTls) listen.UseHttps(TlsOf(health.Certificate!));
+            if (settings.RespTls) listen.UseHttps(TlsOf(() => health.Certificate!.Chain));
             listen.Run(new RespConnectionHandler(resp, logs).OnConnectedAsync);
         });
         kestrel.Listen(httpAddress, listen =>
@@ -66,6 +66,7 @@ internal sealed class Listeners : IAsyncDisposable
             httpOptions = listen;
             listen.Use(httpGate.Wrap);
             listen.Protocols = HttpProtocols.Http1;
+            if (settings.EnableSsl) OptionalTls.Use(listen, TlsOf(() => health.PeerTls!.Certificate), () => health.PeerTls is not null);
         });
 
         var server = new KestrelServer(Options.Create(kestrel), transports, logs);
@@ -111,9 +112,9 @@ internal sealed class Listeners : IAsyncDisposable
         return (new ConnectionGate(capacity.Clients, toClient, resp.Metrics), new ConnectionGate(capacity.Http, toHttp, resp.Metrics));
     }
 
-    private static TlsHandshakeCallbackOptions TlsOf(NodeCertificate certificate) => new()
+    private static TlsHandshakeCallbackOptions TlsOf(Func<SslStreamCertificateContext> certificate) => new()
     {
-        OnConnection = _ => ValueTask.FromResult(new SslServerAuthenticationOptions { ServerCertificateContext = certificate.Chain }),
+        OnConnection = _ => ValueTask.FromResult(new SslServerAuthenticationOptions { ServerCertificateContext = certificate() }),
     };
 
     private static SettingsException Occupied(Exception e, ClusterSettings settings)

@@ -1,3 +1,4 @@
+using Cluster.Actors.Remoting;
 using Cluster.Actors.Time;
 using Cluster.Node.BucketCluster;
 using Cluster.Node.Hosting;
@@ -23,10 +24,13 @@ public sealed class NodeHealth
     /// <summary>The cluster.tls certificate, or null.</summary>
     internal NodeCertificate? Certificate { get; set; }
 
+    /// <summary>Null until remoting is open, and if it has no TLS.</summary>
+    internal RemotingTls? PeerTls { get; set; }
+
     /// <summary>Null without SQLite databases.</summary>
     internal ClusterDatabases? Sqlite { get; set; }
 
-    /// <summary>Created by the first request for a bucket.</summary>
+    /// <summary>Created by the first request for a bucket, or at the start if the node has copies.</summary>
     internal Lazy<ClusterBuckets>? Buckets { get; set; }
 
     internal SpaceGuard? Space { get; set; }

@@ -3,7 +3,7 @@ using MongoDB.Bson;
 namespace Cluster.Buckets;
 
 /// <summary>The JSON object of a command. It rejects names that nothing has read, so that a typing error cannot widen a query.</summary>
-internal sealed class CommandArguments(BsonDocument values)
+internal sealed class BucketArguments(BsonDocument values)
 {
     private readonly List<string> _known = [];
 

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Security.Cryptography;
 using Cluster.Bench.Buckets;
 using Cluster.Buckets;
+using Cluster.Storage.Files;
 using MongoDB.Bson;
 
 int count = 1_000_000;
@@ -69,6 +70,7 @@ static void Replicate(Bucket primary, Bucket replica)
 {
     (double Wall, double Cpu) time = default;
     double megabytes = 0;
+    long syncs = DiskCounters.Syncs;
     primary.SetReplicationCallback(batch =>
     {
         megabytes += batch.Data.Length / 1e6;
@@ -76,9 +78,10 @@ static void Replicate(Bucket primary, Bucket replica)
         return ReplicationResult.Ok;
     });
     if (Measure(primary.Flush, ref time) != ReplicationResult.Ok) throw new IOException(primary.ReplicationStatus!.ToString());
+    syncs = DiskCounters.Syncs - syncs;
     if (HashOfPages(primary) != HashOfPages(replica)) throw new InvalidDataException("the replica differs");
-    Console.WriteLine(
-        $"replication by callback: {megabytes:N0} MB at {megabytes / time.Wall:N0} MB/s; processor {time.Cpu:F1} s; equal pages");
+    Console.WriteLine($"replication by callback: {megabytes:N0} MB at {megabytes / time.Wall:N0} MB/s; "
+        + $"processor {1000 * time.Cpu / megabytes:F2} ms/MB; {syncs} syncs; equal pages");
 }
 
 static string HashOfPages(Bucket bucket)

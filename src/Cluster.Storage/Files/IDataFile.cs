@@ -38,6 +38,11 @@ public interface IDataFile : IDisposable
     /// </summary>
     void Sync();
 
+    /// <summary>A hint: a sync will follow, so the disk may begin. It makes nothing durable, and leaves errors to that sync.</summary>
+    void StartWriteBack()
+    {
+    }
+
     void Truncate(long length);
 
     /// <summary>Reserves blocks up to that length and raises the file's length to it; the new bytes read as zero.</summary>

@@ -83,7 +83,7 @@ internal static class BucketVerb
         var unique = new Option<bool>("--unique") { Description = "Rejects duplicate keys." };
         var sparse = new Option<bool>("--sparse") { Description = "Leaves out documents that have none of the fields." };
         var drop = new Option<bool>("--drop") { Description = "Drops the index." };
-        return Verb("index", "Builds or drops an index. Creates the bucket if needed.", [fields, unique, sparse, drop], (parsed, target, _) =>
+        return Verb("index", "Builds or drops an index. May create the bucket.", [fields, unique, sparse, drop], (parsed, target, _) =>
         {
             var arguments = new BsonDocument
             {

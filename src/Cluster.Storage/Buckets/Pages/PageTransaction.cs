@@ -5,6 +5,9 @@ namespace Cluster.Storage.Buckets;
 /// <summary>The pages that the writer has changed or received. Nothing is visible before the commit. After a failure, dispose it.</summary>
 internal sealed class PageTransaction(Pager pager, BucketState before, long generation) : IPageReader, IDisposable
 {
+    /// <summary>Few enough to reach the WAL while they are still in the processor's cache.</summary>
+    private const int StreamedPagesMax = 32;
+
     private readonly Dictionary<int, Page> _dirty = [];
 
     /// <summary>The sequences of pages from a primary. Those pages are already sealed.</summary>
@@ -69,10 +72,7 @@ internal sealed class PageTransaction(Pager pager, BucketState before, long gene
     /// <summary>Moves the changed pages to the WAL if there are too many. The caller must hold no page that it has changed.</summary>
     public void LimitMemory()
     {
-        if (_dirty.Count <= pager.DirtyPagesMax) return;
-        if (_received.Count == 0) SealPages();
-        pager.Spill(_dirty.Values);
-        ReturnPages();
+        if (_dirty.Count > pager.DirtyPagesMax) Spill();
     }
 
     /// <summary>Gives the pages their final bytes. Only reads and <see cref="Commit"/> may follow.</summary>
@@ -86,10 +86,12 @@ internal sealed class PageTransaction(Pager pager, BucketState before, long gene
 
     public void Commit(bool sync) => CommitAs(new BucketState(After, PageCount, IsReplica: false), sync);
 
-    public void Receive(Page page)
+    /// <param name="isStreamed">The transfer is long, so its pages are not worth keeping for the cache.</param>
+    public void Receive(Page page, bool isStreamed)
     {
         (_dirty[page.Id], _received[page.Id]) = (page, page.Sequence);
-        LimitMemory();
+        if (isStreamed && _dirty.Count >= StreamedPagesMax) Spill();
+        else LimitMemory();
     }
 
     public bool HasReceived(int id) => _received.ContainsKey(id);
@@ -123,8 +125,10 @@ internal sealed class PageTransaction(Pager pager, BucketState before, long gene
         }
     }
 
-    private void ReturnPages()
+    private void Spill()
     {
+        if (_received.Count == 0) SealPages();
+        pager.Spill(_dirty.Values);
         foreach (var page in _dirty.Values) pager.ReturnPage(page.Bytes);
         _dirty.Clear();
     }

@@ -45,22 +45,13 @@ internal sealed class BatchCodec(bool compress, bool deltas, byte[]? key)
     public byte[] Write(
         ReplicationCursor from, ReplicationCursor to, ReadOnlySpan<PageVersion> versions, IPageReader pages, IPageReader? basis)
     {
-        int capacity = versions.Length * EntrySize;
-        byte[] buffer = ArrayPool<byte>.Shared.Rent(compress ? 2 * capacity : capacity);
-        var body = buffer.AsSpan(0, WritePages(buffer, versions, pages, basis));
         var traits = (to.IsPartial ? Traits.Partial : 0) | (deltas ? Traits.Deltas : 0) | (key is null ? 0 : Traits.Signed);
-        if (compress && LZ4Codec.Encode(body, buffer.AsSpan(capacity + sizeof(int), body.Length - sizeof(int))) is > 0 and var packed)
-        {
-            BinaryPrimitives.WriteInt32LittleEndian(buffer.AsSpan(capacity), body.Length);
-            body = buffer.AsSpan(capacity, sizeof(int) + packed);
-            traits |= Traits.Compressed;
-        }
-
-        byte[] batch = GC.AllocateUninitializedArray<byte>(SealedBlock.Size + body.Length + SignatureSize);
+        bool isPlain = !deltas && !compress;
+        byte[] batch = isPlain ? Allocate(versions.Length * Page.Size) : Pack(versions, pages, basis, ref traits);
+        var body = batch.AsSpan(SealedBlock.Size..^SignatureSize);
+        if (isPlain) WritePages(body, versions, pages, basis);
         var part = new PageVersion(from.PartSequence, from.PartPage);
         SealedBlock.Write(batch, new Header(Magic, Version, traits, versions.Length, from.Commit, part, to.Commit, Crc32C.Compute(body)));
-        body.CopyTo(batch.AsSpan(SealedBlock.Size));
-        ArrayPool<byte>.Shared.Return(buffer);
         if (key is not null) HMACSHA256.HashData(key, batch.AsSpan(..^SignatureSize), batch.AsSpan(^SignatureSize));
         return batch;
     }
@@ -134,6 +125,27 @@ internal sealed class BatchCodec(bool compress, bool deltas, byte[]? key)
             batch.Length >= SealedBlock.Size + SignatureSize
             && CryptographicOperations.FixedTimeEquals(HMACSHA256.HashData(key, batch[..^SignatureSize]), batch[^SignatureSize..]),
             "its signature does not match the replica's ReplicationKey");
+    }
+
+    private byte[] Allocate(int bodyBytes) => GC.AllocateUninitializedArray<byte>(SealedBlock.Size + bodyBytes + SignatureSize);
+
+    /// <summary>A batch with only its body filled in. The body's size is not known in advance, so it is built in a buffer.</summary>
+    private byte[] Pack(ReadOnlySpan<PageVersion> versions, IPageReader pages, IPageReader? basis, ref Traits traits)
+    {
+        int capacity = versions.Length * EntrySize;
+        byte[] buffer = ArrayPool<byte>.Shared.Rent(compress ? 2 * capacity : capacity);
+        var body = buffer.AsSpan(0, WritePages(buffer, versions, pages, basis));
+        if (compress && LZ4Codec.Encode(body, buffer.AsSpan(capacity + sizeof(int), body.Length - sizeof(int))) is > 0 and var packed)
+        {
+            BinaryPrimitives.WriteInt32LittleEndian(buffer.AsSpan(capacity), body.Length);
+            body = buffer.AsSpan(capacity, sizeof(int) + packed);
+            traits |= Traits.Compressed;
+        }
+
+        byte[] batch = Allocate(body.Length);
+        body.CopyTo(batch.AsSpan(SealedBlock.Size));
+        ArrayPool<byte>.Shared.Return(buffer);
+        return batch;
     }
 
     private int WritePages(Span<byte> body, ReadOnlySpan<PageVersion> versions, IPageReader pages, IPageReader? basis)

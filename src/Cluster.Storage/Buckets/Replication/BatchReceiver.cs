@@ -46,9 +46,10 @@ internal sealed class BatchReceiver(Pager pager)
             _sources[batch.To.Generation] = batch.To.Commit;
             var through = Cursor.Through;
             foreach (var page in batch.Pages)
-                if (page.Version.IsAfter(through)) _transfer.Receive(Restore(page, state));
+                if (page.Version.IsAfter(through)) _transfer.Receive(Restore(page, state), isStreamed: batch.To.IsPartial);
             if (batch.To.IsPartial)
             {
+                if (sync) pager.Wal.Data.StartWriteBack();
                 lock (_gate) _staged = batch.To;
                 return false;
             }

@@ -3,7 +3,7 @@ using MongoDB.Bson;
 
 namespace Cluster.Buckets;
 
-/// <summary>Reads a date alike on every machine. The BSON library would apply the local time zone, and guess at 01/02/2026.</summary>
+/// <summary>Reads an ISO 8601 date, as UTC unless it has an offset. The BSON library would guess at 01/02/2026 or 12:00.</summary>
 internal static class IsoDate
 {
     public static BsonDateTime Parse(string? text, string what) =>

@@ -73,11 +73,12 @@ internal sealed class BucketPeers : IDisposable
         foreach (var replica in shard.Replicas) _ = WakeAsync(name, replica.Node);
     }
 
-    public void Dispose() => _http.Dispose();
-
     /// <summary>The client's only timeout is that of connecting.</summary>
-    private static bool WasNotSent(Exception e) => e is OperationCanceledException { InnerException: TimeoutException }
-        or HttpRequestException { HttpRequestError: HttpRequestError.ConnectionError or HttpRequestError.NameResolutionError };
+    public static bool WasNotSent(Exception e) => e is OperationCanceledException { InnerException: TimeoutException }
+        || (e as HttpRequestException)?.HttpRequestError
+            is HttpRequestError.ConnectionError or HttpRequestError.SecureConnectionError or HttpRequestError.NameResolutionError;
+
+    public void Dispose() => _http.Dispose();
 
     private async Task WakeAsync(string name, Guid node)
     {

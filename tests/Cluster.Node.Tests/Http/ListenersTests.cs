@@ -7,6 +7,7 @@ using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using Cluster.Actors.Peers.Security;
 using Cluster.Actors.Remoting;
+using Cluster.Node.BucketCluster;
 using Cluster.Node.CommandLine;
 using Cluster.Node.Configuration;
 using Cluster.Node.Hosting;
@@ -182,7 +183,7 @@ public class ListenersTests
         if (hasTls) Assert.Equal("live\n", await ProbeAsync(trusting));
         var failing = hasTls ? new RemotingTls(() => certificate.Chain) { Roots = [] } : trusting;
         var error = await Assert.ThrowsAsync<HttpRequestException>(() => ProbeAsync(failing));
-        Assert.Equal(HttpRequestError.ConnectionError, error.HttpRequestError);
+        Assert.True(BucketPeers.WasNotSent(error), error.ToString());
 
         async Task<string> ProbeAsync(RemotingTls? tls)
         {

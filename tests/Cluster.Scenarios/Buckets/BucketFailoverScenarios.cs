@@ -49,7 +49,7 @@ public class BucketFailoverScenarios(ITestOutputHelper output)
     private static async Task<long> DeleteAndFindAsync(Member node, string archive)
     {
         await Poll.UntilAsync("deleted", async () => await SendAsync(node, "DELETE /b") is (not (200 or 404), var error) ? error : null);
-        (int Code, string Text) found = default;
+        (int Code, string Text) found = (1, "");
         await Poll.UntilAsync("the deletion is archived", async () =>
         {
             found = await ArchiveCommand.RunAsync(new NodeLog("command"), "find", "--from", archive, "--bucket", "b", "--json");

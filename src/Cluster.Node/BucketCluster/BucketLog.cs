@@ -1,6 +1,6 @@
 using Cluster.Actors.PageLogs;
 using Cluster.Buckets;
-using Cluster.Node.SqliteCluster;
+using Cluster.Node.PageLogs;
 
 namespace Cluster.Node.BucketCluster;
 
@@ -49,21 +49,16 @@ internal static class BucketLog
     /// <summary>Blocks.</summary>
     public static IEnumerable<byte[]> Read(IPageLogReader log, PageLogEntry entry, CancellationToken cancellation)
     {
-        ReadOnlyMemory<byte> rest = default;
-        long part = 0, left = entry.Bytes;
+        Task<byte[]> Part(long part) => log.ReadPartAsync(entry.Level, entry.Last, part, cancellation);
+        using var content = new PartStream(Part(0).Await(), entry.Bytes, Part);
+        long left = entry.Bytes;
         while (left > 0) yield return Take(BitConverter.ToUInt32(Take(sizeof(uint))));
 
         byte[] Take(uint length)
         {
             if ((left -= length) < 0) throw new PageLogException(PageLogProblem.Unreadable, $"{entry} of {log.Name} is damaged");
             byte[] bytes = new byte[length];
-            for (int filled = 0, count; filled < length; filled += count, rest = rest[count..])
-            {
-                if (rest.IsEmpty) rest = log.ReadPartAsync(entry.Level, entry.Last, part++, cancellation).Await();
-                count = Math.Min(rest.Length, bytes.Length - filled);
-                rest[..count].CopyTo(bytes.AsMemory(filled));
-            }
-
+            content.ReadExactly(bytes);
             return bytes;
         }
     }

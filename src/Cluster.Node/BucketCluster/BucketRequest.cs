@@ -1,6 +1,6 @@
 using System.Text;
 using Cluster.Buckets;
-using Cluster.Node.SqliteCluster;
+using Cluster.Node.PageLogs;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using MongoDB.Bson;
@@ -26,8 +26,8 @@ internal sealed class BucketRequest
         Command = _path switch
         {
             [] => ByMethod(get: List),
-            [var name, ..] when !SqliteClusterSettings.IsName(name) =>
-                throw new BadHttpRequestException($"expected a bucket name of {SqliteClusterSettings.NameRule}"),
+            [var name, ..] when !PageLogName.IsValid(name) =>
+                throw new BadHttpRequestException($"expected a bucket name of {PageLogName.Rule}"),
             [_] => ByMethod(get: "status", delete: Drop),
             [_, "documents"] => ByMethod(get: "find", post: "insert"),
             [_, "documents", _] => ByMethod(get: "find", put: "replace", delete: "delete"),

@@ -1,6 +1,6 @@
 using Cluster.Actors.PageLogs;
 using Cluster.Buckets;
-using Cluster.Node.SqliteCluster;
+using Cluster.Node.PageLogs;
 
 namespace Cluster.Node.BucketCluster;
 

@@ -5,8 +5,8 @@ using Cluster.Actors.Topology;
 using Cluster.Buckets;
 using Cluster.Node.Configuration;
 using Cluster.Node.Hosting;
+using Cluster.Node.PageLogs;
 using Cluster.Node.Resp;
-using Cluster.Node.SqliteCluster;
 using Microsoft.Extensions.Logging;
 using MongoDB.Bson;
 
@@ -74,7 +74,7 @@ internal sealed class ClusterBuckets : IAsyncDisposable
         return result;
     }
 
-    public ShardCell ShardOf(string name) => _resp.Backend!.Directory[DatabaseContext.ShardOf(Router, name)];
+    public ShardCell ShardOf(string name) => _resp.Backend!.Directory[PageLogName.ShardOf(Router, name)];
 
     public Task<PageLogHead> ReadHeadAsync(string name, bool local = false) =>
         (local ? LogOf(name).Local : LogOf(name)).ReadHeadAsync(_stop.Token);
@@ -152,7 +152,7 @@ internal sealed class ClusterBuckets : IAsyncDisposable
 
     private static PageLogException Unavailable(string message) => new(PageLogProblem.Unavailable, message);
 
-    private PageLog LogOf(string name) => new(Router, DatabaseContext.ShardOf(Router, name), BucketLog.NameOf(name));
+    private PageLog LogOf(string name) => new(Router, PageLogName.ShardOf(Router, name), BucketLog.NameOf(name));
 
     private ClusterBucket Create(string name) => new(new BucketContext(
         LogOf(name), _resp.NodeId, Path.Combine(_folder, name), _resp.WriteTimeout, _logs.CreateLogger($"bucket/{name}"), _stop.Token));
@@ -188,7 +188,7 @@ internal sealed class ClusterBuckets : IAsyncDisposable
             {
                 foreach (var copy in Directory.Exists(_folder) ? new DirectoryInfo(_folder).GetDirectories() : [])
                 {
-                    if (SqliteClusterSettings.IsName(copy.Name))
+                    if (PageLogName.IsValid(copy.Name))
                         await DiscardDeletedAsync(copy.Name, await ReadHeadAsync(copy.Name).ConfigureAwait(false)).ConfigureAwait(false);
                 }
             }

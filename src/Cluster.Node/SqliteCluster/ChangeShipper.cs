@@ -1,4 +1,5 @@
 using Cluster.Actors.PageLogs;
+using Cluster.Node.PageLogs;
 using Cluster.Sqlite;
 using Cluster.Sqlite.Capture;
 

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using Cluster.Actors.PageLogs;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Topology;
+using Cluster.Node.PageLogs;
 using Cluster.Sqlite.Capture;
 using Microsoft.Extensions.Logging;
 

@@ -2,6 +2,7 @@ using Cluster.Actors;
 using Cluster.Actors.Shards;
 using Cluster.Node.Configuration;
 using Cluster.Node.Http;
+using Cluster.Node.PageLogs;
 using Microsoft.Extensions.Logging;
 
 namespace Cluster.Node.SqliteCluster;
@@ -50,7 +51,7 @@ internal sealed class ClusterDatabases : IAsyncDisposable
             context.Contact.Self.Id, () => context.Topology?.Content.Level ?? 0,
             other => context.Links.All.Any(link => link.Node == other && link.Connected && clock.Now - link.HeardAt < patience));
         DatabaseContext ContextOf(string name) => new(
-            name, DatabaseContext.LogOf(router, name), directory[DatabaseContext.ShardOf(router, name)], FolderOf(name), _settings,
+            name, DatabaseContext.LogOf(router, name), directory[PageLogName.ShardOf(router, name)], FolderOf(name), _settings,
             logs.CreateLogger($"sqlite/{name}"));
         lock (_gate)
         {

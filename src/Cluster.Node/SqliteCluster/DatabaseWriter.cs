@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Cluster.Actors.PageLogs;
+using Cluster.Node.PageLogs;
 using Microsoft.Extensions.Logging;
 
 namespace Cluster.Node.SqliteCluster;

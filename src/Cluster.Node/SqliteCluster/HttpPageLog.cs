@@ -4,8 +4,8 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Cluster.Actors.PageLogs;
-using Cluster.Node.CommandLine;
 using Cluster.Node.Configuration;
+using Cluster.Node.PageLogs;
 
 namespace Cluster.Node.SqliteCluster;
 
@@ -15,19 +15,7 @@ internal sealed class HttpPageLog : IPageLogReader, IDisposable
     private readonly HttpClient _client;
 
     /// <exception cref="SettingsException">The URL is malformed.</exception>
-    public HttpPageLog(string url)
-    {
-        if (!Uri.TryCreate(url, UriKind.Absolute, out var uri) || uri is not { Port: > 0, UserInfo: "", Query: "" }
-            || uri.AbsolutePath.Trim('/') is var name && !SqliteClusterSettings.IsName(name))
-            throw new SettingsException("expected cluster://HOST:PORT/NAME, with the HTTP port of a node and the name of a database");
-        Name = url;
-        _client = new HttpClient(new SocketsHttpHandler { UseProxy = false, AllowAutoRedirect = false })
-        {
-            BaseAddress = new Uri($"http://{uri.Authority}{SqliteEndpoint.Path}/{name}/ltx/"),
-            Timeout = TimeSpan.FromSeconds(30),
-        };
-        OperatorSecret.ShowTo(_client);
-    }
+    public HttpPageLog(string url) => (Name, _client) = (url, ClusterUrl.Open(url, SqliteEndpoint.Path, TimeSpan.FromSeconds(30)));
 
     public string Name { get; }
 
@@ -38,7 +26,7 @@ internal sealed class HttpPageLog : IPageLogReader, IDisposable
 
     public async Task<IReadOnlyList<PageLogEntry>> ListAsync(int level, long after, CancellationToken cancellation)
     {
-        byte[] body = await GetAsync($"{level}?after={after}", cancellation).ConfigureAwait(false);
+        byte[] body = await GetAsync($"ltx/{level}?after={after}", cancellation).ConfigureAwait(false);
         try
         {
             using var json = JsonDocument.Parse(body);
@@ -57,7 +45,7 @@ internal sealed class HttpPageLog : IPageLogReader, IDisposable
     }
 
     public Task<byte[]> ReadPartAsync(int level, long last, long part, CancellationToken cancellation) =>
-        GetAsync($"{level}/{last}/{part}", cancellation);
+        GetAsync($"ltx/{level}/{last}/{part}", cancellation);
 
     public void Dispose() => _client.Dispose();
 

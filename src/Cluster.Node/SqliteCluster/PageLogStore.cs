@@ -1,6 +1,6 @@
 using Cluster.Actors.PageLogs;
+using Cluster.Node.PageLogs;
 using Cluster.Sqlite;
-using Cluster.Storage.Archive;
 using Cluster.Storage.Archive.Stores;
 using Cluster.Storage.Sqlite;
 
@@ -70,27 +70,6 @@ internal sealed class PageLogStore(IPageLogReader log, PageLogWriter? writer = n
                 _ => ObjectStoreProblem.Invalid,
             };
             throw new ObjectStoreException(problem, "read", Address, e.Message, e);
-        }
-    }
-
-    private sealed class PartStream(ReadOnlyMemory<byte> unread, long bytes, Func<long, Task<byte[]>> read) : ForwardStream
-    {
-        private long _next = 1;
-
-        public override bool CanRead => true;
-
-        public override int Read(Span<byte> buffer)
-        {
-            if (unread.IsEmpty && _next * PageLogEntry.PartBytes < bytes)
-            {
-                unread = read(_next).Await();
-                _next++;
-            }
-
-            int count = Math.Min(buffer.Length, unread.Length);
-            unread.Span[..count].CopyTo(buffer);
-            unread = unread[count..];
-            return count;
         }
     }
 }

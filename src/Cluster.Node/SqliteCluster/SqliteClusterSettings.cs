@@ -1,4 +1,5 @@
 using Cluster.Node.Configuration;
+using Cluster.Node.PageLogs;
 
 namespace Cluster.Node.SqliteCluster;
 
@@ -8,19 +9,15 @@ public sealed record SqliteClusterSettings(
     IReadOnlyList<string> Databases, string Folder, TimeSpan SyncInterval, TimeSpan CompactionInterval,
     TimeSpan TransactionRetention, TimeSpan Retention, int KeepSetAside)
 {
-    internal const string NameRule = "1 to 64 letters, digits, hyphens or underscores";
-
-    internal static bool IsName(string name) =>
-        name.Length is > 0 and <= 64 && name.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_');
-
     internal static SqliteClusterSettings Read(SettingsReader reader)
     {
         const string key = "cluster.sqlite.databases";
-        const string expected = $"a list of different names, as [app, logs], each of {NameRule}";
+        const string expected = $"a list of different names, as [app, logs], each of {PageLogName.Rule}";
         var names = reader.TextList(key, expected);
         var seen = new HashSet<string>(StringComparer.OrdinalIgnoreCase);
         foreach (string name in names)
-            if (!IsName(name) || !seen.Add(name)) throw new SettingsException($"{key}: expected {expected}, got {Definition.Quote(name)}");
+            if (!PageLogName.IsValid(name) || !seen.Add(name))
+                throw new SettingsException($"{key}: expected {expected}, got {Definition.Quote(name)}");
         return new SqliteClusterSettings(
             names,
             reader.Text("cluster.sqlite.dir"),

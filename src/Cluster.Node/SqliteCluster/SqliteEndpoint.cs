@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text.Json.Nodes;
 using Cluster.Actors.PageLogs;
 using Cluster.Node.Http;
+using Cluster.Node.PageLogs;
 using Cluster.Node.Resp;
 using Microsoft.AspNetCore.Http;
 using static Microsoft.AspNetCore.Http.StatusCodes;
@@ -137,9 +138,9 @@ internal sealed class SqliteEndpoint(RespServices resp, NodeHealth health, HttpC
     private ClusterDatabase Listed(string name) => Databases.FirstOrDefault(database => database.Name == name)
         ?? throw new BadHttpRequestException($"{name} is not in cluster.sqlite.databases of this node", Status404NotFound);
 
-    private PageLog LogOf(string name) => SqliteClusterSettings.IsName(name)
+    private PageLog LogOf(string name) => PageLogName.IsValid(name)
         ? DatabaseContext.LogOf(resp.Backend!.Router, name)
-        : throw new BadHttpRequestException($"expected a database name of {SqliteClusterSettings.NameRule}");
+        : throw new BadHttpRequestException($"expected a database name of {PageLogName.Rule}");
 
     private string? Query(string name) => context.Request.Query[name];
 

@@ -3,7 +3,7 @@ using System.Text;
 using Cluster.Buckets;
 using Cluster.Node.BucketCluster;
 using Cluster.Node.Configuration;
-using Cluster.Node.SqliteCluster;
+using Cluster.Node.PageLogs;
 using MongoDB.Bson;
 
 namespace Cluster.Node.CommandLine;
@@ -48,10 +48,9 @@ internal sealed class BucketTarget(string location, CancellationToken cancellati
 
     private async Task PostAsync(string command, BsonDocument arguments, Action<string> print)
     {
-        if (_http is null)
-            OperatorSecret.ShowTo(_http = new(new SocketsHttpHandler { UseProxy = false }) { Timeout = Timeout.InfiniteTimeSpan });
+        _http ??= ClusterUrl.Open(location, BucketEndpoint.Path, Timeout.InfiniteTimeSpan);
         arguments.Add("local", true, IsLocal).Add("exact", true, Form == JsonForm.Exact);
-        using var request = new HttpRequestMessage(HttpMethod.Post, $"{Url()}/{command}");
+        using var request = new HttpRequestMessage(HttpMethod.Post, command);
         request.Content = new StringContent(JsonText.Of(arguments, JsonForm.Exact));
         using var reply = await _http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancellation).ConfigureAwait(false);
         using var text = new StreamReader(await reply.Content.ReadAsStreamAsync(cancellation).ConfigureAwait(false));
@@ -72,15 +71,5 @@ internal sealed class BucketTarget(string location, CancellationToken cancellati
         var (message, index) = (reply[0].AsString, reply.GetValue("documentIndex", null) as BsonInt32);
         if (status >= 500) return new IOException(message);
         return new BucketException(BucketError.InvalidInput, message) { DocumentIndex = index?.Value };
-    }
-
-    private string Url()
-    {
-        if (Uri.TryCreate(location, UriKind.Absolute, out var url)
-            && url is { Scheme: "cluster" or "http" or "https", Port: > 0, Query: "" }
-            && url.AbsolutePath.Trim('/').Split('/') is ([_] or ["api", "buckets", _]) and [.., var name]
-                && SqliteClusterSettings.IsName(name))
-            return $"{(url.Scheme == "https" ? "https" : "http")}://{url.Host}:{url.Port}{BucketEndpoint.Path}/{name}";
-        throw new SettingsException($"expected cluster://HOST:HTTP-PORT/NAME, with a name of {SqliteClusterSettings.NameRule}");
     }
 }

@@ -1,6 +1,6 @@
-namespace Cluster.Node.SqliteCluster;
+namespace Cluster.Node.PageLogs;
 
-/// <summary>SQLite and the LTX codecs block, so they run on dedicated threads. Blocked pool threads would delay the shards.</summary>
+/// <summary>SQLite, LTX and buckets block, so they run on dedicated threads. Blocked pool threads would delay the shards.</summary>
 internal static class Blocking
 {
     public static Task Start(Action work) =>

@@ -40,10 +40,13 @@ internal sealed class ShardProxy(ShardServices services, LocalShard local)
         if (reply.Leader != Guid.Empty && reply.Outcome != ForwardOutcome.Moving) LeaderIs(reply.Leader, reply.Term, now);
     }
 
-    /// <summary>Only a node without a replica relies on such hints.</summary>
+    /// <summary>
+    /// Only a node without a replica relies on such hints. One that names this node is outdated. If rejections repeated it, senders would
+    /// resend in a busy loop.
+    /// </summary>
     public void LeaderIs(Guid leader, long term, long now)
     {
-        if (!local.IsVacant || term < _cell.Leadership.Term) return;
+        if (!local.IsVacant || leader == services.NodeId || term < _cell.Leadership.Term) return;
         _cell.Leadership = new ShardLeadership(term, leader);
         Sender.LeaderIs(leader, term, now);
     }

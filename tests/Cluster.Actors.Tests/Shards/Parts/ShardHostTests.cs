@@ -34,6 +34,20 @@ public sealed class ShardHostTests : IDisposable
     }
 
     [Fact]
+    public void A_node_without_a_replica_never_names_itself_as_the_leader()
+    {
+        _host.Receive(new ShardInbound(ManualNode.Second, new NotAMemberMessage(5, 1)));
+        _host.Tick();
+        RunAll();
+        var outdated = new ForwardReply(0, 0, ForwardOutcome.Refused, term: 5, ManualNode.Self, batch: null, replies: default);
+        _host.Receive(new ShardInbound(ManualNode.Second, outdated));
+
+        _host.Receive(new ShardInbound(ManualNode.Third, new ForwardRequest(stream: 1, number: 1, term: 5, CommandBatch.Rent())));
+
+        Assert.Equal(Guid.Empty, _node.LastSent<ForwardReply>().Leader);
+    }
+
+    [Fact]
     public void The_wait_before_a_reopening_doubles_with_each_storage_failure()
     {
         foreach (int seconds in (int[])[1, 2, 4])

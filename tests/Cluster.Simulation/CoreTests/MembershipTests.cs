@@ -269,6 +269,30 @@ public sealed class MembershipTests
     }
 
     [Fact]
+    public void A_voter_that_alone_has_the_record_of_its_removal_leads_until_that_is_committed()
+    {
+        TestReplica removed = new TestReplica(TestReplica.Voters(2), 0).LeadHeard();
+        Do(removed, core => core.Remove(removed.Node, removed.Now));
+        removed.TickAfter(2 * TestReplica.ElectionTimeout);
+        Assert.Equal(ReplicaRole.Learner, removed.Core.Role);
+
+        removed.Do(core => core.Receive(One, TestMessages.VoteRequest(term: 1, lastLsn: 1, lastTerm: 1, preVote: true), removed.Now));
+
+        Assert.False(removed.Last<VoteReply>().Granted);
+        foreach (ReplicaRole role in (ReplicaRole[])[ReplicaRole.PreCandidate, ReplicaRole.Candidate])
+        {
+            Assert.Equal(role, removed.Core.Role);
+            VoteRequest asked = removed.Last<VoteRequest>();
+            var vote = new VoteReply { PreVote = asked.PreVote, Term = asked.Term, Incarnation = 1, Round = asked.Round, Granted = true };
+            removed.Do(core => core.Receive(One, vote, removed.Now));
+        }
+
+        removed.AckAll(removed.StampTo(One));
+        Assert.Equal(removed.Core.Last, removed.Core.Commit);
+        Assert.Equal(One, Assert.Single(removed.Sent<TimeoutNow>()).To);
+    }
+
+    [Fact]
     public void Refusals_name_their_reason()
     {
         var replica = new TestReplica(TestReplica.Voters(1), 0);

@@ -21,6 +21,9 @@ internal sealed class ConfigurationHistory
     /// <summary>The newest at or below the commit LSN.</summary>
     public Configuration Committed => _all[0];
 
+    /// <summary>The one before the newest, while that is not committed.</summary>
+    public Configuration? Previous => _all.Count > 1 ? _all[^2] : null;
+
     public void Add(Configuration configuration)
     {
         Invariant.Check(_all.Count == 0 || configuration.Lsn > _all[^1].Lsn, "configurations come in LSN order");

@@ -31,7 +31,17 @@ public sealed partial class ReplicaCore
     private bool MayStand =>
         _knowsTime && !InFlux && Configuration.IsVoter(_self, _incarnation);
 
-    private bool MayCampaign => MayStand && PromisesDurable;
+    private bool MayCampaign => (MayStand || (_knowsTime && !InFlux && IsNeededDespiteRemoval)) && PromisesDurable;
+
+    /// <summary>
+    /// R9: an uncommitted record removes this voter and lowers the majority. Voters without that record may need its vote, which their
+    /// older logs cannot get. So it must be able to lead until the record commits. Its own vote does not count.
+    /// </summary>
+    private bool IsNeededDespiteRemoval =>
+        Configuration.Lsn > _commit && !Configuration.IsVoter(_self)
+        && _configurations.Previous is { } previous && previous.IsVoter(_self, _incarnation) && previous.Majority > Configuration.Majority;
+
+    private bool IsSoleVoter => Configuration.Majority == 1 && Configuration.IsVoter(_self, _incarnation);
 
     /// <summary>
     /// A replica grants no vote for one minimum election timeout after hearing from a leader (R2). The same holds after a start, because
@@ -102,6 +112,8 @@ public sealed partial class ReplicaCore
         Reply(from, preVote: true, request.Round, granted);
         if (granted)
             StandBackFor(from, now);
+        else if (_role == ReplicaRole.Learner && IsNeededDespiteRemoval && !IsUpToDate(request) && !IsSticky(now))
+            Campaign(now);
     }
 
     private bool MayVoteFor(Guid candidate, in VoteRequest request, long now, bool transfer)
@@ -167,7 +179,7 @@ public sealed partial class ReplicaCore
             return;
         }
 
-        if (Configuration.Majority == 1)
+        if (IsSoleVoter)
         {
             StartElection(now);
             return;
@@ -197,7 +209,7 @@ public sealed partial class ReplicaCore
     {
         if (_role != ReplicaRole.Candidate || _vote != _self)
             return;
-        if (Configuration.Majority == 1)
+        if (IsSoleVoter)
             Win(now);
         else
             AskForVotes(preVote: false);

@@ -202,7 +202,7 @@ public sealed partial class ReplicaCore
     /// <summary>Check-quorum: when the newest stamp that a majority has returned is a whole minimum election timeout old.</summary>
     private long QuorumLostAt()
     {
-        if (Configuration.Majority == 1 && Configuration.IsVoter(_self, _incarnation))
+        if (IsSoleVoter)
             return long.MaxValue;
         long heard = Math.Max(Math.Max(_electedAt, _unparkedAt), MajorityOf(static member => member.Echo, long.MaxValue));
         return Math.Max(heard + _settings.ElectionTimeoutMicros, _heldUpAt + 2 * _settings.HeartbeatMicros);

@@ -56,7 +56,7 @@ public sealed partial class ReplicaCore
         _incarnation = start.State.Incarnation;
         _startedAt = start.Now;
         _configurations = new ConfigurationHistory(start.Configurations);
-        if (!start.Counts && !(Configuration.Majority == 1 && Configuration.IsVoter(_self, _incarnation)))
+        if (!start.Counts && !IsSoleVoter)
             _incarnation = -Math.Abs(_incarnation);
         _random = new Randomness(start.Seed);
         _term = start.State.Term;

@@ -1,5 +1,7 @@
 using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
+using Cluster.Actors.Slots;
+using Cluster.Actors.Topology;
 using Cluster.Simulation.Checks;
 using Cluster.Simulation.World;
 using Cluster.Storage;
@@ -12,6 +14,10 @@ internal sealed class SimulatedReplica : SimulationEvent, IShardMailbox, IShardJ
 {
     private readonly SimulatedWorld _world;
     private readonly Queue<object> _mailbox = new();
+
+    /// <summary>Slot and topology requests that the host has received. Only a leader may keep them waiting.</summary>
+    private readonly List<IShardMailbox> _unanswered = [];
+
     private bool _isScheduled;
     private bool _isStopped;
 
@@ -53,7 +59,7 @@ internal sealed class SimulatedReplica : SimulationEvent, IShardMailbox, IShardJ
             Schedule();
     }
 
-    public void Ask(object request, Action<object>? reply = null) => Post(new ShardRequest(request, new ReplyMailbox(reply)));
+    public void Ask(object request, Action<object>? reply = null) => Post(new ShardRequest(request, new ReplyMailbox(this, reply)));
 
     public override void Run()
     {
@@ -104,10 +110,14 @@ internal sealed class SimulatedReplica : SimulationEvent, IShardMailbox, IShardJ
             _world.Trace(this, $"< {MessageText.Of(message)}");
         _world.Coverage.Count(message);
         Checker.BeforeMessage(message);
+        if (message is ShardRequest { Message: SlotRequest or ProposeTopology } request)
+            _unanswered.Add(request.ReplyTo);
         if (!Host.Receive(message))
             _world.Fail($"{this}: does not handle {message}");
         if (Host.Failure is { } failure)
             _world.Fail($"{this}: is fenced: {failure.Message}", failure);
+        if (_unanswered.Count > 0 && Core is not { IsLeading: true })
+            _world.Fail($"{this}: does not lead, but owes a reply to a slot or topology request");
         Checker.AfterMessage(this);
         _world.Bugs?.AfterMessage(this);
         _world.Mix(this);
@@ -135,8 +145,12 @@ internal sealed class SimulatedReplica : SimulationEvent, IShardMailbox, IShardJ
         _world.Clients.ProbeOldLeaders(this);
     }
 
-    private sealed class ReplyMailbox(Action<object>? reply) : IShardMailbox
+    private sealed class ReplyMailbox(SimulatedReplica replica, Action<object>? reply) : IShardMailbox
     {
-        public void Post(object message) => reply?.Invoke(message);
+        public void Post(object message)
+        {
+            replica._unanswered.Remove(this);
+            reply?.Invoke(message);
+        }
     }
 }

@@ -16,7 +16,10 @@ internal sealed class CommandIntake(
     private readonly Leadership _leadership = context.Leadership;
     private readonly ForwardSender _forwards = proxy.Sender;
     private readonly LargeWrites _large = new(context.Shard, context.Self, context.Peers, context.Settings.LargeBatchBytes);
-    private readonly List<CommandBatch> _arrived = [];
+
+    /// <summary>Taken from the large writes and not submitted yet. Batches remain here only if the log fails in between.</summary>
+    private readonly Queue<CommandBatch> _arrived = new();
+
     private long _accepted;
 
     public bool HasWaiting => _forwards.QueuedCount + _forwards.UnansweredCount + _large.Count > 0;
@@ -130,9 +133,8 @@ internal sealed class CommandIntake(
     /// <summary>Waiting large writes go to the leader or to the next replica on this node.</summary>
     public void Close()
     {
-        _arrived.Clear();
         _large.TakeAll(_arrived);
-        foreach (var batch in _arrived) _forwards.Enqueue(batch);
+        while (_arrived.TryDequeue(out var batch)) _forwards.Enqueue(batch);
     }
 
     private void Submit(CommandBatch batch)
@@ -158,10 +160,9 @@ internal sealed class CommandIntake(
             _large.Begin(configuration.Voters.AsSpan(), now);
             // Queued batches are older and may be of the same connection. Drain takes them first.
             if (_leadership.CanAppend && _forwards.QueuedCount > 0) return;
-            _arrived.Clear();
             if (!_large.TryTake(context.Core.Leader, configuration.Majority, now, _arrived)) return;
-            if (!_leadership.IsLeading && configuration.IsVoter(context.Self)) largeValues.KeepOwn(_arrived[0], now);
-            foreach (var batch in _arrived)
+            if (!_leadership.IsLeading && configuration.IsVoter(context.Self)) largeValues.KeepOwn(_arrived.Peek(), now);
+            while (_arrived.TryDequeue(out var batch))
             {
                 batch.Progress.SubmittedAt = now;
                 Submit(batch);

@@ -69,9 +69,18 @@ internal sealed class MetaRequests(HybridClock hybrid, ShardSettings settings)
             return;
         }
 
-        var lsn = _store.AppendTopology(_term, _store.Stamp(hybrid), proposal.Payload.Span);
-        Add(new Waiter { ReplyTo = from, Tag = proposal.Tag, ExpiresAt = now + _timeoutMicros, Lsn = lsn },
-            ReplyDependency.BlindWrite(lsn, CommitPolicy.Quorum));
+        try
+        {
+            var lsn = _store.AppendTopology(_term, _store.Stamp(hybrid), proposal.Payload.Span);
+            Add(new Waiter { ReplyTo = from, Tag = proposal.Tag, ExpiresAt = now + _timeoutMicros, Lsn = lsn },
+                ReplyDependency.BlindWrite(lsn, CommitPolicy.Quorum));
+        }
+        catch (StorageFailedException)
+        {
+            // Nothing was appended, and the failure ends this leadership.
+            from.Post(new TopologyProposed(TopologyProposal.NotLeader, Lsn.None, proposal.Tag));
+            throw;
+        }
     }
 
     public void Confirm(ConfirmMetaLeadership question, IShardMailbox from, long now)

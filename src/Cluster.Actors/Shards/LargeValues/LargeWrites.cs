@@ -80,7 +80,7 @@ internal sealed class LargeWrites(int shard, Guid self, IShardPeers peers, int l
     /// Takes the large batch whose arguments have arrived or stalled, and the small batches after it in its lane. The first has
     /// <see cref="CommandBatch.ArgumentsAt"/>. This node counts towards the majority.
     /// </summary>
-    public bool TryTake(Guid? leader, int majority, long now, List<CommandBatch> into)
+    public bool TryTake(Guid? leader, int majority, long now, Queue<CommandBatch> into)
     {
         if (_turns.Count == 0) return false;
         bool isThere = _held.Count + 1 >= majority && (leader is not { } node || node == self || _held.Contains(node));
@@ -97,7 +97,7 @@ internal sealed class LargeWrites(int shard, Guid self, IShardPeers peers, int l
     }
 
     /// <summary>Takes all batches, each lane in order.</summary>
-    public void TakeAll(List<CommandBatch> into)
+    public void TakeAll(Queue<CommandBatch> into)
     {
         foreach (var line in _lanes.Values)
             while (line.Count > 0) Take(line, into);
@@ -114,11 +114,11 @@ internal sealed class LargeWrites(int shard, Guid self, IShardPeers peers, int l
         return now - _progressAt < StallMicros;
     }
 
-    private void Take(RingDeque<CommandBatch> line, List<CommandBatch> into)
+    private void Take(RingDeque<CommandBatch> line, Queue<CommandBatch> into)
     {
         var batch = line.PopFront();
         _bytes -= batch.ArgumentBytes;
         Count--;
-        into.Add(batch);
+        into.Enqueue(batch);
     }
 }

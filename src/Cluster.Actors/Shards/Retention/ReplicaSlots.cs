@@ -44,10 +44,19 @@ internal sealed class ReplicaSlots(
             return;
         }
 
-        var (verdict, slot, lsn) = Change(request, now);
-        var answer = new SlotAnswer(context.Shard, verdict, slot, context.Core.Leader, request.Tag);
-        if (lsn > _store.CommitLsn) _replies.Enqueue((lsn, replyTo, answer));
-        else replyTo.Post(answer);
+        try
+        {
+            var (verdict, slot, lsn) = Change(request, now);
+            var answer = new SlotAnswer(context.Shard, verdict, slot, context.Core.Leader, request.Tag);
+            if (lsn > _store.CommitLsn) _replies.Enqueue((lsn, replyTo, answer));
+            else replyTo.Post(answer);
+        }
+        catch (StorageFailedException)
+        {
+            // Nothing was appended, and the failure ends this leadership.
+            replyTo.Post(new SlotAnswer(context.Shard, SlotVerdict.NotLeader, null, null, request.Tag));
+            throw;
+        }
     }
 
     /// <summary>A command from a client on any node.</summary>

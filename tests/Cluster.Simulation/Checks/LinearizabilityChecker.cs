@@ -61,12 +61,23 @@ internal sealed class LinearizabilityChecker
             all.Sort(static (a, b) => a.InvokedAt != b.InvokedAt ? a.InvokedAt.CompareTo(b.InvokedAt) : a.Id.CompareTo(b.Id));
         if (all.Count > OperationsMax)
             throw new ArgumentException($"{all.Count} operations on one key are more than the {OperationsMax} that are searched");
-        return Search(all, until);
+
+        // An unknown write may never take effect, so an order without some of them is valid. Each one left out halves the search.
+        var likely = all.FindAll(operation => IsDone(operation, until) || !IsUncommittedPut(operation));
+        if (likely.Count < all.Count && Search(likely, until) == true)
+            return true;
+        bool? verdict = Search(all, until);
+        Undecided += verdict is null ? 1 : 0;
+        return verdict ?? true;
     }
+
+    private static bool IsUncommittedPut(Operation operation) =>
+        operation is { Kind: OperationKind.Set or OperationKind.SetIfAbsent or OperationKind.CompareAndSet, CommittedAt: null };
 
     private static bool IsDone(Operation operation, long until) => operation.Outcome == Outcome.Ok && operation.ReturnedAt <= until;
 
-    private bool Search(List<Operation> all, long until)
+    /// <summary>Null if the search is given up.</summary>
+    private bool? Search(List<Operation> all, long until)
     {
         int toDo = 0;
         for (int i = 0; i < all.Count; i++)
@@ -87,10 +98,7 @@ internal sealed class LinearizabilityChecker
         while (toDo > 0)
         {
             if (_seen.Count > StatesMax)
-            {
-                Undecided++;
-                return true;
-            }
+                return null;
 
             while (first < all.Count && (done & (UInt128.One << first)) != 0)
                 first++;

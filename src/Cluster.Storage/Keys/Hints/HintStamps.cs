@@ -26,8 +26,9 @@ internal sealed class HintStamps
 
     public void Add(in RecordView record)
     {
-        if (_bytes.Length == 0)
-            _bytes = new byte[EntryBytes + HeadBytesMax + RecordStamp.BytesMax];
+        var needed = Length + HeadBytesMax + record.StampBytes.Length;
+        if (_bytes.Length < needed)
+            Array.Resize(ref _bytes, 2 * needed);
         if (Length == 0)
         {
             Base = _lsn = record.Lsn - 1;

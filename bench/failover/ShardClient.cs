@@ -5,7 +5,7 @@ using Cluster.Scenarios.Harness;
 namespace Cluster.Bench.Failover;
 
 /// <summary>An acknowledged write of one client.</summary>
-internal readonly record struct Ack(long Begin, long End);
+internal readonly record struct AckedWrite(long Begin, long End);
 
 /// <summary>
 /// Writes to one shard, one write at a time, and moves to the next node when its connection breaks. It retries definite rejections and
@@ -16,7 +16,7 @@ internal sealed class ShardClient : IAsyncDisposable
     private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(4);
 
     private readonly CancellationTokenSource _stop = new();
-    private readonly List<Ack> _acks = [];
+    private readonly List<AckedWrite> _acks = [];
     private readonly Dictionary<string, int> _errors = [];
     private readonly string _key;
     private readonly Member[] _nodes;
@@ -102,7 +102,7 @@ internal sealed class ShardClient : IAsyncDisposable
                 {
                     long begin = Stopwatch.GetTimestamp();
                     var reply = await client.CallAsync("SET", _key, value);
-                    if (reply.IsOk) Acknowledged(new Ack(begin, Stopwatch.GetTimestamp()));
+                    if (reply.IsOk) Acknowledged(new AckedWrite(begin, Stopwatch.GetTimestamp()));
                     else if (reply.IsDefiniteRefusal) Interlocked.Increment(ref _refused);
                     else Erred(reply.Text.Split(' ')[0]);
                     await timer.WaitForNextTickAsync();
@@ -122,7 +122,7 @@ internal sealed class ShardClient : IAsyncDisposable
         }
     }
 
-    private void Acknowledged(Ack ack)
+    private void Acknowledged(AckedWrite ack)
     {
         lock (_acks) _acks.Add(ack);
     }

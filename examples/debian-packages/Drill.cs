@@ -14,7 +14,7 @@ public sealed class Drill(string repository, string folder, IReadOnlyList<Packag
     {
         string data = Path.Combine(folder, $"run-{run}");
         if (Directory.Exists(data)) Directory.Delete(data, recursive: true);
-        ClusterNode[] nodes = [new(repository, data, 1), new(repository, data, 2), new(repository, data, 3)];
+        DrillNode[] nodes = [new(repository, data, 1), new(repository, data, 2), new(repository, data, 3)];
         try
         {
             await Task.WhenAll(nodes.Select(n => n.Start()));
@@ -22,14 +22,14 @@ public sealed class Drill(string repository, string folder, IReadOnlyList<Packag
 
             string ackFile = Path.Combine(data, "acknowledged");
             LoadReport report;
-            ClusterNode restarted, dead;
+            DrillNode restarted, dead;
             TimeSpan caughtUp, allLed;
             using (var acks = new AckLog(ackFile))
             {
                 var loader = new Loader([.. nodes.Select(n => n.Resp)], acks, settings);
                 var load = Bar.Show($"run {run}", packages.Count, progress => loader.Run(packages, progress, CancellationToken.None));
                 (restarted, caughtUp) = await KillAndRestart(loader, nodes);
-                (dead, allLed) = await KillForGood(loader, nodes, restarted);
+                (dead, allLed) = await KillPermanently(loader, nodes, restarted);
                 report = await load;
             }
 
@@ -50,7 +50,7 @@ public sealed class Drill(string repository, string folder, IReadOnlyList<Packag
         }
     }
 
-    private async Task<(ClusterNode, TimeSpan)> KillAndRestart(Loader loader, ClusterNode[] nodes)
+    private async Task<(DrillNode, TimeSpan)> KillAndRestart(Loader loader, DrillNode[] nodes)
     {
         await Until(() => loader.Acknowledged > packages.Count / 10);
         var (fewest, _) = await ByLeaders(nodes, nodes[0]);
@@ -63,7 +63,7 @@ public sealed class Drill(string repository, string folder, IReadOnlyList<Packag
         return (fewest, clock.Elapsed);
     }
 
-    private async Task<(ClusterNode, TimeSpan)> KillForGood(Loader loader, ClusterNode[] nodes, ClusterNode restarted)
+    private async Task<(DrillNode, TimeSpan)> KillPermanently(Loader loader, DrillNode[] nodes, DrillNode restarted)
     {
         if (loader.Acknowledged >= packages.Count)
             throw new InvalidOperationException("the load was over before the second kill: lower --rate");
@@ -76,7 +76,7 @@ public sealed class Drill(string repository, string folder, IReadOnlyList<Packag
     }
 
     /// <summary>The candidates that lead the fewest and the most shards.</summary>
-    private static async Task<(ClusterNode Fewest, ClusterNode Most)> ByLeaders(ClusterNode[] candidates, ClusterNode witness)
+    private static async Task<(DrillNode Fewest, DrillNode Most)> ByLeaders(DrillNode[] candidates, DrillNode witness)
     {
         using var topology = await witness.Topology();
         var counts = candidates.ToDictionary(n => n, n => Leaders(topology.RootElement).Count(l => l == n.Name));
@@ -101,7 +101,7 @@ public sealed class Drill(string repository, string folder, IReadOnlyList<Packag
         return true;
     }
 
-    private static async Task Until(string what, ClusterNode witness, Func<JsonElement, bool> condition)
+    private static async Task Until(string what, DrillNode witness, Func<JsonElement, bool> condition)
     {
         var clock = Stopwatch.StartNew();
         while (clock.Elapsed < TimeSpan.FromSeconds(60))

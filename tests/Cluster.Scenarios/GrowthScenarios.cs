@@ -57,7 +57,9 @@ public class GrowthScenarios(ITestOutputHelper output)
             await registers.MoreAsync(Scale.Writes);
             await registers.StopAsync();
             var writes = await set.StopAsync();
-            output.WriteLine($"{registers.Acknowledged} registers and {set.Acknowledged} of the set written, {registers.Refusals} refused, {registers.Unknown} unknown, longest pause {registers.LongestPause.TotalMilliseconds:F0} ms");
+            output.WriteLine($"{registers.Acknowledged} registers and {set.Acknowledged} of the set written, "
+                + $"{registers.Refusals} refused, {registers.Unknown} unknown, "
+                + $"longest pause {registers.LongestPause.TotalMilliseconds:F0} ms");
             using var reader = all[3].Connect();
             await registers.VerifyAsync(reader);
             await WriteLoad.VerifyAsync(reader, writes);

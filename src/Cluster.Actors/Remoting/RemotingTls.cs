@@ -29,7 +29,7 @@ public sealed class RemotingTls(Func<SslStreamCertificateContext> certificate) :
         {
             TargetHost = NameOf(own),
             ClientCertificateContext = own,
-            AllowTlsResume = false, // a resumed session would go on with a certificate that was replaced
+            AllowTlsResume = false, // a resumed session would continue with a certificate that was replaced
             CertificateChainPolicy = Policy(),
             RemoteCertificateValidationCallback = (_, _, chain, errors) =>
                 !Verifies || errors == SslPolicyErrors.None ? true : throw new CertificateRefusedException(errors, chain),

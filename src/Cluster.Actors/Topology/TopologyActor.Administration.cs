@@ -68,7 +68,8 @@ public sealed partial class TopologyActor
             if (now - given.GivenAt >= (long)_node.Membership.AdminTimeout.TotalMicroseconds)
             {
                 _orders.Remove(given.Order.Number);
-                Answer(given.Batch, given.Waits ?? $"TRYAGAIN the meta shard has no leader: a majority of {string.Join(", ", _content.MetaVoters.Select(NameOf))} is needed, start those that are down");
+                Answer(given.Batch, given.Waits ?? $"TRYAGAIN the meta shard has no leader: "
+                    + $"a majority of {string.Join(", ", _content.MetaVoters.Select(NameOf))} is needed, start those that are down");
             }
             else if (now - given.SentAt >= AdminRetryMicros)
             {

@@ -76,7 +76,7 @@ public sealed partial class TopologyActor
         if (committed)
         {
             if (message.Lsn > _recordLsn) (_recordLsn, _recordIsOutdated) = (message.Lsn, false);
-            TakeUp(content);
+            Adopt(content);
             PushToOthers();
         }
 

@@ -20,8 +20,8 @@ public sealed partial class TopologyActor
         _storedLevel = message.RequiredLevel;
         // Report immediately, because the raise waits for the last node.
         _reportedAt = long.MinValue / 2;
-        TellReport(_clock.Now);
-        GoOnRaising();
+        SendReport(_clock.Now);
+        ContinueRaise();
     }
 
     /// <summary>The first request may have been lost with an actor that failed on a full disk.</summary>
@@ -30,7 +30,7 @@ public sealed partial class TopologyActor
         if (_storedLevel < _content.RequiredLevel) _contact.Tell(new TopologyChanged(_content), Self);
     }
 
-    private void GoOnRaising()
+    private void ContinueRaise()
     {
         // A stored level is permanent, so reachability does not matter here.
         if (_content.IsBeingRaised && _node.LeadsMeta && !_proposing && LevelRules.Finish(_content, _node.Members.LevelsOf) is not null)

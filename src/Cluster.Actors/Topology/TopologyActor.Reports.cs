@@ -15,7 +15,7 @@ public sealed partial class TopologyActor
     private readonly LedShards _led;
     private long _reportedAt = long.MinValue / 2;
 
-    private void TellReport(long now)
+    private void SendReport(long now)
     {
         if (_node.Shards is not { } shards) return;
         long before = _led.Version;
@@ -35,7 +35,7 @@ public sealed partial class TopologyActor
     {
         if (_content.Find(report.Node) is not { } node) return;
         if (!_node.Members.Take(report, _clock.Now, OnMembersChanged)) Sender.Tell(new NodeReportRequest(), Self);
-        GoOnRaising();
+        ContinueRaise();
         if (report.Epoch < _content.Epoch && _node.LeadsMeta && !_node.Members[ShardId.Meta].Voters.Contains(report.Node)) Push(node);
     }
 

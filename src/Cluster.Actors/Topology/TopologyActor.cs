@@ -61,9 +61,9 @@ public sealed partial class TopologyActor : ReceiveActor, IWithTimers
         _contact = contact;
         _version = node.Topology?.Version ?? 0;
         Receive<Tick>(_ => OnTick());
-        Receive<TopologyKnown>(m => TakeUp(m.Content));
-        Receive<TopologyCommitted>(m => TakeUp(m.Content));
-        Receive<AddressesChanged>(_ => TellPeers());
+        Receive<TopologyKnown>(m => Adopt(m.Content));
+        Receive<TopologyCommitted>(m => Adopt(m.Content));
+        Receive<AddressesChanged>(_ => PublishPeers());
         Receive<TopologyRecordCommitted>(OnRecord);
         Receive<TopologyProposed>(OnProposed);
         Receive<TopologyStored>(OnStored);
@@ -90,8 +90,8 @@ public sealed partial class TopologyActor : ReceiveActor, IWithTimers
         _node.Members.SetCount(_content.ShardCount);
         StartAdminRequests();
         // A restart repeats the arguments of the first start, and the disk may be behind when the ActorSystem is rebuilt.
-        if (_node.Topology is { } published) TakeUp(published.Content);
-        TellPeers();
+        if (_node.Topology is { } published) Adopt(published.Content);
+        PublishPeers();
         Publish();
     }
 
@@ -105,7 +105,7 @@ public sealed partial class TopologyActor : ReceiveActor, IWithTimers
     {
         long now = _clock.Now;
         Publish();
-        TellReport(now);
+        SendReport(now);
         RetryAdminRequests(now);
         StoreLevel();
         // After a local pause, do not mark others unreachable: their reports are queued behind this tick.
@@ -118,7 +118,7 @@ public sealed partial class TopologyActor : ReceiveActor, IWithTimers
         if (_recordLsn == Lsn.None || _recordIsOutdated) Record(_content, []);
         else if (now - _sweptAt >= SweepMicros) Sweep(now);
         RaiseForClockRecords();
-        GoOnRaising();
+        ContinueRaise();
     }
 
     private void OnRecord(TopologyRecordCommitted message)
@@ -128,7 +128,7 @@ public sealed partial class TopologyActor : ReceiveActor, IWithTimers
         {
             var content = TopologyContent.Decode(message.Payload);
             _recordIsOutdated = _content.Lineage.Judge(content.Lineage) == LineageRelation.GivenUp;
-            TakeUp(content);
+            Adopt(content);
         }
         catch (WireFormatException damaged)
         {
@@ -137,7 +137,7 @@ public sealed partial class TopologyActor : ReceiveActor, IWithTimers
         }
     }
 
-    private void TakeUp(TopologyContent content)
+    private void Adopt(TopologyContent content)
     {
         if (!content.IsNewerThan(_content)) return;
         if (_node.Contact.Levels.Refusal("this node", content.RequiredLevel) is { } otherLevel)
@@ -152,7 +152,7 @@ public sealed partial class TopologyActor : ReceiveActor, IWithTimers
         _content = content;
         _node.ShowClocks(content);
         _contact.Tell(new TopologyChanged(content));
-        TellPeers();
+        PublishPeers();
         Publish();
         if (isRaised) OnRaised();
     }
@@ -169,7 +169,7 @@ public sealed partial class TopologyActor : ReceiveActor, IWithTimers
         });
     }
 
-    private void TellPeers()
+    private void PublishPeers()
     {
         var peers = new List<PeerAddress>(_content.Nodes.Length);
         foreach (var node in _content.Nodes) peers.Add(new PeerAddress(node.Id, node.Name, Address.Parse(_node.AddressOf(node))));

@@ -148,7 +148,7 @@ internal sealed class DatabaseCapture : IDisposable
     {
         if (!_isPinned) Capture(store);
 
-        // Most frames are backfilled while writers go on. If an older reader prevents even that, blocking them gains nothing.
+        // Most frames are backfilled while writers continue. If an older reader prevents even that, blocking them gains nothing.
         var index = Backfill();
         if (!truncate && !(index?.Backfilled >= _pinnedFrames)) return false;
         if (IsComplete(index)) Capture(store);

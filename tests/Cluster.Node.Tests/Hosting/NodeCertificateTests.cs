@@ -3,7 +3,6 @@ using System.Security.Cryptography.X509Certificates;
 using Cluster.Node.Configuration;
 using Cluster.Node.Hosting;
 using Cluster.TestSupport.Storage;
-using Microsoft.Extensions.Logging;
 using Xunit;
 
 namespace Cluster.Node.Tests.Hosting;
@@ -19,17 +18,15 @@ public class NodeCertificateTests
         var (certificate, key, _) = Issue();
         string[] definitions =
             [$"cluster.tls.certificate={folder.File("node.pem", certificate)}", $"cluster.tls.key={folder.File("node.key", key)}"];
-        var log = new ErrorSignal();
+        var log = new LogSignals();
         using var shown = new NodeCertificate(SettingsLoader.Load([], definitions, null).Settings.Tls, log);
-        var renewed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        shown.Renewed += renewed.SetResult;
 
         (certificate, key, string thumbprint) = Issue();
         Replace("node.pem", certificate);
         await log.Reported.WaitAsync(Patience);
         Assert.NotEqual(thumbprint, shown.Current.Thumbprint);
         Replace("node.key", key);
-        await renewed.Task.WaitAsync(Patience);
+        await log.Informed.WaitAsync(Patience);
         Assert.Equal(thumbprint, shown.Current.Thumbprint);
 
         void Replace(string name, string content) =>
@@ -43,7 +40,7 @@ public class NodeCertificateTests
         var (certificate, key, _) = Issue();
         var files = new TlsFiles(folder.File("node.pem", certificate), folder.File("node.key", key), "", Verify: true);
         var time = new ManualTimeProvider(DateTimeOffset.UtcNow.AddDays(30).AddHours(-1));
-        var log = new ErrorSignal();
+        var log = new LogSignals();
         using var shown = new NodeCertificate(files, log, time);
         await log.Warned.WaitAsync(Patience);
         Assert.False(log.Reported.IsCompleted);
@@ -58,27 +55,5 @@ public class NodeCertificateTests
         using var certificate = new CertificateRequest("CN=cluster.internal", key, HashAlgorithmName.SHA256)
             .CreateSelfSigned(DateTimeOffset.UtcNow.AddDays(-1), DateTimeOffset.UtcNow.AddDays(30));
         return (certificate.ExportCertificatePem(), key.ExportPkcs8PrivateKeyPem(), certificate.Thumbprint);
-    }
-
-    private sealed class ErrorSignal : ILogger
-    {
-        private readonly TaskCompletionSource _reported = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        private readonly TaskCompletionSource _warned = new(TaskCreationOptions.RunContinuationsAsynchronously);
-
-        public Task Warned => _warned.Task;
-
-        public Task Reported => _reported.Task;
-
-        public IDisposable? BeginScope<TState>(TState state)
-            where TState : notnull => null;
-
-        public bool IsEnabled(LogLevel logLevel) => true;
-
-        public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception,
-            Func<TState, Exception?, string> formatter)
-        {
-            if (logLevel == LogLevel.Error) _reported.TrySetResult();
-            if (logLevel == LogLevel.Warning) _warned.TrySetResult();
-        }
     }
 }

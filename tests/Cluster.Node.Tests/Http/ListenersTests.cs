@@ -137,14 +137,13 @@ public class ListenersTests
         var first = Issue(file);
         string[] definitions = ["cluster.resp.port=0", "cluster.http.port=0", "cluster.resp.tls=on", $"cluster.tls.certificate={file}"];
         var settings = SettingsLoader.Load([], definitions, null).Settings;
-        using var certificate = new NodeCertificate(settings.Tls, NullLogger.Instance);
-        var renewed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        certificate.Renewed += renewed.SetResult;
+        var log = new LogSignals();
+        using var certificate = new NodeCertificate(settings.Tls, log);
         _health.Certificate = certificate;
         await using var listeners = await Listeners.StartAsync(settings, _services, _health, NullLoggerFactory.Instance);
         Assert.Equal(first, await ShownAsync());
         var second = Issue(file);
-        await renewed.Task.WaitAsync(TimeSpan.FromSeconds(60));
+        await log.Informed.WaitAsync(TimeSpan.FromSeconds(60));
         Assert.Equal(second, await ShownAsync());
 
         // The command line uses TLS too, and rejects an untrusted certificate.
@@ -234,7 +233,11 @@ public class ListenersTests
         Assert.Equal("""{"node":"node-1","links":[],"shards":[]}""", await client.GetStringAsync("/replication"));
         var shards = new FakeShards(2);
         _services.Backend = new RespBackend(shards.Router, shards.Directory);
-        string shard = """{"shard":#,"term":0,"leader":null,"view":"none","parked":false,"headLsn":0,"commitLsn":0,"safeReplayLsn":0,"commitHeldBy":null,"waitingBatches":0,"sessions":0,"elections":0,"leaderChanges":0,"transfers":0,"transfersFailed":0,"recordsCut":0,"replicas":[]}""";
+        string shard = """
+            {"shard":#,"term":0,"leader":null,"view":"none","parked":false,"headLsn":0,"commitLsn":0,"safeReplayLsn":0,
+            "commitHeldBy":null,"waitingBatches":0,"sessions":0,"elections":0,"leaderChanges":0,"transfers":0,"transfersFailed":0,
+            "recordsCut":0,"replicas":[]}
+            """.ReplaceLineEndings("");
         Assert.Equal(
             $$"""{"node":"node-1","links":[],"shards":[{{shard.Replace("#", "0")}},{{shard.Replace("#", "1")}}]}""",
             await client.GetStringAsync("/api/replication"));

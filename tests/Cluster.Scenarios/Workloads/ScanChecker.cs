@@ -1,7 +1,7 @@
 namespace Cluster.Scenarios.Workloads;
 
 /// <summary>A key that is set once and, after that was acknowledged, deleted at most once.</summary>
-internal sealed record ScannedKey(TimedWrite Set, TimedWrite? Delete = null);
+internal sealed record KeyWrites(TimedWrite Set, TimedWrite? Delete = null);
 
 /// <summary>A full SCAN returns every key that existed throughout, and no key that was absent throughout.</summary>
 internal static class ScanChecker
@@ -9,7 +9,7 @@ internal static class ScanChecker
     /// <summary>Returns the violation, or null.</summary>
     /// <param name="begin">Before the call with cursor 0 was sent.</param>
     /// <param name="end">After the last reply was read.</param>
-    public static string? Check(IReadOnlyDictionary<string, ScannedKey> model, long begin, long end, IReadOnlySet<string> returned)
+    public static string? Check(IReadOnlyDictionary<string, KeyWrites> model, long begin, long end, IReadOnlySet<string> returned)
     {
         foreach (string name in returned)
         {

@@ -10,7 +10,7 @@ internal sealed class ScanWorkload(string prefix, int seed) : Workload(seed)
 
     private static readonly string[] Counts = ["10", "100", "1000"];
 
-    private readonly Dictionary<string, ScannedKey> _model = [];
+    private readonly Dictionary<string, KeyWrites> _model = [];
     private readonly List<string> _live = [];
     private readonly HashSet<string> _returned = [];
     private readonly List<string> _violations = [];
@@ -44,7 +44,7 @@ internal sealed class ScanWorkload(string prefix, int seed) : Workload(seed)
         else
         {
             string name = $"{prefix}:scanned:{_model.Count}";
-            _model.Add(name, new ScannedKey(write));
+            _model.Add(name, new KeyWrites(write));
             await WriteAsync(connection, write, "SET", name, name);
             if (write.IsAcknowledged) _live.Add(name);
         }

@@ -41,7 +41,7 @@ public class TimedCheckerTests
     [InlineData("1 2", "19 21", "", null)]
     public void A_scan_from_10_to_20_must_agree_with_the_model(string set, string? delete, string returned, string? violation)
     {
-        var model = new Dictionary<string, ScannedKey> { ["key"] = new(Write(set), delete is null ? null : Write(delete)) };
+        var model = new Dictionary<string, KeyWrites> { ["key"] = new(Write(set), delete is null ? null : Write(delete)) };
         Says(violation, ScanChecker.Check(model, At(10), At(20), returned.Split(' ', StringSplitOptions.RemoveEmptyEntries).ToHashSet()));
     }
 

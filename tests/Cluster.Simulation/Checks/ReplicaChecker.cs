@@ -313,7 +313,7 @@ internal sealed class ReplicaChecker(SimulatedWorld world, ShardGroup shard, Sim
         return count;
     }
 
-    private bool Shows(KeyChange change, bool committed)
+    private bool Shows(SeenChange change, bool committed)
     {
         var key = MemoryMarshal.AsBytes<int>([change.Key]);
         var found = committed ? Store.FindCommitted(key) : Store.Find(key);

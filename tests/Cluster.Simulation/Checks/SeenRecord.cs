@@ -8,7 +8,7 @@ using Cluster.Storage.Time;
 namespace Cluster.Simulation.Checks;
 
 /// <summary>A put or, without a value, a delete. The simulated clients change one key per record.</summary>
-internal sealed record KeyChange(int Key, byte[]? Value, long ExpiresAt);
+internal sealed record SeenChange(int Key, byte[]? Value, long ExpiresAt);
 
 /// <summary>A record that some leader has appended. There is one instance per record, so references can be compared.</summary>
 internal sealed class SeenRecord
@@ -26,7 +26,7 @@ internal sealed class SeenRecord
         if (Kind == RecordKind.Keys && KeyOperationView.TryParse(record.Payload, out var operation))
         {
             byte[]? value = operation.Kind == KeyOperationKind.Put ? operation.Value.ToArray() : null;
-            Change = new KeyChange(BitConverter.ToInt32(operation.Key), value, operation.ExpiresAt);
+            Change = new SeenChange(BitConverter.ToInt32(operation.Key), value, operation.ExpiresAt);
         }
         else
         {
@@ -68,7 +68,7 @@ internal sealed class SeenRecord
 
     public Lsn SessionOpening { get; }
 
-    public KeyChange? Change { get; }
+    public SeenChange? Change { get; }
 
     /// <summary>Empty for a record that changes a key.</summary>
     public byte[] Payload { get; } = [];

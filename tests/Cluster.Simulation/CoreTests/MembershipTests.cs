@@ -67,7 +67,7 @@ public sealed class MembershipTests
     }
 
     [Fact]
-    public void A_newcomer_is_a_learner_in_an_incarnation_that_nobody_ever_had()
+    public void A_newcomer_is_a_learner_in_an_incarnation_that_was_never_used()
     {
         TestReplica leader = new TestReplica(Three, 0).LeadHeard();
         Do(leader, core => core.AddReplica(New, vote: false, leader.Now));
@@ -155,7 +155,7 @@ public sealed class MembershipTests
     }
 
     [Fact]
-    public void A_learner_that_is_to_vote_is_promoted_by_whoever_leads_when_it_has_caught_up()
+    public void A_learner_that_is_to_vote_is_promoted_by_any_leader_when_it_has_caught_up()
     {
         var inherited = new Configuration(new Lsn(1), Three.Voters, [new Member(New, 4)], promoting: 1);
         TestReplica leader = new TestReplica(inherited, 0, TestReplica.Timeline((1, 1)), new Lsn(1)).LeadHeard();

@@ -111,7 +111,7 @@ public sealed partial class ReplicaCore
         bool granted = request.Term >= _term && _incarnation > 0 && !InFlux && !IsSticky(now) && IsUpToDate(request);
         Reply(from, preVote: true, request.Round, granted);
         if (granted)
-            StandBackFor(from, now);
+            YieldTo(from, now);
         else if (_role == ReplicaRole.Learner && IsNeededDespiteRemoval && !IsUpToDate(request) && !IsSticky(now))
             Campaign(now);
     }

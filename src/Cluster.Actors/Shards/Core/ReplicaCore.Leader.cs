@@ -50,7 +50,7 @@ public sealed partial class ReplicaCore
     /// </summary>
     public void LeaderAppended(Lsn last, long now)
     {
-        Invariant.Check(IsLeading && last >= _last, "I3: only a leader appends, behind its no-op");
+        Invariant.Check(IsLeading && last >= _last, "I3: only a leader appends, after its no-op");
         Unpark(now);
         _last = last;
         foreach (MemberProgress member in _members)

@@ -30,7 +30,7 @@ public sealed partial class ReplicaCore
     /// Delays the local election after granting a pre-vote, to avoid a split vote. Of two simultaneous pre-candidates the one with the
     /// lower id yields. Safety does not depend on this.
     /// </summary>
-    private void StandBackFor(Guid candidate, long now)
+    private void YieldTo(Guid candidate, long now)
     {
         if (_yieldedIn == _term || _role is not (ReplicaRole.Follower or ReplicaRole.PreCandidate))
             return;

@@ -46,7 +46,7 @@ public sealed partial class ReplicaCore
     private Lsn _flushed;
     private Lsn _commit;
 
-    /// <summary>I9. Set once, for good.</summary>
+    /// <summary>I9. Set once and never cleared.</summary>
     private bool _stopped;
 
     public ReplicaCore(ReplicaStart start)

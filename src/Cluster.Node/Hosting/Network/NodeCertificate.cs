@@ -7,8 +7,8 @@ using Microsoft.Extensions.Logging;
 namespace Cluster.Node.Hosting;
 
 /// <summary>
-/// The node's TLS certificate, reloaded when its files change. <see cref="Renewed"/> fires for each new valid certificate. An unreadable or
-/// invalid one is logged, and the previous one stays in use. Thread-safe.
+/// The node's TLS certificate, reloaded when its files change. An unreadable or invalid one is logged, and the previous one
+/// stays in use. Thread-safe.
 /// </summary>
 internal sealed class NodeCertificate : IDisposable
 {
@@ -42,8 +42,6 @@ internal sealed class NodeCertificate : IDisposable
         _expiry = new Timer(_ => LogExpiry(), null, TimeSpan.Zero, CheckEvery);
     }
 
-    public event Action? Renewed;
-
     public X509Certificate2 Current => _chain.TargetCertificate;
 
     /// <summary>The certificate with the intermediate ones of its file.</summary>
@@ -67,7 +65,6 @@ internal sealed class NodeCertificate : IDisposable
             if (ThumbprintsOf(renewed).SequenceEqual(ThumbprintsOf(_chain))) return;
             _chain = renewed; // handshakes in progress still use the previous one
             _log.LogInformation("the certificate {File} was renewed: valid until {NotAfter:u}", _files.Certificate, NotAfter);
-            Renewed?.Invoke();
         }
         catch (SettingsException e)
         {

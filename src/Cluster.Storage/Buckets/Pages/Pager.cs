@@ -182,7 +182,7 @@ internal sealed partial class Pager : IDisposable
         _options.Files.SyncFolder(Folder);
     }
 
-    /// <summary>Readers go on meanwhile: they take every page that is overwritten here from the WAL.</summary>
+    /// <summary>Readers continue meanwhile: they take every page that is overwritten here from the WAL.</summary>
     private void CopyWalToFile()
     {
         if (_inWal.Count == 0) return;

@@ -6,7 +6,7 @@ using System.Text.Json;
 namespace DebianPackages;
 
 /// <summary>One node of a local three-node cluster, started with ./cluster node and the shipped configuration.</summary>
-public sealed partial class ClusterNode(string repository, string folder, int number) : IDisposable
+public sealed partial class DrillNode(string repository, string folder, int number) : IDisposable
 {
     private static readonly HttpClient Http = new() { Timeout = TimeSpan.FromSeconds(2) };
 

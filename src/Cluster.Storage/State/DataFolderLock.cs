@@ -57,6 +57,8 @@ public sealed class DataFolderLock : IDisposable
             // A stale pid file is harmless: the lock is authoritative.
         }
 
+        // A child process shares the descriptor between fork and exec, and would keep the lock for that long.
+        _ = Libc.Lock(_handle, Libc.LOCK_UN);
         _handle.Dispose();
     }
 

@@ -1,13 +1,15 @@
+using System.Runtime.InteropServices;
 using System.Runtime.Versioning;
 using Cluster.Storage.Files;
 using Cluster.Storage.State;
 using Cluster.TestSupport.Storage;
+using Microsoft.Win32.SafeHandles;
 using Xunit;
 
 namespace Cluster.Storage.Tests.State;
 
 [SupportedOSPlatform("linux")]
-public sealed class DataFolderTests : IDisposable
+public sealed partial class DataFolderTests : IDisposable
 {
     private const UnixFileMode ReadWrite = UnixFileMode.UserRead | UnixFileMode.UserWrite;
 
@@ -30,6 +32,19 @@ public sealed class DataFolderTests : IDisposable
             for (var seed = 0; seed < 20; seed++)
                 Assert.True(second.AfterPowerLoss(new Random(seed)).FolderExists(Folder), $"call {call}, seed {seed}");
         }
+    }
+
+    [Fact]
+    public void A_released_folder_is_free_while_a_starting_child_process_still_shares_its_descriptor()
+    {
+        using var first = DataFolderLock.Acquire(_root);
+        var path = Path.Combine(Path.GetFileName(_root), DataFolderLock.LockFileName);
+        var descriptor = Directory.GetFileSystemEntries("/proc/self/fd")
+            .Single(link => new FileInfo(link).LinkTarget?.EndsWith(path, StringComparison.Ordinal) == true);
+        using var inherited = new SafeFileHandle(Duplicate(int.Parse(Path.GetFileName(descriptor))), ownsHandle: true);
+        Assert.False(inherited.IsInvalid);
+        first.Dispose();
+        Assert.Null(Record.Exception(() => DataFolderLock.Acquire(_root).Dispose()));
     }
 
     [Fact]
@@ -69,4 +84,7 @@ public sealed class DataFolderTests : IDisposable
         File.WriteAllText(path, "");
         Assert.Equal(Libc.ENOTDIR, Assert.Throws<StorageFailedException>(() => new PosixFileLayer().SyncFolder(path)).Errno);
     }
+
+    [LibraryImport("libc", EntryPoint = "dup")]
+    private static partial int Duplicate(int descriptor);
 }

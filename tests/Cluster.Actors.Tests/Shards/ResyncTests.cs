@@ -141,7 +141,9 @@ public sealed partial class ResyncTests : ShardTestKit
         away.Start();
         await ServesAll(shards, away);
         // A voter again: without one of the other two it is needed for every commit.
-        await Until(() => shards.Leader?.Cell.Replicas.Any(r => r.Node == away.Id && r.Role != ShardRole.Learner) == true);
+        // The leader's report lags, so it may still list the first incarnation as a voter.
+        await Until(() => shards.Leader is { } leading
+            && leading.Cell.Report.Replicas.Any(r => r.Node == away.Id && r is { Role: not ShardRole.Learner, Incarnation: > 1 }));
         var leader = await LeaderOf(shards);
         var third = shards.Nodes.First(n => n != away && n != leader);
         await third.Kill();

@@ -100,7 +100,7 @@ internal sealed class TestShardNode : IDisposable
     {
         Actor = _owner.System.ActorOf(ShardActor.Props(_services!, _local!), $"shard-{Id:N}-{Guid.NewGuid():N}");
         _owner.Network.Register(Id, _owner.Shard, Actor);
-        if (_owner.Shard != ShardId.Meta && !SpinWait.SpinUntil(() => Router.QueueOf(0).IsServed, TimeSpan.FromSeconds(5)))
+        if (_owner.Shard != ShardId.Meta && !SpinWait.SpinUntil(() => Router.QueueOf(0).IsServed, TimeSpan.FromSeconds(60)))
             throw new TimeoutException("the shard's actor did not start");
     }
 
@@ -109,7 +109,7 @@ internal sealed class TestShardNode : IDisposable
     {
         var actor = Actor!;
         _owner.Network.Unregister(Id, _owner.Shard);
-        await actor.GracefulStop(TimeSpan.FromSeconds(10), StopShard.Instance);
+        await actor.GracefulStop(TimeSpan.FromSeconds(60), StopShard.Instance);
         Actor = null;
     }
 

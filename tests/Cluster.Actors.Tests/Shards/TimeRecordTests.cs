@@ -18,13 +18,16 @@ public sealed class TimeRecordTests : ShardTestKit
 
         // The shard parks between time records. They commit on every replica and end the segment that holds the write.
         await Until(() => shards.Leader is { Cell.Parked: true });
-        long parked = shards.Leader!.Cell.CommitLsn;
+        long parked = shards.Nodes.Max(node => node.Cell.CommitLsn);
         await Until(() => shards.Nodes.All(node => node.Cell.CommitLsn > parked + 3) && shards.Leader is { Cell.Parked: true });
         await Until(() => shards.Leader is { } leader && leader.Store.Log.SegmentBegunAt is not null
             && Directory.GetFiles(leader.ShardFolder, "wal-*.seg").Length > 1);
 
         using var reader = shards.Nodes[0].Store.ReadCommitted(new Lsn(parked));
-        Assert.True(reader.MoveNext());
+
+        // The leader also records the progress of the slots, on a schedule of its own.
+        do Assert.True(reader.MoveNext());
+        while (reader.Current.Kind == RecordKind.ReplicationSlots);
         Assert.Equal(RecordKind.Time, reader.Current.Kind);
         Assert.Equal("1", await shards.Nodes[1].Client().GetUntilAnswered(0, "a"));
     }

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using Cluster.Scenarios.Harness;
 using Xunit;
 
 namespace Cluster.Node.Tests.Processes;
@@ -95,7 +96,7 @@ public class OneNodeTests
     public async Task The_nodes_of_a_local_cluster_end_when_it_is_killed()
     {
         using var folder = new TemporaryFolder();
-        int port = FreePort();
+        int port = Ports.Take();
         using var cluster = NodeProcess.Start(
             "local", "--nodes", "1", "--data", folder.Path, "-D", "cluster.resp.port=0", "-D", "cluster.http.port=0", "-D",
             $"akka.remote.dot-netty.tcp.port={port}");
@@ -114,7 +115,7 @@ public class OneNodeTests
     public async Task A_local_cluster_stops_its_nodes_on_SIGTERM()
     {
         using var folder = new TemporaryFolder();
-        int port = FreePort();
+        int port = Ports.Take();
         using var cluster = NodeProcess.Start(
             "local", "--nodes", "1", "--data", folder.Path, "-D", "cluster.resp.port=0", "-D", "cluster.http.port=0", "-D",
             $"akka.remote.dot-netty.tcp.port={port}");
@@ -131,7 +132,7 @@ public class OneNodeTests
         using var folder = new TemporaryFolder();
         using var cluster = NodeProcess.Start(
             "local", "--nodes", "1", "--data", folder.Path, "-D", "cluster.resp.port=0", "-D", "cluster.http.port=0",
-            "-D", $"akka.remote.dot-netty.tcp.port={FreePort()}");
+            "-D", $"akka.remote.dot-netty.tcp.port={Ports.Take()}");
         await cluster.ReadyAsync();
         string pidFile = Path.Combine(folder.Path, "node-1", "node.pid");
         // SIGTERM stands in for SIGINT, which a test run in the background ignores.
@@ -139,15 +140,5 @@ public class OneNodeTests
         cluster.Terminate();
         Assert.Equal(0, await cluster.ExitCodeAsync());
         Assert.False(File.Exists(pidFile));
-    }
-
-    /// <summary>Free a moment ago; `local` needs the number beforehand.</summary>
-    private static int FreePort()
-    {
-        var listener = new TcpListener(IPAddress.Loopback, 0);
-        listener.Start();
-        int port = ((IPEndPoint)listener.LocalEndpoint).Port;
-        listener.Stop();
-        return port;
     }
 }

@@ -5,6 +5,9 @@ using Xunit;
 
 namespace Cluster.Node.Tests.Resp;
 
+/// <summary>Runs alone, because a parallel test could take the pooled batches and buffers between two rounds.</summary>
+[CollectionDefinition(nameof(AllocationTests), DisableParallelization = true)]
+[Collection(nameof(AllocationTests))]
 public class AllocationTests
 {
     [Fact]

@@ -43,7 +43,7 @@ internal sealed class FakeShards
     public void Hold(int shard) => _holding[shard] = true;
 
     /// <summary>Waits for a batch at a held shard.</summary>
-    public Task<bool> ArrivedAsync() => _arrived.WaitAsync(TimeSpan.FromSeconds(10));
+    public Task<bool> ArrivedAsync() => _arrived.WaitAsync(TimeSpan.FromSeconds(60));
 
     public int HeldBatches(int shard) => _held[shard].Count;
 

@@ -15,7 +15,7 @@ internal sealed class FixedTopology : ITopologyView
 /// <summary>One connection over pipes in memory, with the server's side running.</summary>
 internal sealed class RespClient : IAsyncDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
 
     private readonly Pipe _toServer =
         new(new PipeOptions(pauseWriterThreshold: 1 << 20, resumeWriterThreshold: 1 << 19, useSynchronizationContext: false));

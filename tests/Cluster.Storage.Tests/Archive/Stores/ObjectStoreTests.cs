@@ -91,6 +91,26 @@ public sealed class FolderStoreTests : ObjectStoreConformance, IDisposable
     }
 
     [Fact]
+    public async Task An_upload_in_flight_does_not_recreate_a_folder_that_has_gone()
+    {
+        var mount = Directory.CreateDirectory(Path.Combine(_root, "mount")).FullName;
+        var store = FolderObjectStore.Open(Path.Combine(mount, "archive"));
+        var (pipe, bytes) = (Path.Combine(_root, "pipe"), new byte[2 << 20]);
+        Tool.Run("mkfifo", [], pipe);
+        var content = ObjectContent.FromFile(pipe, bytes.Length, ObjectContent.FromBytes(bytes).Sha256);
+        var put = store.PutAsync("tails/a", content, PutCondition.None);
+        using (var source = new FileStream(pipe, FileMode.Open, FileAccess.Write, FileShare.ReadWrite))
+        {
+            // The pipe holds less than this, so the upload has begun. It cannot end before the pipe is closed.
+            await source.WriteAsync(bytes);
+            Directory.Move(mount, mount + "-gone");
+        }
+
+        Assert.Equal(ObjectStoreProblem.NotFound, (await Assert.ThrowsAsync<ObjectStoreException>(() => put)).Problem);
+        Assert.False(Directory.Exists(mount));
+    }
+
+    [Fact]
     public void A_missing_parent_folder_is_reported_as_not_found() =>
         Assert.Equal(
             ObjectStoreProblem.NotFound, Assert.Throws<ObjectStoreException>(() => FolderObjectStore.Open("/nowhere/at/all")).Problem);
@@ -98,8 +118,7 @@ public sealed class FolderStoreTests : ObjectStoreConformance, IDisposable
 
 public sealed class RetryTests
 {
-    private static readonly RetryPolicy Policy =
-        new() { Attempts = 4, Delay = TimeSpan.FromMilliseconds(1), AttemptTimeout = TimeSpan.FromMilliseconds(60) };
+    private static readonly RetryPolicy Policy = new() { Attempts = 4, Delay = TimeSpan.FromMilliseconds(1) };
 
     [Fact]
     public async Task A_put_recognizes_its_own_object_after_a_lost_response()
@@ -124,7 +143,8 @@ public sealed class RetryTests
     public async Task An_unresponsive_store_fails_as_unavailable()
     {
         var store = new MemoryObjectStore { Fault = static (_, _) => StoreFault.Hangs };
-        var error = await Assert.ThrowsAsync<ObjectStoreException>(() => new RetryingObjectStore(store, Policy).FindAsync("a"));
+        var impatient = new RetryingObjectStore(store, Policy with { AttemptTimeout = TimeSpan.FromMilliseconds(60) });
+        var error = await Assert.ThrowsAsync<ObjectStoreException>(() => impatient.FindAsync("a"));
         Assert.Equal(ObjectStoreProblem.Unavailable, error.Problem);
     }
 

@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
 using System.Net;
-using System.Net.Sockets;
 using System.Text;
 using Cluster.Storage.Archive.Stores;
 
@@ -22,11 +21,7 @@ internal sealed class S3Imitation : IDisposable
     public S3Imitation(S3Vendor vendor)
     {
         _vendor = vendor;
-        using (var free = new TcpListener(IPAddress.Loopback, 0))
-        {
-            free.Start();
-            Endpoint = new Uri($"http://{free.LocalEndpoint}");
-        }
+        Endpoint = S3Proxy.FreeEndpoint();
 
         _listener.Prefixes.Add(Endpoint.ToString());
         _listener.Start();

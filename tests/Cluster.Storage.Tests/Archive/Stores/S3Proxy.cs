@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Globalization;
 using System.Net;
+using System.Net.Sockets;
 
 namespace Cluster.Storage.Tests.Archive.Stores;
 
@@ -44,11 +45,7 @@ internal sealed class S3Proxy : IDisposable
         _target = target;
         _conditions = conditions;
         _client = new HttpClient(new SocketsHttpHandler { AllowAutoRedirect = false });
-        using (var probe = new System.Net.Sockets.TcpListener(IPAddress.Loopback, 0))
-        {
-            probe.Start();
-            Endpoint = new Uri($"http://127.0.0.1:{((IPEndPoint)probe.LocalEndpoint).Port}");
-        }
+        Endpoint = FreeEndpoint();
 
         _listener.Prefixes.Add(Endpoint + "");
         _listener.Start();
@@ -60,11 +57,19 @@ internal sealed class S3Proxy : IDisposable
     /// <summary>Method and path.</summary>
     public Func<string, string, S3Fault> Fault { get; set; } = static (_, _) => S3Fault.None;
 
+    /// <summary>The probe does not listen: a child process that starts meanwhile would keep the port in use.</summary>
+    public static Uri FreeEndpoint()
+    {
+        using var probe = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+        probe.Bind(new IPEndPoint(IPAddress.Loopback, 0));
+        return new Uri($"http://{probe.LocalEndPoint}");
+    }
+
     public void Dispose()
     {
-        _listener.Stop();
-        _accepting.Wait(TimeSpan.FromSeconds(10));
+        // After Stop, Close would bind the port again, and throw if it is in use.
         _listener.Close();
+        _accepting.Wait(TimeSpan.FromSeconds(10));
         _client.Dispose();
     }
 
@@ -77,7 +82,7 @@ internal sealed class S3Proxy : IDisposable
             {
                 context = await _listener.GetContextAsync();
             }
-            catch (Exception error) when (error is HttpListenerException or ObjectDisposedException)
+            catch (Exception error) when (error is HttpListenerException or InvalidOperationException)
             {
                 return;
             }

@@ -89,7 +89,8 @@ public sealed class ArchiveOutageScenarios(ITestOutputHelper output) : IDisposab
             disk.Empty();
             await CatchesUpAsync(node, "a full disk");
 
-            Shell.Run("mount", "-o", "remount,ro", disk.Folder);
+            await Poll.UntilAsync(
+                "no upload keeps the disk busy", () => Task.FromResult(Shell.Try("mount", "-o", "remount,ro", disk.Folder)));
             await WriteAsync(node, written, 50);
             await ArchiveCommand.StatusTellsAsync(node, "read-only");
             Shell.Run("mount", "-o", "remount,rw", disk.Folder);
@@ -189,12 +190,9 @@ public sealed class ArchiveOutageScenarios(ITestOutputHelper output) : IDisposab
         {
             await cluster.StartAsync();
             await cluster.IsWholeAsync();
-            var leader = cluster.All.Single(node =>
-                node.Name == cluster.All[0].TopologyAsync()
-                    .GetAwaiter()
-                    .GetResult().Shards.Single(static shard => shard.Shard == 0).Leader);
+            await WriteAsync(cluster.All[0], written, 20);
+            var leader = await cluster.LeaderOfMostAsync();
             var others = cluster.Except(leader);
-            await WriteAsync(leader, written, 20);
             int place = cluster.PlaceOf(leader);
             using var client = leader.Connect();
             cluster.Network.Cut(CutKind.Silent, [place], cluster.PlacesExcept(place));

@@ -1,4 +1,3 @@
-using System.Text.Json;
 using Cluster.Scenarios.Harness;
 using Xunit;
 using Xunit.Abstractions;
@@ -39,7 +38,7 @@ public sealed class ArchiveScenarios(ITestOutputHelper output) : IDisposable
             }
 
             await cluster.MakeWholeAsync();
-            var took = await IsArchivedAsync(cluster);
+            var took = await ArchiveCommand.HasCaughtUpAsync(cluster.All[0]);
             await Poll.UntilAsync(
                 "the archive tells of the cluster",
                 () => Directory.GetFiles(Url, "cluster-*.info", SearchOption.AllDirectories).Length > 0);
@@ -104,22 +103,6 @@ public sealed class ArchiveScenarios(ITestOutputHelper output) : IDisposable
     }
 
     public void Dispose() => _store.Dispose();
-
-    /// <summary>Waits until every leader has archived its shard through the last record.</summary>
-    private static async Task<TimeSpan> IsArchivedAsync(ThreeNodes cluster)
-    {
-        using var client = new HttpClient();
-        return await Poll.UntilAsync("everything is archived", async () =>
-        {
-            using var answer = JsonDocument.Parse(await client.GetStringAsync($"http://127.0.0.1:{cluster.All[0].HttpPort}/api/archive"));
-            var nodes = answer.RootElement.GetProperty("nodes").EnumerateArray().ToList();
-            var shards = nodes.Where(static node => node.TryGetProperty("shards", out _)).SelectMany(static node =>
-                node.GetProperty("shards").EnumerateArray()).ToList();
-            bool whole = shards.Count == 5 && nodes.All(static node => node.GetProperty("state").GetString() == "archiving") && shards.All(
-                static shard => shard.GetProperty("gapRecords").GetInt64() == 0);
-            return whole ? null : answer.RootElement.GetRawText();
-        });
-    }
 
     /// <summary>Prints the age of each upload's oldest record. bench/archive measures this on a dedicated machine.</summary>
     private async Task WriteLagsAsync(ThreeNodes cluster)

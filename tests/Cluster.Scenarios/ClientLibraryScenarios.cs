@@ -16,9 +16,17 @@ public sealed class ClientLibraryScenarios(ITestOutputHelper output) : IDisposab
     [MemberData(nameof(Routings))]
     public async Task Clients_use_all_leaders_count_keys_once_and_lose_nothing_when_a_leader_is_killed(string routing)
     {
-        using var cluster = new ThreeNodes($"cluster.routing={routing}", "cluster.balance-leaders-after=5s");
+        // No leader may move while each node's commands are counted, although nine starting clients keep the machine busy.
+        using var cluster = new ThreeNodes(
+            $"cluster.routing={routing}", "cluster.balance-leaders-after=0", "cluster.election-timeout=3s", "cluster.write-timeout=10s");
         await cluster.StartAsync();
         await cluster.IsWholeAsync();
+        foreach (var (shard, node) in cluster.All.Index())
+        {
+            using var client = node.Connect();
+            Assert.Equal("OK", (await client.AnswerAsync("CLUSTER", "TRANSFER", $"{shard}", node.Name)).Text);
+        }
+
         await Poll.UntilAsync("each node leads one shard", async () =>
             await cluster.All[0].TopologyAsync() is var topology && cluster.All.All(node => topology.LedBy(node.Name) == 1) ? null : "no");
         Connect([.. cluster.All.Select(node => node.RespPort)], withPlain: routing == "forward");

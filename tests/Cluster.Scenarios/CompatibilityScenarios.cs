@@ -35,9 +35,12 @@ public class CompatibilityScenarios(SharedCluster shared, ITestOutputHelper outp
         Assert.True(differences.Count == 0, string.Join('\n', differences));
     }
 
+    /// <summary>
+    /// Each pipeline fits one socket read of 4 KiB. A longer one races its first reply, which makes the closed socket reset the connection.
+    /// </summary>
     [Theory]
     [InlineData(200, 1)]
-    [InlineData(5, 1000)]
+    [InlineData(40, 125)]
     public Task Commands_sent_just_before_a_close_are_executed(int clients, int commands) => shared.RunAsync(output, async cluster =>
     {
         string key = $"closed:{commands}";

@@ -117,8 +117,8 @@ public class FailoverScenarios(SharedCluster shared, ITestOutputHelper output)
     [Fact]
     public Task A_leader_that_slept_answers_nothing_stale_loses_nothing_and_rejoins() => shared.RunAsync(output, async cluster =>
     {
-        var sleeper = await cluster.LeaderOfMostAsync();
-        var topology = await sleeper.TopologyAsync();
+        var topology = await cluster.LedTopologyAsync();
+        var sleeper = cluster.All.MaxBy(node => topology.LedBy(node.Name))!;
         int shards = topology.Shards.Length;
         string[] tags = [.. topology.Shards.Where(shard => shard.Leader == sleeper.Name).Select(shard => Keys.TagOf(shard.Shard, shards))];
         using var atSleeper = sleeper.Connect();

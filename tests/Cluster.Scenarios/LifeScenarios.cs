@@ -74,9 +74,17 @@ public class LifeScenarios(LifeScenarios.Nodes nodes, ITestOutputHelper output) 
     public Task A_long_poll_of_the_topology_returns_on_a_change_or_at_its_timeout() => nodes.RunAsync(output, async cluster =>
     {
         var all = cluster.All;
-        long epoch = (await all[2].TopologyAsync()).Epoch;
-        var clock = Stopwatch.StartNew();
-        Assert.Contains($"\"epoch\":{epoch},", await AskAsync($"after={epoch}&wait=1"), StringComparison.Ordinal);
+        long epoch = 0;
+        var clock = new Stopwatch();
+
+        // The planner may still be balancing the leaders, and each of its steps ends a wait.
+        await Poll.UntilAsync("a wait returns the same epoch", async () =>
+        {
+            epoch = (await all[2].TopologyAsync()).Epoch;
+            clock.Restart();
+            string reply = await AskAsync($"after={epoch}&wait=1");
+            return reply.Contains($"\"epoch\":{epoch},", StringComparison.Ordinal) ? null : reply;
+        });
         Assert.InRange(clock.Elapsed.TotalSeconds, 0.9, 25);
 
         clock.Restart();
@@ -94,7 +102,7 @@ public class LifeScenarios(LifeScenarios.Nodes nodes, ITestOutputHelper output) 
     public Task A_read_after_a_bookmark_sees_its_write_during_a_resync() => nodes.RunAsync(output, async cluster =>
     {
         var all = cluster.All;
-        var shard = (await all[0].TopologyAsync()).Shards[0];
+        var shard = (await cluster.LedTopologyAsync()).Shards[0];
         var anew = all.First(node => node.Name != shard.Leader && shard.Replicas.Any(replica => replica.Node == node.Name));
         await anew.KillAsync();
         Directory.Delete(Path.Combine(anew.Folder, "shard-0000"), recursive: true);

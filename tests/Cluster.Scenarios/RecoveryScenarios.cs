@@ -86,7 +86,7 @@ public class RecoveryScenarios(ITestOutputHelper output)
         {
             await cluster.StartAsync();
             await cluster.IsWholeAsync();
-            var before = await left[0].TopologyAsync();
+            var before = await cluster.LedTopologyAsync();
             using (var client = left[0].Connect())
                 for (int i = 0; i < Keys; i++) Assert.True((await client.AnswerAsync("SET", $"key{i}", $"{i}")).IsOk);
             await Task.WhenAll(cluster.All.Select(node => node.KillAsync()));
@@ -128,7 +128,7 @@ public class RecoveryScenarios(ITestOutputHelper output)
         {
             await cluster.StartAsync();
             await cluster.IsWholeAsync();
-            var before = await first.TopologyAsync();
+            var before = await cluster.LedTopologyAsync();
             string key = Enumerable.Range(0, Keys)
                 .Select(i => $"key{i}")
                 .First(name => before.Shards[Harness.Keys.ShardOf(name, before.Shards.Length)].Leader == late.Name);

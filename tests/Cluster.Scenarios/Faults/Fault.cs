@@ -242,7 +242,7 @@ internal sealed class Fault(FaultyCluster cluster, WallClock[] clocks, Random ra
                 var topology = await witness.TopologyAsync();
                 return running.MaxBy(node => topology.LedBy(node.Name));
             }
-            catch (Exception failure) when (failure is HttpRequestException or IOException or TaskCanceledException)
+            catch (Exception failure) when (failure is HttpRequestException or IOException or SocketException or TaskCanceledException)
             {
                 // The node is partitioned, paused or still starting.
             }

@@ -1,3 +1,5 @@
+using System.Text.Json;
+
 namespace Cluster.Scenarios.Harness;
 
 /// <summary>Runs <c>cluster archive …</c> in a separate process.</summary>
@@ -18,15 +20,27 @@ internal static class ArchiveCommand
         return code == 0 ? null : text;
     });
 
-    /// <summary>Waits until <c>archive status</c> reports that all committed records are archived.</summary>
-    public static Task<TimeSpan> HasCaughtUpAsync(Member node) => Poll.UntilAsync($"everything of {node.Name} is archived", async () =>
+    /// <summary>Waits until <c>archive status</c> reports that every write acknowledged before this call is archived.</summary>
+    public static Task<TimeSpan> HasCaughtUpAsync(Member node)
     {
-        var (code, text) = await RunAsync(node.Log, "status", "--http", $"{node.Host.Address}:{node.HttpPort}", "--json");
-        return code == 0
-            && !text.Replace("\"gapRecords\": 0,", "", StringComparison.Ordinal).Contains("gapRecords", StringComparison.Ordinal)
-            ? null
-            : text;
-    });
+        TopologyDocument? topology = null;
+        return Poll.UntilAsync($"everything of {node.Name} is archived", async () =>
+        {
+            var (code, text) = await RunAsync(node.Log, "status", "--http", $"{node.Host.Address}:{node.HttpPort}", "--json");
+            if (code != 0) return text;
+            var shards = JsonElement.Parse(text).GetProperty("nodes").EnumerateArray()
+                .SelectMany(archiver => archiver.GetProperty("shards").EnumerateArray())
+                .ToLookup(shard => shard.GetProperty("shard").GetInt32());
+
+            // The status is refreshed once per second. One without a backlog may predate the last writes.
+            topology ??= await node.TopologyAsync();
+            bool isCurrent = topology.Shards.All(
+                wanted => shards[wanted.Shard].Any(shard => shard.GetProperty("committedLsn").GetInt64() >= wanted.CommitLsn));
+            bool hasMetaShard = shards.Count > topology.Shards.Length;
+            bool hasBacklog = shards.Any(reports => reports.Any(shard => shard.GetProperty("gapRecords").GetInt64() > 0));
+            return isCurrent && hasMetaShard && !hasBacklog ? null : text;
+        });
+    }
 
     /// <summary>Waits until <c>archive status</c> exits with 1 and reports the problem.</summary>
     public static Task<TimeSpan> StatusTellsAsync(Member node, string problem) =>

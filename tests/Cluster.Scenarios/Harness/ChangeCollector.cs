@@ -1,3 +1,4 @@
+using System.Net.Sockets;
 using System.Text.Json;
 
 namespace Cluster.Scenarios.Harness;
@@ -58,7 +59,7 @@ internal sealed class ChangeCollector : IDisposable
                 using var lines = new StreamReader(await response.Content.ReadAsStreamAsync(_stop.Token));
                 while (await lines.ReadLineAsync(_stop.Token) is { } line) Take(line);
             }
-            catch (Exception e) when (e is HttpRequestException or IOException)
+            catch (Exception e) when (e is HttpRequestException or IOException or SocketException)
             {
                 // The node is down or stopping. Try the next one.
                 await pause.WaitForNextTickAsync(CancellationToken.None);

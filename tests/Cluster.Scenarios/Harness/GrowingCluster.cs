@@ -42,6 +42,10 @@ internal sealed class GrowingCluster : NodeGroup
             if (!holding.SequenceEqual(names)) return $"they lie on {string.Join(", ", holding)}";
             foreach (var shard in topology.Shards)
                 if (shard.Replicas.Length != Math.Min(3, nodes.Length)) return $"shard {shard.Shard} has {shard.Replicas.Length} replicas";
+
+            // The first node may not have heard of the latest change yet.
+            foreach (var node in nodes[1..])
+                if ((await node.TopologyAsync()).Epoch != topology.Epoch) return $"{node.Name} is not at epoch {topology.Epoch}";
             return topology.NotLedBy(names);
         });
     }

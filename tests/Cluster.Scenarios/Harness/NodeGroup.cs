@@ -1,3 +1,5 @@
+using System.Diagnostics;
+
 namespace Cluster.Scenarios.Harness;
 
 /// <summary>The nodes of one cluster, whatever they run on.</summary>
@@ -55,11 +57,11 @@ internal abstract class NodeGroup : IDisposable
     }, Poll.Seldom);
 
     /// <summary>Waits until every shard is led by a running node.</summary>
-    public Task<TimeSpan> IsLedByTheLivingAsync()
+    public async Task<TimeSpan> IsLedByTheLivingAsync()
     {
-        string[] names = [.. Living.Select(node => node.Name)];
-        return Poll.UntilAsync(
-            $"every shard is led by {string.Join(" or ", names)}", async () => (await Living.First().TopologyAsync()).NotLedBy(names));
+        var clock = Stopwatch.StartNew();
+        await LedTopologyAsync();
+        return clock.Elapsed;
     }
 
     public Task<TimeSpan> HasCaughtUpAsync(Member node)
@@ -68,15 +70,26 @@ internal abstract class NodeGroup : IDisposable
         return Poll.UntilAsync($"{node.Name} has caught up", async () => (await witness.TopologyAsync()).NotCaughtUp(node.Name));
     }
 
+    /// <summary>Returns a topology in which every shard is led by a running node, so it waits for elections and transfers.</summary>
+    public async Task<TopologyDocument> LedTopologyAsync()
+    {
+        string[] names = [.. Living.Select(node => node.Name)];
+        TopologyDocument? topology = null;
+        await Poll.UntilAsync(
+            $"every shard is led by {string.Join(" or ", names)}",
+            async () => (topology = await Living.First().TopologyAsync()).NotLedBy(names));
+        return topology!;
+    }
+
     public async Task<Member> LeaderOfMostAsync()
     {
-        var topology = await All[0].TopologyAsync();
+        var topology = await LedTopologyAsync();
         return All.MaxBy(node => topology.LedBy(node.Name))!;
     }
 
     public async Task<Member> LeaderOfFewestAsync()
     {
-        var topology = await All[0].TopologyAsync();
+        var topology = await LedTopologyAsync();
         return All.MinBy(node => topology.LedBy(node.Name))!;
     }
 

@@ -15,6 +15,7 @@ internal sealed class RetryingLoad : ClientLoad
     private readonly string _prefix;
     private readonly int[,] _values = new int[Connections, KeysEach];
     private readonly int[] _numbers = new int[Connections];
+    private readonly bool[] _isInDoubt = new bool[Connections];
     private int _refusals;
     private int _unknown;
 
@@ -30,7 +31,7 @@ internal sealed class RetryingLoad : ClientLoad
 
     public Task StopAsync() => EndAsync();
 
-    /// <summary>Checks that each register has its last acknowledged value.</summary>
+    /// <summary>Checks that each register has its last acknowledged value, or that of a final write with an unknown outcome.</summary>
     public async Task VerifyAsync(RespClient client)
     {
         for (int connection = 0; connection < Connections; connection++)
@@ -39,6 +40,8 @@ internal sealed class RetryingLoad : ClientLoad
             {
                 if (_values[connection, key] == 0) continue;
                 var reply = await client.AnswerAsync("GET", KeyOf(connection, key));
+                int number = _numbers[connection];
+                if (_isInDoubt[connection] && key == number % KeysEach && reply.Text == $"{number + 1}") continue;
                 Assert.Equal($"{_values[connection, key]}", reply.Text);
             }
         }
@@ -49,7 +52,10 @@ internal sealed class RetryingLoad : ClientLoad
     {
         int key = _numbers[connection] % KeysEach;
         string value = $"{_numbers[connection] + 1}";
+        bool wasInDoubt = _isInDoubt[connection];
+        _isInDoubt[connection] = true; // also if the connection breaks
         var reply = await client.CallAsync("SET", KeyOf(connection, key), value);
+        _isInDoubt[connection] = reply.IsUnknownOutcome || (wasInDoubt && !reply.IsOk);
         if (reply.IsOk)
         {
             _values[connection, key] = ++_numbers[connection];

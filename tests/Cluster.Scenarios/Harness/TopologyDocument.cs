@@ -6,7 +6,7 @@ namespace Cluster.Scenarios.Harness;
 internal sealed record TopologyDocument(
     long Epoch, NodeRow[] Nodes, ShardRow[] Shards, PlacementPart? Placement = null, int Level = 1, int RequiredLevel = 1)
 {
-    private static readonly HttpClient Http = new() { Timeout = TimeSpan.FromSeconds(3) };
+    private static readonly HttpClient Http = new() { Timeout = RespClient.ReplyTimeout };
 
     public static async Task<TopologyDocument> ReadAsync(string address, int httpPort) =>
         await Http.GetFromJsonAsync<TopologyDocument>($"http://{address}:{httpPort}/api/topology")

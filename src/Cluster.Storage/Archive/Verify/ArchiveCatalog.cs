@@ -153,8 +153,10 @@ public sealed class ArchiveCatalog
         if (Heads.Count == 0 && Objects.Count > 0)
             findings.Add(new(ArchiveFindingKind.Unconfirmed, Root.Path,
                 "no lease records how far the shards were archived, so a loss of the newest objects cannot be detected"));
-        foreach (var shard in Shards)
-            ShardFindings.Add(findings, Chains(shard), Heads);
+        var shards = Shards.Select(Chains).ToList();
+        foreach (var chains in shards)
+            ShardFindings.Add(findings, chains, Heads);
+        findings.AddRange(ShardFindings.Unused(shards));
         return findings;
     }
 

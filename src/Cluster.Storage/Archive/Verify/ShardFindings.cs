@@ -6,6 +6,14 @@ namespace Cluster.Storage.Archive.Verify;
 /// <summary>Turns a shard's chains into findings for the operator.</summary>
 internal static class ShardFindings
 {
+    /// <summary>A tail holds several shards. It is unused only if no chain reaches any of its ranges.</summary>
+    public static IEnumerable<ArchiveFinding> Unused(IEnumerable<ShardChains> shards) => shards
+        .SelectMany(shard => shard.Unreached)
+        .GroupBy(value => value.Name)
+        .Where(unreached => unreached.Count() == unreached.First().Ranges.Count)
+        .Select(unreached => new ArchiveFinding(
+            ArchiveFindingKind.Unreached, unreached.Key, "no restore uses it: its records precede a snapshot or follow a hole"));
+
     public static void Add(List<ArchiveFinding> findings, ShardChains chains, IReadOnlyList<ArchiveHead> heads)
     {
         var name = ArchiveNames.Shard(chains.Shard);
@@ -17,9 +25,6 @@ internal static class ShardFindings
         foreach (var fork in chains.Forks)
             findings.Add(new(ArchiveFindingKind.Fork, fork.One.Name,
                 $"it disagrees with {fork.Other.Name} about record {fork.Lsn} of {name}"));
-        foreach (var value in chains.Unreached)
-            findings.Add(new(ArchiveFindingKind.Unreached, value.Name,
-                $"no restore uses it: it precedes a snapshot of {name} or follows a hole"));
         foreach (var span in chains.Times.Uncertain())
         {
             var text =

@@ -1,5 +1,6 @@
 using Cluster.Storage.Archive.Chain;
 using Cluster.Storage.Archive.Layout;
+using Cluster.Storage.Archive.Verify;
 using Xunit;
 
 namespace Cluster.Storage.Tests.Archive.Layout;
@@ -79,6 +80,21 @@ public sealed class ChainTests
         Assert.Equal((one.Name, two.Name), (Assert.Single(shard.Forks).One.Name, shard.Forks[0].Other.Name));
         Assert.Equal((new Lsn(101), two), (Assert.Single(shard.Holes).First, shard.Holes[0].Behind));
         Assert.Equal(two, Assert.Single(shard.Unreached));
+    }
+
+    [Fact]
+    public void A_tail_is_reported_as_unused_only_if_none_of_its_shards_needs_it()
+    {
+        var needed = WithSecondShard(Fake(3, 10, 20, []), Fake(3, 1, 5, []));
+        var unused = WithSecondShard(Fake(6, 21, 30, []), Fake(6, 50, 60, []));
+        ArchiveObject[] objects = [needed, unused, FakeSnapshot(100)];
+
+        var findings = ShardFindings.Unused([ChainBuilder.Build(0, objects), ChainBuilder.Build(1, objects)]);
+
+        Assert.Equal(unused.Name, Assert.Single(findings).Name);
+
+        static ArchiveObject WithSecondShard(ArchiveObject tail, ArchiveObject other) =>
+            tail with { Ranges = [tail.Ranges[0], other.Ranges[0] with { Shard = 1 }] };
     }
 
     [Fact]

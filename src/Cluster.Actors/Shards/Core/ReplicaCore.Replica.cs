@@ -5,6 +5,7 @@ namespace Cluster.Actors.Shards.Core;
 // Following a leader: pulls (R4) and acknowledgements (R5).
 public sealed partial class ReplicaCore
 {
+    private readonly PullSize _pullSize;
     private long _pullNumber;
     private bool _pullOutstanding;
     private long _pullExpiresAt;
@@ -128,6 +129,8 @@ public sealed partial class ReplicaCore
         switch (answer.Outcome)
         {
             case PullOutcome.Records:
+                if (answer.Last < answer.Head)
+                    _pullSize.Filled(now);
                 TakeRecords(answer, now);
                 break;
             case PullOutcome.Diverged:
@@ -184,7 +187,7 @@ public sealed partial class ReplicaCore
             Incarnation = _incarnation,
             After = _last,
             AfterTerm = LastTerm,
-            MaxBytes = _partHeld > 0 ? _settings.PartBytesMax : _settings.AnswerBytesMax,
+            MaxBytes = _pullSize.Next(continuesRecord: _partHeld > 0, now),
             WaitMicros = _settings.HeartbeatMicros,
             Applied = _commit,
             Durable = durable,
@@ -239,7 +242,11 @@ public sealed partial class ReplicaCore
     private void TickReplica(long now)
     {
         if (_pullOutstanding && now >= _pullExpiresAt)
+        {
             _pullOutstanding = false; // The pull or its reply is lost. A late reply will not match the next number.
+            _pullSize.TimedOut();
+        }
+
         if (now >= _electionAt)
         {
             if (_role == ReplicaRole.Learner)

@@ -52,6 +52,7 @@ public sealed partial class ReplicaCore
     public ReplicaCore(ReplicaStart start)
     {
         _settings = start.Settings.Validated();
+        _pullSize = new PullSize(_settings);
         _self = start.Node;
         _incarnation = start.State.Incarnation;
         _startedAt = start.Now;

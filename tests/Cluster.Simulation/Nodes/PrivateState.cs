@@ -19,6 +19,10 @@ internal static class PrivateState
     [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "_floor")]
     public static extern ref long FloorOf(ReplicationSlotHistory slots);
 
+    /// <summary>The end of the back-off after a storage failure, in monotonic µs.</summary>
+    [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "_nextAttemptAt")]
+    public static extern ref long ReopensAt(ShardHost host);
+
     /// <summary>Returns the native blocks of a crashed log to their pool. Their finalizers would be much slower.</summary>
     public static void FreeBuffer(ShardLog log)
     {

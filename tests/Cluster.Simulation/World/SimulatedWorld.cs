@@ -21,6 +21,9 @@ internal sealed class SimulatedWorld : IDisposable
     /// <summary>Service must return within this time after the faults stop.</summary>
     private const long RecoveryMicros = 10_000_000;
 
+    /// <summary>A replica may wait this long to reopen after storage failures. It then has half of the recovery time.</summary>
+    private const long BackOffMicrosMax = 30_000_000;
+
     private readonly bool _hasSlotHolders;
     private SimulationFailedException? _failure;
     private long _lastId;
@@ -203,9 +206,12 @@ internal sealed class SimulatedWorld : IDisposable
 
     private void RunUntilRecovered()
     {
+        long backOff = Nodes.SelectMany(static node => node.Replicas)
+            .Max(replica => replica.Node.Clock.ToVirtualTime(PrivateState.ReopensAt(replica.Host)) - Loop.Now);
+        long limit = Math.Max(RecoveryMicros, Math.Min(backOff, BackOffMicrosMax) + RecoveryMicros / 2);
         while (!Clients.AllServed || !Array.TrueForAll(Shards, static shard => shard.HasConverged))
         {
-            if (Faults.QuietMicros >= RecoveryMicros)
+            if (Faults.QuietMicros >= limit)
             {
                 string unanswered = string.Concat(Nodes.SelectMany(static node => node.Process?.Unanswered ?? []));
                 Fail($"no recovery after the faults stopped{string.Concat<ShardGroup>(Shards)}{unanswered}");

@@ -18,7 +18,6 @@ namespace Cluster.Sqlite;
 /// </summary>
 internal sealed class StagingFolder : IDisposable
 {
-    private const int Unlock = 8;
     private const int LargeFileBytes = 1 << 20;
 
     private readonly PosixFileLayer _files = new();
@@ -150,7 +149,7 @@ internal sealed class StagingFolder : IDisposable
     public void Dispose()
     {
         // A child process shares the descriptor between fork and exec. Closing alone would leave the lock with it.
-        if (!_file.IsClosed) _ = Libc.Lock(_file, Unlock);
+        if (!_file.IsClosed) _ = Libc.Lock(_file, Libc.LOCK_UN);
         _file.Dispose();
     }
 

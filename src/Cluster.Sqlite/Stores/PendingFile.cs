@@ -14,7 +14,6 @@ namespace Cluster.Sqlite;
 /// </summary>
 internal sealed partial class PendingFile : ForwardStream
 {
-    private const int Unlock = 8;
     private const int StartWriteback = 2;
     private const int WritebackBytes = 8 << 20;
 
@@ -91,7 +90,7 @@ internal sealed partial class PendingFile : ForwardStream
                 _files.Rename(Content.Path, _path);
         }
 
-        _ = Libc.Lock(_handle, Unlock);
+        _ = Libc.Lock(_handle, Libc.LOCK_UN);
         _files.Delete(Content.Path);
         _files.SyncFolder(Path.GetDirectoryName(_path)!);
         return published;

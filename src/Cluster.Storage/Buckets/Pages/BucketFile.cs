@@ -12,7 +12,6 @@ internal sealed class BucketFile : IDisposable
 
     private const uint Magic = 0x544B4243; // "CBKT"
     private const int LockShared = 1;
-    private const int Unlock = 8;
 
     private readonly SafeFileHandle? _lock;
 
@@ -57,7 +56,7 @@ internal sealed class BucketFile : IDisposable
     public void Dispose()
     {
         // A child process shares the descriptor between fork and exec, so closing alone may not release the lock at once.
-        if (_lock is { IsClosed: false }) _ = Libc.Lock(_lock, Unlock);
+        if (_lock is { IsClosed: false }) _ = Libc.Lock(_lock, Libc.LOCK_UN);
         Data.Dispose();
     }
 

@@ -44,7 +44,7 @@ internal sealed class DatabaseChange(SqliteConnection reader, uint afterFrame, u
             number = Math.Min(inWal, Math.Max(number, knownPages + 1));
             if (number > Commit) break;
             int count = (int)Math.Clamp(Math.Min(inWal, Commit + 1) - number, 1, DatabaseFile.ReadBytesMax / PageSize);
-            if (number == inWal) map.ReadCurrent(buffer.AsSpan(0, PageSize));
+            if (number == inWal) count = (int)Math.Min(map.ReadCurrent(buffer), Commit + 1L - number);
             else file.Read(buffer.AsSpan(0, count * PageSize), (number - 1L) * PageSize);
             for (int i = 0; i < count; i++, number++)
             {

@@ -11,6 +11,9 @@ namespace Cluster.Sqlite.Capture;
 /// </summary>
 internal sealed class WalPageMap(FileStream wal, int pageSize, uint after, uint last, int entriesMax = 1 << 18)
 {
+    /// <summary>From this many frames on, a buffer costs less than a system call for each.</summary>
+    private const int BufferedFramesMin = 256;
+
     private readonly SafeFileHandle _file = wal.SafeFileHandle;
 
     /// <summary>The page number is in the high half and the frame's index in the low half.</summary>
@@ -24,7 +27,8 @@ internal sealed class WalPageMap(FileStream wal, int pageSize, uint after, uint 
     public bool TryLoad(ulong salt, ulong checksum)
     {
         if (after == last) return true;
-        if (SqliteWalReader.Open(wal) is not { } reader || reader.Salt != salt || !reader.TrySkipTo(after)) return false;
+        Stream source = last - after < BufferedFramesMin ? wal : new BufferedStream(wal, DatabaseFile.ReadBytesMax);
+        if (SqliteWalReader.Open(source) is not { } reader || reader.Salt != salt || !reader.TrySkipTo(after)) return false;
         while (reader.Frames < last && reader.TryRead(out var frame)) Add(frame.PageNumber, reader.Frames - 1);
         KeepNewest();
         return reader.Frames == last && reader.Checksum == checksum;
@@ -42,7 +46,17 @@ internal sealed class WalPageMap(FileStream wal, int pageSize, uint after, uint 
         }
     }
 
-    public void ReadCurrent(Span<byte> page) => Read(page, (uint)_entries[_cursor], SqliteWalReader.FrameHeaderBytes);
+    /// <summary>Reads the current page, and the next pages while their frames follow it and fit. Returns the number of pages.</summary>
+    public int ReadCurrent(Span<byte> pages)
+    {
+        const ulong NextPageAndFrame = (1UL << 32) + 1;
+        int frameBytes = SqliteWalReader.FrameHeaderBytes + pageSize, count = 1;
+        int countMax = Math.Min(_entries.Count - _cursor, pages.Length / frameBytes);
+        while (count < countMax && _entries[_cursor + count] == _entries[_cursor + count - 1] + NextPageAndFrame) count++;
+        Read(pages[..((count * frameBytes) - SqliteWalReader.FrameHeaderBytes)], (uint)_entries[_cursor], SqliteWalReader.FrameHeaderBytes);
+        for (int i = 1; i < count; i++) pages.Slice(i * frameBytes, pageSize).CopyTo(pages[(i * pageSize)..]);
+        return count;
+    }
 
     private static uint PageOf(ulong entry) => (uint)(entry >> 32);
 

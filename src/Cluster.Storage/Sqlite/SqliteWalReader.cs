@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using static System.Buffers.Binary.BinaryPrimitives;
 
@@ -105,6 +106,7 @@ public sealed class SqliteWalReader
         return (ReadUInt64BigEndian(header[8..]), ReadUInt64BigEndian(header[16..]));
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     internal static ulong Extend(ulong checksum, ReadOnlySpan<byte> bytes, bool bigEndian)
     {
         uint first = (uint)(checksum >> 32), second = (uint)checksum;

@@ -28,6 +28,19 @@ public sealed class LtxFormatTests
     public static TheoryData<string> Databases => ["p512", "p1024", "p4096", "p65536", "rnd"];
 
     [Fact]
+    public void The_CRC_of_any_length_equals_that_of_its_single_bytes()
+    {
+        var bytes = new byte[300];
+        new Random(1).NextBytes(bytes);
+        ulong expected = 7;
+        for (var end = 1; end < bytes.Length; end++)
+        {
+            Assert.Equal(expected, Crc64Iso.Append(7, bytes.AsSpan(1..end)));
+            expected = Crc64Iso.Append(expected, [bytes[end]]);
+        }
+    }
+
+    [Fact]
     public void Checksums_match_the_published_values()
     {
         Assert.Equal(0x3776C42000000000UL, Crc64Iso.Append(0, "abc"u8));

@@ -1,3 +1,5 @@
 using Cluster.Node.CommandLine;
+using Cluster.Node.CommandLine.Sqlite;
 
+ReplicatorRuntime.Apply(args);
 return await StandardStreams.RunAsync(() => ClusterProgram.RunAsync(args, Console.Out, Console.Error));

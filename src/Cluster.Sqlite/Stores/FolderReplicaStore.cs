@@ -42,10 +42,13 @@ internal sealed class FolderReplicaStore(string root, ReplicaKeys? keys = null) 
     public override async Task<List<StoredObject>> ListObjectsAsync(string folder, CancellationToken cancellation)
     {
         RejectFile();
-        return FolderObjectStore.Guard("list", Address, () => _files.FolderExists(Path.Combine(Address, folder)))
-            ? await FolderObjectStore.OpenForReading(Address).ListAsync(folder, cancellation)
-                .ToListAsync(cancellation).ConfigureAwait(false)
-            : [];
+        List<StoredObject> found = [];
+        if (!FolderObjectStore.Guard("list", Address, () => _files.FolderExists(Path.Combine(Address, folder)))) return found;
+
+        // ToListAsync would load an assembly of 1 MB.
+        await foreach (var item in FolderObjectStore.OpenForReading(Address).ListAsync(folder, cancellation).ConfigureAwait(false))
+            found.Add(item);
+        return found;
     }
 
     protected override string FolderOf(int level) => $"ltx/{level}/";

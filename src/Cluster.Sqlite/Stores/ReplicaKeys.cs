@@ -26,7 +26,7 @@ internal sealed class ReplicaKeys
 
     public bool CanRead => !Encrypts || _identities.Length > 0;
 
-    public string? Fingerprint => AgeRecipient.Fingerprint(_recipients);
+    public string? Fingerprint => Encrypts ? AgeRecipient.Fingerprint(_recipients) : null;
 
     public static bool IsEncrypted(Stream stored) => new PeekedStream(stored).IsEncrypted;
 

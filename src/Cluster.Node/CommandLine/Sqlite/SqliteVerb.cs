@@ -12,10 +12,12 @@ internal static class SqliteVerb
     /// <summary>The group without its verbs, so that other commands load nothing of SQLite.</summary>
     public static Command CreateEmpty() => new(Name, "Replicates and restores SQLite databases. Flags work with one dash or two.");
 
-    public static Command Create()
+    /// <summary>A replicator gets no other verbs, because the libraries that they load would stay in its memory.</summary>
+    private static Command Create(string[] arguments)
     {
         var group = CreateEmpty();
         group.Add(ReplicateVerb.Create());
+        if (arguments is [_, "replicate", ..]) return group;
         group.Add(SqliteRestoreVerb.Create());
         group.Add(SqliteLtxVerb.Create());
         group.Add(SqliteValidateVerb.Create());
@@ -27,7 +29,7 @@ internal static class SqliteVerb
     public static async Task<int> RunAsync(string[] arguments, TextWriter output, TextWriter errors)
     {
         var root = new RootCommand { HelpName = "cluster" };
-        root.Add(Create());
+        root.Add(Create(arguments));
         if (arguments is [_, "help", .. var topic]) arguments = [Name, .. topic, "--help"];
         try
         {

@@ -15,6 +15,8 @@ internal sealed class S3PartUpload(
     /// <summary>The limit of S3. A larger object gets larger parts.</summary>
     private const int PartsMax = 10_000;
 
+    private const int ReadBytes = 64 << 10;
+
     public async Task<PutResult> PutAsync(ObjectContent content, PutCondition condition)
     {
         // An earlier attempt may have succeeded. Checking first avoids resending all parts.
@@ -86,41 +88,45 @@ internal sealed class S3PartUpload(
         await using (body.ConfigureAwait(false))
         {
             using var whole = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
-            var partBytes = (int)Math.Max(options.PartBytes, (content.Length / PartsMax) + 1);
-            var buffer = ArrayPool<byte>.Shared.Rent(partBytes);
-            try
+            var partBytes = Math.Max(options.PartBytes, (content.Length / PartsMax) + 1);
+            long sent = 0;
+            while (await HashPartAsync(body, partBytes, whole).ConfigureAwait(false) is (> 0 and var count, var md5))
             {
-                long sent = 0;
-                while (true)
-                {
-                    var count = await body.ReadAtLeastAsync(buffer.AsMemory(0, partBytes), partBytes, throwOnEndOfStream: false,
-                        cancellation).ConfigureAwait(false);
-                    if (count == 0)
-                        break;
-                    whole.AppendData(buffer, 0, count);
-                    sent += count;
-                    parts.Add(await PartAsync(uploadId, parts.Count + 1, buffer, count).ConfigureAwait(false));
-                }
+                parts.Add(await PartAsync(uploadId, parts.Count + 1, content, sent, count, md5).ConfigureAwait(false));
+                sent += count;
+            }
 
-                if (sent != content.Length || !whole.GetHashAndReset().AsSpan().SequenceEqual(content.Sha256.Span))
-                    throw new ObjectStoreException(ObjectStoreProblem.Mismatch, "put", name,
-                        "the content does not match its declared length and SHA-256");
-            }
-            finally
-            {
-                ArrayPool<byte>.Shared.Return(buffer);
-            }
+            if (sent != content.Length || !whole.GetHashAndReset().AsSpan().SequenceEqual(content.Sha256.Span))
+                throw new ObjectStoreException(ObjectStoreProblem.Mismatch, "put", name,
+                    "the content does not match its declared length and SHA-256");
         }
 
         return parts;
     }
 
-    private Task<PartETag> PartAsync(string uploadId, int number, byte[] buffer, int count)
+    /// <summary>A part is read again when it is sent, so none is held in memory. Its MD5 proves that both reads agree.</summary>
+    private async Task<(long Bytes, byte[] Md5)> HashPartAsync(Stream body, long partBytes, IncrementalHash whole)
     {
-        var md5 = S3ObjectStore.Md5(new MemoryStream(buffer, 0, count, writable: false));
+        using var md5 = IncrementalHash.CreateHash(HashAlgorithmName.MD5);
+        using var buffer = MemoryPool<byte>.Shared.Rent(ReadBytes);
+        long bytes = 0;
+        while (await body.ReadAsync(buffer.Memory[..(int)Math.Min(ReadBytes, partBytes - bytes)], cancellation).ConfigureAwait(false)
+            is > 0 and var count)
+        {
+            whole.AppendData(buffer.Memory.Span[..count]);
+            md5.AppendData(buffer.Memory.Span[..count]);
+            bytes += count;
+        }
+
+        return (bytes, md5.GetHashAndReset());
+    }
+
+    private Task<PartETag> PartAsync(string uploadId, int number, ObjectContent content, long offset, long count, byte[] md5)
+    {
         return SendAsync(async client =>
         {
-            using var part = new MemoryStream(buffer, 0, count, writable: false);
+            using var part = content.Open();
+            part.Position = offset;
             var request = new UploadPartRequest
             {
                 BucketName = options.Bucket,

@@ -8,7 +8,7 @@ namespace Cluster.Node.CommandLine.Sqlite;
 /// </summary>
 internal static class GarbageLimit
 {
-    private const long BytesMin = 2 << 20;
+    private const long BytesMin = 1 << 20;
 
     /// <summary>Every 15 s, free memory goes back to the system. Most of it is the scratch memory of the JIT compiler.</summary>
     private const int TicksPerRelease = 60;
@@ -23,7 +23,7 @@ internal static class GarbageLimit
             if (++ticks % TicksPerRelease == 0) StartupMemory.Release();
             if (GC.GetTotalMemory(forceFullCollection: false) < limit) return;
             GC.Collect();
-            limit = BytesMin + (2 * GC.GetTotalMemory(forceFullCollection: false));
+            limit = BytesMin + (GC.GetTotalMemory(forceFullCollection: false) * 3 / 2);
         }, null, Interval, Interval);
     }
 }

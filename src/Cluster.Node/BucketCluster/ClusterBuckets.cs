@@ -28,9 +28,10 @@ internal sealed class ClusterBuckets : IAsyncDisposable
 
     /// <summary>A writer would have woken this node by then. A quiet bucket is polled less often.</summary>
     private const long QuietAfterMillis = 2 * BucketPeers.WakeIntervalMillis;
-    private const int TicksPerQuietPoll = 20;
+    private const int TicksPerQuietPoll = 10;
 
-    private static readonly TimeSpan FollowInterval = TimeSpan.FromMilliseconds(100);
+    /// <summary>It delays no reader, because a request brings the copy up to date itself.</summary>
+    private static readonly TimeSpan FollowInterval = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan SweepInterval = TimeSpan.FromMinutes(5);
 
     private readonly OpenBuckets _open;

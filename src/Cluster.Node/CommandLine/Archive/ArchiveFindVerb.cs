@@ -70,8 +70,9 @@ internal static class ArchiveFindVerb
                 // The changes of one key are already in log order.
                 if (bytes is null || catalog.Info is null) changes = [.. changes.OrderBy(static change => (change.Time, change.Lsn.Value))];
                 var output = parsed.InvocationConfiguration.Output;
+                string deleted = bucketName is null ? "deleted (by a command or by expiry)" : "bucket deleted";
                 if (parsed.GetValue(json)) output.WriteLine(Json(changes, missing));
-                else Write(changes, missing, await TargetBeforeAsync(changes, planning, token).ConfigureAwait(false), output);
+                else Write(changes, missing, deleted, await TargetBeforeAsync(changes, planning, token).ConfigureAwait(false), output);
                 return changes.Count > 0 && missing.Count == 0 ? ExitCode.Ok : ExitCode.Failed;
             });
         });
@@ -118,14 +119,14 @@ internal static class ArchiveFindVerb
         return RestorePlanner.Moment(time) + choice;
     }
 
-    private static void Write(List<ArchivedChange> changes, List<string> missing, string? target, TextWriter output)
+    private static void Write(List<ArchivedChange> changes, List<string> missing, string deleted, string? target, TextWriter output)
     {
         foreach (var change in changes)
         {
             string what = change.Kind switch
             {
                 ArchivedChangeKind.Set => string.Create(CultureInfo.InvariantCulture, $"set, {change.ValueBytes} bytes{(change.ExpiresAt == 0 ? "" : $", expires {RestorePlanner.Moment(change.ExpiresAt)}")}"),
-                ArchivedChangeKind.Delete => "deleted (by a command or by expiry)",
+                ArchivedChangeKind.Delete => deleted,
                 _ => "FLUSHALL",
             };
             if (change.Earliest is not null) what += " (then or earlier: a wrong clock stamped it)";

@@ -59,7 +59,8 @@ internal static class ReplicaValidator
             yield return new(0, "unrestorable", $"no level has TXID {reached.Next}, so the latest state cannot be restored");
     }
 
-    private static async Task<string?> FindDamageAsync(IReplicaStore store, LtxFileInfo file, CancellationToken cancellation)
+    /// <summary>Reads a whole file. Null if it is sound or has been deleted.</summary>
+    public static async Task<string?> FindDamageAsync(IReplicaStore store, LtxFileInfo file, CancellationToken cancellation)
     {
         try
         {

@@ -131,10 +131,15 @@ internal sealed class ReplicaUploader(
         bool isOurs = newest.Level == 0 && store.CanRead
             ? await ReadHeaderAsync(newest, cancellation).ConfigureAwait(false) == ours
             : await HasTimestampAsync(newest, millis, cancellation).ConfigureAwait(false);
-        if (!isOurs) return false;
+        if (!isOurs || !await IsWholeAsync(newest, cancellation).ConfigureAwait(false)) return false;
         staging.MarkReplicated(txId, millis);
         return true;
     }
+
+    /// <summary>Some S3 servers keep the beginning of an interrupted upload. Without an identity only its size can show that.</summary>
+    private async Task<bool> IsWholeAsync(LtxFileInfo file, CancellationToken cancellation) => store.CanRead
+        ? await ReplicaValidator.FindDamageAsync(store, file, cancellation).ConfigureAwait(false) is null
+        : file.Bytes > new FileInfo(staging.PathOf(file.MaxTxId)).Length;
 
     private async Task<bool> HasTimestampAsync(LtxFileInfo file, long millis, CancellationToken cancellation)
     {

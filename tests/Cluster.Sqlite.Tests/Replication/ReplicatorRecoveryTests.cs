@@ -39,6 +39,7 @@ public class ReplicatorRecoveryTests : ReplicatorTestBase
     [InlineData("replica deleted")]
     [InlineData("replica lost its last file")]
     [InlineData("last file emptied")]
+    [InlineData("upload torn")]
     [InlineData("replica lost a middle and its last file")]
     [InlineData("another writer added a file")]
     [InlineData("database replaced")]
@@ -158,6 +159,7 @@ public class ReplicatorRecoveryTests : ReplicatorTestBase
             case "pending file damaged": File.WriteAllBytes(pending, File.ReadAllBytes(pending)[..^1]); break;
             case "pending file deleted": File.Delete(pending); break;
             case "replica deleted": Directory.Delete(Replica, recursive: true); break;
+            case "upload torn": File.WriteAllBytes(Level0File(last + 1), File.ReadAllBytes(pending)[..300]); break;
             case "last file emptied": File.WriteAllBytes(Level0File(last), []); break;
             case "replica lost its last file": File.Delete(Level0File(last)); break;
             case "replica lost a middle and its last file":

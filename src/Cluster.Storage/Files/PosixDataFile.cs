@@ -4,7 +4,7 @@ using Microsoft.Win32.SafeHandles;
 namespace Cluster.Storage.Files;
 
 /// <summary>An operating system file. Only calls interrupted by a signal are retried.</summary>
-internal sealed unsafe partial class PosixDataFile(SafeFileHandle handle, string path) : IDataFile
+internal sealed unsafe class PosixDataFile(SafeFileHandle handle, string path) : IDataFile
 {
     /// <summary>Cached reads run on an actor and delay its other work, so longer ranges are left to the blocking workers.</summary>
     private const int CachedBytesMax = 64 << 10;
@@ -111,7 +111,7 @@ internal sealed unsafe partial class PosixDataFile(SafeFileHandle handle, string
         DiskCounters.CountSync(TimeProvider.System.GetElapsedTime(began));
     }
 
-    public void StartWriteBack() => _ = SyncRange(handle, 0, 0, 2);
+    public void StartWriteBack() => _ = Libc.SyncRange(handle, 0, 0, Libc.SYNC_FILE_RANGE_WRITE);
 
     public void Truncate(long length)
     {
@@ -137,9 +137,6 @@ internal sealed unsafe partial class PosixDataFile(SafeFileHandle handle, string
     }
 
     public void Dispose() => handle.Dispose();
-
-    [LibraryImport("libc", EntryPoint = "sync_file_range")]
-    private static partial int SyncRange(SafeFileHandle file, long offset, long length, int flags);
 
     private void WriteRest(long offset, ReadOnlySpan<IoRange> ranges, long written)
     {

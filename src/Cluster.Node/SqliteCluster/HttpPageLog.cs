@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Globalization;
 using System.Net;
 using System.Text;
@@ -12,6 +13,11 @@ namespace Cluster.Node.SqliteCluster;
 /// <summary>The page log of a database, read from any node over HTTP. Its URL is cluster://HOST:PORT/NAME.</summary>
 internal sealed class HttpPageLog : IPageLogReader, IDisposable
 {
+    /// <summary>Outlasts an election.</summary>
+    private static readonly TimeSpan RetryTime = TimeSpan.FromSeconds(10);
+
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(200);
+
     private readonly HttpClient _client;
 
     /// <exception cref="SettingsException">The URL is malformed.</exception>
@@ -63,11 +69,23 @@ internal sealed class HttpPageLog : IPageLogReader, IDisposable
         }
     }
 
+    /// <summary>Repeats a request that the shard could not serve, so that a change of leader does not end a restore.</summary>
+    private async Task<HttpResponseMessage> SendAsync(string path, CancellationToken cancellation)
+    {
+        for (Stopwatch? failing = null; ; failing ??= Stopwatch.StartNew())
+        {
+            var response = await _client.GetAsync(path, cancellation).ConfigureAwait(false);
+            if (response.StatusCode != HttpStatusCode.ServiceUnavailable || failing?.Elapsed > RetryTime) return response;
+            response.Dispose();
+            await Task.Delay(RetryDelay, cancellation).ConfigureAwait(false);
+        }
+    }
+
     private async Task<byte[]> GetAsync(FormattableString path, CancellationToken cancellation)
     {
         try
         {
-            using var response = await _client.GetAsync(path.ToString(CultureInfo.InvariantCulture), cancellation).ConfigureAwait(false);
+            using var response = await SendAsync(path.ToString(CultureInfo.InvariantCulture), cancellation).ConfigureAwait(false);
             byte[] body = await response.Content.ReadAsByteArrayAsync(cancellation).ConfigureAwait(false);
             if (response.IsSuccessStatusCode) return body;
             var problem = response.StatusCode switch

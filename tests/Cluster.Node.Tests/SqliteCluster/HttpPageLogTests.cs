@@ -1,4 +1,7 @@
+using System.Net;
+using System.Net.Sockets;
 using System.Text;
+using Cluster.Node.CommandLine.Sqlite;
 using Cluster.Node.Configuration;
 using Cluster.Node.SqliteCluster;
 using Xunit;
@@ -7,6 +10,20 @@ namespace Cluster.Node.Tests.SqliteCluster;
 
 public class HttpPageLogTests
 {
+    [Fact]
+    public async Task A_read_is_repeated_while_the_shard_is_unavailable()
+    {
+        int requests = 0;
+        var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+        socket.Bind(new IPEndPoint(IPAddress.Loopback, 0));
+        await using var node = await SmallHttpServer.StartAsync(
+            socket.LocalEndPoint!,
+            context => SmallHttpServer.ReplyAsync(context, ++requests == 1 ? 503 : 200, SmallHttpServer.PlainText, $"{requests}"),
+            _ => socket);
+        using var log = new HttpPageLog($"cluster://{socket.LocalEndPoint}/app");
+        Assert.Equal("2"u8.ToArray(), await log.ReadPartAsync(0, 1, 0, default));
+    }
+
     [Theory]
     [InlineData("{\n  \"error\": \"no quorum\"\n}\n", "no quorum")]
     [InlineData("the secret is needed\n", "the secret is needed")]

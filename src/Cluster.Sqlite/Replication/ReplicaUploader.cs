@@ -32,6 +32,9 @@ internal sealed class ReplicaUploader(
 
     public DateTimeOffset? LastSyncAt => Volatile.Read(ref _syncedTicks) is > 0 and var ticks ? new(ticks, TimeSpan.Zero) : null;
 
+    /// <summary>An upload is under way, and more files wait than one capture and its checkpoint produce.</summary>
+    public bool HasBacklog => _uploading.CurrentCount == 0 && staging.Position is { } at && at.TxId.Value - at.ReplicatedTxId.Value > 2;
+
     public async Task CheckStoreAsync(CancellationToken cancellation)
     {
         if (!_isChecked) await store.CheckAsync(cancellation).ConfigureAwait(false);

@@ -15,6 +15,9 @@ public sealed class SqliteReplicator : IAsyncDisposable
     /// <summary>By then a busy writer has restarted the WAL after a checkpoint.</summary>
     private static readonly TimeSpan RestartDelay = TimeSpan.FromMilliseconds(100);
 
+    /// <summary>Bounds the growth of the WAL while captures wait for a slow store.</summary>
+    private static readonly TimeSpan ThrottleMax = TimeSpan.FromSeconds(10);
+
     private readonly string _path;
     private readonly SqliteReplicatorOptions _options;
     private readonly StagingFolder _staging;
@@ -167,6 +170,10 @@ public sealed class SqliteReplicator : IAsyncDisposable
         lock (_loops) return _stop ??= Task.Run(CloseAsync);
     }
 
+    /// <summary>Each file costs a request, so a slow store keeps up only with fewer, larger ones. False if nothing was tried.</summary>
+    internal bool CaptureUnlessThrottled() =>
+        !(_uploader.HasBacklog && (_options.Time.GetUtcNow() - _monitor.CapturedAt)?.Duration() < ThrottleMax) && _monitor.Capture();
+
     internal bool CheckpointIfDue() => _monitor.CheckpointIfDue();
 
     internal Task SnapshotAsync(CancellationToken cancellation) => WriteAsync(_maintenance.SnapshotAsync, cancellation);
@@ -246,7 +253,7 @@ public sealed class SqliteReplicator : IAsyncDisposable
         {
             try
             {
-                if (!_monitor.Capture() || !_monitor.CheckpointIfDue()) return _options.MonitorInterval;
+                if (!CaptureUnlessThrottled() || !_monitor.CheckpointIfDue()) return _options.MonitorInterval;
             }
             finally
             {

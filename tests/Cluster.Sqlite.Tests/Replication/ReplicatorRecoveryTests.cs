@@ -115,6 +115,31 @@ public class ReplicatorRecoveryTests : ReplicatorTestBase
     }
 
     [Fact]
+    public async Task A_slow_upload_throttles_captures_to_one_in_ten_seconds()
+    {
+        await using var store = new UnreliableStore(Replica);
+        await using var replicator = await SqliteReplicator.StartAsync(Database.Path, store, Manual);
+        await WriteAsync(replicator);
+        TaskCompletionSource writing = new(TaskCreationOptions.RunContinuationsAsynchronously), resume = new();
+        store.BeforeWrite = () => writing.TrySetResult() ? resume.Task : Task.CompletedTask;
+        var slow = WriteAsync(replicator);
+        await writing.Task.WaitAsync(LiveDatabase.Patience);
+        List<int> captured = [];
+        for (int second = 1; second <= 25; second++)
+        {
+            Database.Insert();
+            Time.Advance(TimeSpan.FromSeconds(1));
+            if (replicator.CaptureUnlessThrottled()) captured.Add(second);
+        }
+
+        resume.SetResult();
+        await slow;
+        Assert.Equal([1, 2, 12, 22], captured);
+        await replicator.SyncAsync();
+        await AssertRestoresAsync();
+    }
+
+    [Fact]
     public async Task A_replica_that_Litestream_wrote_is_continued()
     {
         string source = Path.Join(AppContext.BaseDirectory, "fixtures", "ltx-v3-block", "replica");

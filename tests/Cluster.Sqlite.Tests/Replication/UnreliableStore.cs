@@ -13,6 +13,8 @@ internal sealed class UnreliableStore(string folder) : IReplicaStore
 
     public bool LosesReplies { get; set; }
 
+    public Func<Task>? BeforeWrite { get; set; }
+
     public int Requests => Volatile.Read(ref _requests);
 
     public string Type => "unreliable";
@@ -32,6 +34,7 @@ internal sealed class UnreliableStore(string folder) : IReplicaStore
     public async Task<LtxFileInfo> WriteAsync(
         int level, TxId min, TxId max, DateTimeOffset timestamp, Action<Stream> write, CancellationToken cancellation)
     {
+        if (BeforeWrite is { } wait) await wait();
         var file = await Reach().WriteAsync(level, min, max, timestamp, write, cancellation);
         return LosesReplies ? throw Failure : file;
     }

@@ -7,6 +7,7 @@ namespace Cluster.Node.Tests;
 public partial class TidyTests
 {
     private const int LinesMax = 500;
+    private const int ColumnsMax = 140;
 
     [Fact]
     public void No_source_file_exceeds_the_line_limit()
@@ -16,6 +17,17 @@ public partial class TidyTests
             int lines = File.ReadLines(file).Count();
             Assert.True(lines <= LinesMax, $"{Name(file)} has {lines} lines: which second concept moved in?");
         }
+    }
+
+    [Fact]
+    public void No_line_exceeds_the_column_limit()
+    {
+        // A file without an extension counts only if it is a script. Others may be build products.
+        var files = Repository.Files().Where(file => Path.HasExtension(file) || File.ReadLines(file).FirstOrDefault() is ['#', '!', ..]);
+        var places = files.SelectMany(file => File.ReadLines(file).Index()
+            .Where(line => line.Item.Length > ColumnsMax)
+            .Select(line => $"{Name(file)}:{line.Index + 1}")).ToList();
+        Assert.True(places.Count == 0, $"longer than {ColumnsMax} columns:\n{string.Join('\n', places)}");
     }
 
     [Fact]

@@ -23,7 +23,8 @@ public class FailoverScenarios(SharedCluster shared, ITestOutputHelper output)
             await load.MoreAsync(Scale.Writes);
             var writes = await load.StopAsync();
 
-            output.WriteLine($"{writes.Count} writes, {load.Acknowledged} acknowledged; all shards led {led.TotalMilliseconds:F0} ms after the kill, longest pause {load.LongestPause.TotalMilliseconds:F0} ms");
+            output.WriteLine($"{writes.Count} writes, {load.Acknowledged} acknowledged; all shards led {led.TotalMilliseconds:F0} ms "
+                + $"after the kill, longest pause {load.LongestPause.TotalMilliseconds:F0} ms");
             foreach (var survivor in cluster.Except(leader))
             {
                 using var client = survivor.Connect();
@@ -50,7 +51,8 @@ public class FailoverScenarios(SharedCluster shared, ITestOutputHelper output)
             await load.MoreAsync(Scale.Writes / 2);
             var writes = await load.StopAsync();
             await cluster.HasCaughtUpAsync(follower);
-            output.WriteLine($"{writes.Count} writes, {load.Acknowledged} acknowledged; ready after {ready.TotalMilliseconds:F0} ms, caught up after {clock.Elapsed.TotalMilliseconds:F0} ms, longest pause {load.LongestPause.TotalMilliseconds:F0} ms");
+            output.WriteLine($"{writes.Count} writes, {load.Acknowledged} acknowledged; ready after {ready.TotalMilliseconds:F0} ms, "
+                + $"caught up after {clock.Elapsed.TotalMilliseconds:F0} ms, longest pause {load.LongestPause.TotalMilliseconds:F0} ms");
 
             using var client = follower.Connect();
             Assert.True((await client.CallAsync("READONLY")).IsOk);
@@ -165,7 +167,9 @@ public class FailoverScenarios(SharedCluster shared, ITestOutputHelper output)
         var writes = await load.StopAsync();
         await cluster.IsWholeAsync();
         await cluster.AreMembersAsync();
-        output.WriteLine($"others led after {led.TotalMilliseconds:F0} ms; asleep for {asleep.Elapsed.TotalSeconds:F1} s; whole {whole.Elapsed.TotalMilliseconds:F0} ms after the answers; {load.Acknowledged} acknowledged, {outcomes.Count(write => write.Outcome == WriteOutcome.Acknowledged)} of {outcomes.Count} queued writes");
+        output.WriteLine($"others led after {led.TotalMilliseconds:F0} ms; asleep for {asleep.Elapsed.TotalSeconds:F1} s; "
+            + $"whole {whole.Elapsed.TotalMilliseconds:F0} ms after the answers; {load.Acknowledged} acknowledged, "
+            + $"{outcomes.Count(write => write.Outcome == WriteOutcome.Acknowledged)} of {outcomes.Count} queued writes");
         await WriteLoad.VerifyAsync(atOther, writes);
         foreach (var (key, outcome) in outcomes)
         {

@@ -92,12 +92,12 @@ public sealed partial class ResyncTests : ShardTestKit
         await shards.Nodes[0].Client().SetUntilAcknowledged(0, "first", "before");
         var away = await FollowerOf(shards);
         await Until(() => away.Cell.State is ShardState.Replicating or ShardState.Leading);
-        long before = away.Cell.PartialResyncs;
+        long before = away.Cell.Resyncs.Partial;
         await away.Kill();
         await shards.Nodes.First(n => n != away).Client().SetUntilAcknowledged(0, "second", "while it was away");
         away.Start();
         // An elected replica has no leader to catch up with.
-        await Until(() => away.Cell.PartialResyncs > before || away.Cell.State == ShardState.Leading);
+        await Until(() => away.Cell.Resyncs.Partial > before || away.Cell.State == ShardState.Leading);
         Assert.Equal(0, away.Cell.FullResyncs);
     }
 

@@ -152,9 +152,6 @@ public sealed class ShardCell(int shard)
 
     public ResyncCounters Resyncs { get; } = new();
 
-    /// <summary>How often this replica has caught up from a leader's log after a start or a broken link.</summary>
-    public long PartialResyncs => Resyncs.Partial;
-
     /// <summary>How often a snapshot took the place of this replica's data.</summary>
     public long FullResyncs => Resyncs.Full;
 

@@ -125,7 +125,9 @@ internal static class ArchiveFindVerb
         {
             string what = change.Kind switch
             {
-                ArchivedChangeKind.Set => string.Create(CultureInfo.InvariantCulture, $"set, {change.ValueBytes} bytes{(change.ExpiresAt == 0 ? "" : $", expires {RestorePlanner.Moment(change.ExpiresAt)}")}"),
+                ArchivedChangeKind.Set => string.Create(CultureInfo.InvariantCulture,
+                    $"set, {change.ValueBytes} bytes"
+                    + $"{(change.ExpiresAt == 0 ? "" : $", expires {RestorePlanner.Moment(change.ExpiresAt)}")}"),
                 ArchivedChangeKind.Delete => deleted,
                 _ => "FLUSHALL",
             };

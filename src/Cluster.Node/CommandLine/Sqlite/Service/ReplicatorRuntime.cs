@@ -11,7 +11,7 @@ internal static partial class ReplicatorRuntime
     private const string Setting = "DOTNET_TieredCompilation";
     private const string Marker = "CLUSTER_SQLITE_RESTARTED";
 
-    /// <summary>The first call of the process. If it returns, the process goes on with the settings that it has.</summary>
+    /// <summary>The first call of the process. If it returns, the process continues with the settings that it has.</summary>
     public static void Apply(string[] arguments)
     {
         if (arguments is not [SqliteVerb.Name, "replicate", ..] || !OperatingSystem.IsLinux()) return;

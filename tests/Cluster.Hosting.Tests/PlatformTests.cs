@@ -15,7 +15,7 @@ public class PlatformTests
 
     private static readonly string[] Headers =
     [
-        "errno", "fcntl", "limits", "signal", "stddef", "stdio", "time", "unistd",
+        "errno", "fcntl", "limits", "signal", "stddef", "stdio", "stdlib", "time", "unistd",
         "sys/file", "sys/resource", "sys/socket", "sys/stat", "sys/uio",
     ];
 

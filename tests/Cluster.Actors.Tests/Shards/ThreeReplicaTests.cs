@@ -209,8 +209,9 @@ public sealed class ThreeReplicaTests : ShardTestKit
         leader.Files.SyncsFail = true;
         var client = leader.Client();
         string reply = await client.Set(0, "a", "2");
-        // The others may have made it durable before the leader's own disk failed.
-        Assert.True(reply == "OK" || reply.StartsWith("UNKNOWN", StringComparison.Ordinal), reply);
+        // The others may make it durable first. Or the sync of an earlier record fails first, and the write is rejected.
+        string value = await client.GetUntilAnswered(0, "a");
+        Assert.True((reply.Split(' ')[0], value) is ("OK", "2") or ("UNKNOWN", "1" or "2") or ("MISCONF", "1"), $"{reply}: {value}");
         await client.SetUntilAcknowledged(0, "a", "3");
         Assert.Equal("3", await client.GetUntilAnswered(0, "a"));
         // The failure of its own disk reaches a leader later than the others' acknowledgements.

@@ -209,13 +209,13 @@ public sealed class ThreeReplicaTests : ShardTestKit
         leader.Files.SyncsFail = true;
         var client = leader.Client();
         string reply = await client.Set(0, "a", "2");
+        // The failure of its own disk reaches a leader later than the others' acknowledgements.
+        await Until(() => leader.Cell.State == ShardState.Fenced);
         // The others may make it durable first. Or the sync of an earlier record fails first, and the write is rejected.
         string value = await client.GetUntilAnswered(0, "a");
         Assert.True((reply.Split(' ')[0], value) is ("OK", "2") or ("UNKNOWN", "1" or "2") or ("MISCONF", "1"), $"{reply}: {value}");
         await client.SetUntilAcknowledged(0, "a", "3");
         Assert.Equal("3", await client.GetUntilAnswered(0, "a"));
-        // The failure of its own disk reaches a leader later than the others' acknowledgements.
-        await Until(() => leader.Cell.State == ShardState.Fenced);
         Assert.NotSame(leader, await LeaderOf(shards));
         client.ReadOnly = true;
         Assert.StartsWith("MISCONF", await client.Get(0, "a"));

@@ -215,13 +215,30 @@ internal sealed class Fault(FaultyCluster cluster, WallClock[] clocks, Random ra
                 .Nodes.Where(node => few.Any(place => cluster.All[place].Name == node.Name) && node.Status != "down").Select(node =>
                 $"{node.Name} is {node.Status}").FirstOrDefault());
         string key = Keys.TagOf(shard.Shard, topology.Shards.Length) + ":minority";
-        await Poll.UntilAsync($"shard {shard.Shard} goes on among the two", async () =>
+        Member[] two = [.. few.Select(place => cluster.All[place])];
+        bool isMajority = true;
+        await Poll.UntilAsync($"shard {shard.Shard} continues among the two", async () =>
         {
-            using var client = cluster.All[few[0]].Connect();
+            using var client = two[0].Connect();
             var reply = await client.CallAsync("SET", key, "1");
-            return reply.IsOk ? null : reply.ToString();
+            if (reply.IsOk) return null;
+            isMajority = await IsMajorityAsync(two, shard.Shard);
+            return isMajority ? reply.ToString() : null;
         });
-        return $"{cut} {Said([.. few.Select(place => cluster.All[place])])} with the majority of shard {shard.Shard}";
+        return $"{cut} {Said(two)} {(isMajority ? "with" : "during a move, without")} the majority of shard {shard.Shard}";
+    }
+
+    /// <summary>The planner may have changed the voters between the choice of the nodes and the partition.</summary>
+    private static async Task<bool> IsMajorityAsync(Member[] nodes, int shard)
+    {
+        foreach (var node in nodes)
+        {
+            var voters = (await node.TopologyAsync()).Shards[shard].Replicas.Where(replica => replica.Role != "learner").ToList();
+            int among = voters.Count(voter => nodes.Any(member => member.Name == voter.Node));
+            if (voters.Count > 0 && 2 * among <= voters.Count) return false;
+        }
+
+        return true;
     }
 
     private Member[] KillSome(Member[] running, int count)

@@ -84,7 +84,14 @@ internal sealed class TortureRun : IDisposable
             _replicator.Process.Send(Signal.Terminate);
             Assert.Equal(0, await _replicator.Process.ExitCodeAsync());
             await SqliteRestore.RestoreAsync(store, PathOf("last.db"));
-            Assert.Equal([_commits[^1], _commits[^1]], TortureWriters.Check(Database, PathOf("ledger"), [PathOf("last.db")]));
+            int[] commits = TortureWriters.Check(Database, PathOf("ledger"), [PathOf("last.db")]);
+            Assert.Equal(_commits[^1], commits[1]);
+
+            // A writer may be killed between its WAL write and the index update. SQLite finds that commit once all connections have closed.
+            Assert.InRange(commits[0], commits[1], commits[1] + 1);
+            if (commits[0] > commits[1]) _count("commits-recovered-by-sqlite");
+            await _replicator.StartAsync();
+            await VerifyAsync(store);
             foreach (string line in _replicator.Log.Find(0, "is a full copy")) _count(line[line.IndexOf("full copy")..]);
         }
         catch

@@ -136,7 +136,7 @@ internal sealed class ShardChecker(SimulatedWorld world, ShardGroup shard)
                 continue;
             regions |= 1U << SimulatedWorld.RegionOf(node.Index);
             others += node != replica.Node ? 1 : 0;
-            voters += configuration.IsVoter(node.Id) ? 1 : 0;
+            voters += configuration.IsVoter(node.Id) && record.Configuration.IsVoter(node.Id) ? 1 : 0;
         }
 
         bool own = replica.Checker.Holds(record);
@@ -144,7 +144,8 @@ internal sealed class ShardChecker(SimulatedWorld world, ShardGroup shard)
         {
             CommitPolicy.Local => own,
             CommitPolicy.AckN => own && others >= policy.Count,
-            CommitPolicy.All => voters == configuration.Voters.Length,
+            // A learner may be promoted after the policy was met, while the reply still waits for a read in its batch.
+            CommitPolicy.All => voters == configuration.Voters.Count(voter => record.Configuration.IsVoter(voter.Node)),
             CommitPolicy.Regions => BitOperations.PopCount(regions) >= policy.Count,
             _ => true,
         };

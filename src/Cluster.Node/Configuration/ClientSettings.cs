@@ -37,9 +37,17 @@ internal static class ClientSettings
         long memory = reader.Text(memoryKey) == "auto"
             ? Math.Clamp(GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 8, AutoMemoryBytesMin, AutoMemoryBytesMax)
             : reader.Size(memoryKey, 16 << 20, 1L << 50);
-        const string stallKey = "cluster.resp.stall-timeout";
-        var stall = reader.Duration(stallKey, TimeSpan.Zero, TimeSpan.FromDays(1));
-        if (stall > TimeSpan.Zero && stall < TimeSpan.FromSeconds(1)) throw reader.Wrong(stallKey, "0, or a duration of at least 1s");
-        return new ClientLimits(reader.Integer("cluster.resp.max-clients", 1, 1_000_000), memory, stall);
+        var stall = Timeout(reader, "cluster.resp.stall-timeout", TimeSpan.FromDays(1));
+        return new ClientLimits(reader.Integer("cluster.resp.max-clients", 1, 1_000_000), memory, stall)
+        {
+            IdleTimeout = Timeout(reader, "cluster.resp.idle-timeout", TimeSpan.FromDays(365)),
+        };
+    }
+
+    private static TimeSpan Timeout(SettingsReader reader, string key, TimeSpan max)
+    {
+        var timeout = reader.Duration(key, TimeSpan.Zero, max);
+        if (timeout > TimeSpan.Zero && timeout < TimeSpan.FromSeconds(1)) throw reader.Wrong(key, "0, or a duration of at least 1s");
+        return timeout;
     }
 }

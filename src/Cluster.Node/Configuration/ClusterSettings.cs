@@ -86,6 +86,8 @@ public sealed record ClusterSettings
 
     public required Routing Routing { get; init; }
 
+    public required Identity Identity { get; init; }
+
     public required KeyScope KeyScope { get; init; }
 
     /// <summary>Read from <see cref="SecretFile"/> if that is set.</summary>

@@ -130,6 +130,7 @@ public static class SettingsLoader
             Archive = ArchiveTarget.Read(reader),
             Sqlite = SqliteClusterSettings.Read(reader),
             Routing = reader.Choice("cluster.routing", ("forward", Routing.Forward), ("redirect", Routing.Redirect)),
+            Identity = reader.Choice("cluster.identity", ("cluster", Identity.Cluster), ("standalone", Identity.Standalone)),
             KeyScope = reader.Choice(
                 "cluster.key-scope", ("auto", KeyScope.Auto), ("cluster", KeyScope.Cluster), ("node", KeyScope.Node)),
             Secret = SecretOf(reader, out string secretFile),

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Text.RegularExpressions;
 using Cluster.Actors.Shards.Core;
+using Cluster.Node.Resp;
 using Cluster.Storage.Time;
 
 namespace Cluster.Node.Configuration;
@@ -29,6 +30,8 @@ internal static partial class SettingsRules
             $"cluster.bootstrap-expect = {settings.BootstrapExpect} needs akka.cluster.seed-nodes, so that the nodes can find each other");
         Require(settings.BootstrapExpect > 0 || settings.SeedNodes.Length > 0,
             "cluster.bootstrap-expect = 0 needs akka.cluster.seed-nodes, so that the node can find the cluster to join");
+        Require(settings.Identity == Identity.Cluster || settings.Routing == Routing.Forward,
+            "cluster.identity = standalone needs cluster.routing = forward, because the clients of a single server do not follow -MOVED");
         foreach (string seed in settings.SeedNodes) CheckSeed(seed, settings.Name, settings.EnableSsl);
         CheckEndpoint("cluster.resp.host", settings.Resp.Host);
         CheckEndpoint("cluster.http.host", settings.Http.Host);

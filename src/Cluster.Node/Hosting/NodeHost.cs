@@ -110,6 +110,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
             _storage.State.NodeId, _settings.NodeName, VersionVerb.Version, _settings.Routing, _topology, new RespMetrics())
         {
             Sessions = new SessionIssuer(_clocks.Hybrid),
+            Identity = _settings.Identity,
             DefaultPolicy = _settings.CommitPolicy,
             MaxStaleness = _settings.MaxStaleness,
             Passwords = _settings.RespPassword,

@@ -5,4 +5,7 @@ namespace Cluster.Node.Resp;
 public sealed record ClientLimits(int ConnectionsMax, long MemoryBytesMax, TimeSpan StallTimeout)
 {
     public static readonly ClientLimits None = new(int.MaxValue, long.MaxValue, TimeSpan.Zero);
+
+    /// <summary>Zero disables it.</summary>
+    public TimeSpan IdleTimeout { get; init; }
 }

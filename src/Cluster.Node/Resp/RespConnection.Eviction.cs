@@ -11,6 +11,8 @@ internal sealed partial class RespConnection
     private int _readsAtTick;
     private int _flushesAtTick;
     private long _stalledTicks;
+    private int _readsAtIdleTick;
+    private long _idleTicks;
 
     public string? EvictedBecause => Volatile.Read(ref _evictedBecause);
 
@@ -33,6 +35,18 @@ internal sealed partial class RespConnection
         if (EvictedBecause is not null && isStalled) Abandon();
         return _stalledTicks = isStalled ? _stalledTicks + 1 : 0;
     }
+
+    /// <summary>Once per tick. Returns for how many ticks the client has sent nothing and waited for nothing.</summary>
+    public long CountIdle()
+    {
+        int reads = Volatile.Read(ref _reads);
+        bool isIdle = reads == _readsAtIdleTick && Volatile.Read(ref _head) == Volatile.Read(ref _tail) && !_sink.IsFlushing;
+        _readsAtIdleTick = reads;
+        return _idleTicks = isIdle ? _idleTicks + 1 : 0;
+    }
+
+    /// <summary>Any thread. Ends the connection without a message. Replies that are still owed are dropped.</summary>
+    public void Close() => Abandon();
 
     /// <summary>Any thread. A client that is owed no reply gets the reason. Otherwise its replies are dropped.</summary>
     public void Evict(string reason)

@@ -14,6 +14,7 @@ public sealed class RespMetrics
     private long _evictedClients;
     private long _bytesIn;
     private long _bytesOut;
+    private volatile Dictionary<string, long> _atReset = [];
 
     public long Connections => Volatile.Read(ref _connections);
 
@@ -39,6 +40,12 @@ public sealed class RespMetrics
 
     internal FailedWrites FailedWrites { get; } = new();
 
+    /// <summary>The counters under their names in INFO, since the last CONFIG RESETSTAT.</summary>
+    internal IEnumerable<(string Name, long Value)> Statistics() =>
+        Totals().Select(total => (total.Name, total.Value - _atReset.GetValueOrDefault(total.Name)));
+
+    internal void ResetStatistics() => _atReset = Totals().ToDictionary();
+
     internal void ConnectionOpened() => Interlocked.Increment(ref _connections);
 
     internal void RoundTaken(int commands)
@@ -58,4 +65,14 @@ public sealed class RespMetrics
     internal void Received(long bytes) => Interlocked.Add(ref _bytesIn, bytes);
 
     internal void Sent(long bytes) => Interlocked.Add(ref _bytesOut, bytes);
+
+    private (string Name, long Value)[] Totals() =>
+    [
+        ("total_connections_received", Connections),
+        ("rejected_connections", RejectedConnections),
+        ("evicted_clients", EvictedClients),
+        ("total_commands_processed", Commands),
+        ("total_net_input_bytes", BytesIn),
+        ("total_net_output_bytes", BytesOut),
+    ];
 }

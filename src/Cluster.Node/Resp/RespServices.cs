@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Net;
 using Cluster.Actors.Archive;
 using Cluster.Actors.Peers;
@@ -50,6 +51,11 @@ public sealed class RespServices(Guid nodeId, string nodeName, string version, R
 
     public Routing Routing { get; } = routing;
 
+    public Identity Identity { get; init; }
+
+    /// <summary>The mode in HELLO and INFO.</summary>
+    public string Mode => Identity == Identity.Cluster ? "cluster" : "standalone";
+
     /// <summary>The commit policy of new connections.</summary>
     public WritePolicy DefaultPolicy { get; init; } = WritePolicy.Quorum;
 
@@ -74,6 +80,9 @@ public sealed class RespServices(Guid nodeId, string nodeName, string version, R
 
     public ClientRegistry Clients { get; } = new();
 
+    /// <summary>What CONFIG SET gave the settings without an effect, by name.</summary>
+    internal ConcurrentDictionary<string, string> IgnoredSettings { get; } = new();
+
     /// <summary>Replaced before the first client connects.</summary>
     internal ClientGuard Guard { get; set; } = new(ClientLimits.None);
 
@@ -85,6 +94,13 @@ public sealed class RespServices(Guid nodeId, string nodeName, string version, R
 
     /// <summary>Why the node does not serve yet: an error text that starts with LOADING.</summary>
     public string Loading { get => _loading; set => _loading = value; }
+
+    /// <summary>CONFIG RESETSTAT. It concerns INFO only: the counters of /metrics never go back.</summary>
+    internal void ResetStatistics()
+    {
+        Clients.ResetCounts();
+        Metrics.ResetStatistics();
+    }
 
     /// <summary>Creates a connection's state with this node's defaults. They apply even to commands forwarded to other nodes.</summary>
     internal ClientSession NewSession(EndPoint? remote, EndPoint? local) => new(Interlocked.Increment(ref _lastClientId), remote, local)

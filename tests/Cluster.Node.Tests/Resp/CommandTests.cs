@@ -41,7 +41,6 @@ public class CommandTests
         { "CLIENT FROB", "-ERR unknown subcommand or wrong number of arguments for 'FROB' of CLIENT" },
         { "CONFIG GET save", "*2|$4|save|$0|" },
         { "CONFIG GET maxmem*y", "*4|$9|maxmemory|$1|0|$16|maxmemory-policy|$10|noeviction" },
-        { "CONFIG SET save x", "-ERR CONFIG SET is not supported: settings are in the node's configuration files" },
         { "COMMAND COUNT", ":52" },
         {
             "COMMAND DOCS dbsize nosuch",

@@ -15,7 +15,7 @@ public class IntrospectionTests
     [InlineData("COMMAND DOCS get", "|arguments|*1|*8|$4|name|$3|key|$4|type|$3|key|")]
     [InlineData("COMMAND DOCS", "|pure-token|$5|token|$7|KEEPTTL|")]
     [InlineData("COMMAND", "|lastkey|:-1|$7|keystep|:2|")]
-    [InlineData("COMMAND LIST FILTERBY ACLCAT admin", "*4|$6|config|")]
+    [InlineData("COMMAND LIST FILTERBY ACLCAT admin", "|$6|config|")]
     [InlineData("CLUSTER HELP", "|+SCOPE|")]
     public async Task A_reply_is_well_formed_and_has_what_tools_read(string command, string part)
     {

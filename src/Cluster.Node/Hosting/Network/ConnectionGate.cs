@@ -10,7 +10,7 @@ namespace Cluster.Node.Hosting;
 /// the file descriptors.
 /// </summary>
 /// <param name="refusal">Sent to a connection above the limit.</param>
-internal sealed class ConnectionGate(int connectionsMax, byte[] refusal, RespMetrics metrics)
+internal sealed class ConnectionGate(Func<int> connectionsMax, byte[] refusal, RespMetrics metrics)
 {
     /// <summary>How long a finished connection may take to read its last bytes.</summary>
     private static readonly TimeSpan Linger = TimeSpan.FromSeconds(30);
@@ -40,7 +40,7 @@ internal sealed class ConnectionGate(int connectionsMax, byte[] refusal, RespMet
     {
         while (await listener.AcceptAsync(cancellation).ConfigureAwait(false) is { } connection)
         {
-            if (Interlocked.Increment(ref _open) <= connectionsMax) return connection;
+            if (Interlocked.Increment(ref _open) <= connectionsMax()) return connection;
             Interlocked.Decrement(ref _open);
             metrics.ConnectionRejected();
             // Closing sends it. A flush could throw for a client that has gone, and that would end the port.

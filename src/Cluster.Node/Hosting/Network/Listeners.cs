@@ -106,10 +106,14 @@ internal sealed class Listeners : IAsyncDisposable
     {
         long descriptors = ConnectionCapacity.DescriptorsOfProcess();
         var capacity = ConnectionCapacity.Of(settings.ClientLimits.ConnectionsMax, settings.Shards, descriptors);
-        resp.Guard = new ClientGuard(settings.ClientLimits with { ConnectionsMax = capacity.Clients });
+        resp.Guard = new ClientGuard(settings.ClientLimits with { ConnectionsMax = capacity.Clients })
+        {
+            ConnectionCapacity = ConnectionCapacity.Of(int.MaxValue, settings.Shards, descriptors).Clients,
+        };
         byte[] toClient = settings.RespTls ? [] : [.. "-ERR max number of clients reached\r\n"u8];
         byte[] toHttp = [.. "HTTP/1.1 503 Too Many Connections\r\nConnection: close\r\nContent-Length: 0\r\n\r\n"u8];
-        return (new ConnectionGate(capacity.Clients, toClient, resp.Metrics), new ConnectionGate(capacity.Http, toHttp, resp.Metrics));
+        return (new ConnectionGate(() => resp.Guard.Limits.ConnectionsMax, toClient, resp.Metrics),
+            new ConnectionGate(() => capacity.Http, toHttp, resp.Metrics));
     }
 
     private static TlsHandshakeCallbackOptions TlsOf(Func<SslStreamCertificateContext> certificate) => new()

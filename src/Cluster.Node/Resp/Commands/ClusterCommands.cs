@@ -19,7 +19,9 @@ internal static class ClusterCommands
 
         int from = router.Round.LocalLength;
         var output = router.Round.BeginLocal();
-        if (arguments.Is(1, "KEYSLOT"u8) && arguments.Count == 3) output.Integer(HashSlot.Of(arguments[2]));
+        if (router.Services.Identity == Identity.Standalone && RevealsCluster(arguments))
+            output.Error("ERR This instance has cluster support disabled"u8);
+        else if (arguments.Is(1, "KEYSLOT"u8) && arguments.Count == 3) output.Integer(HashSlot.Of(arguments[2]));
         else if (arguments.Is(1, "MYID"u8) && arguments.Count == 2) output.Bulk(NodeIdText(router.Services.NodeId));
         else if (arguments.Is(1, "INFO"u8) && arguments.Count == 2) output.Text(Info(router.Services));
         else if (arguments.Is(1, "NODES"u8) && arguments.Count == 2) Nodes(ref output, router);
@@ -41,6 +43,10 @@ internal static class ClusterCommands
             if (shard.Leader == services.NodeId) led++;
         return led;
     }
+
+    /// <summary>Client libraries switch to their cluster mode if one of these succeeds.</summary>
+    private static bool RevealsCluster(CommandArguments arguments) =>
+        arguments.Is(1, "NODES"u8) || arguments.Is(1, "SLOTS"u8) || arguments.Is(1, "SHARDS"u8) || arguments.Is(1, "INFO"u8);
 
     /// <summary>CLUSTER SCOPE [NODE | CLUSTER]</summary>
     private static void Scope(ref RespOutput output, ClientSession session, CommandArguments arguments)

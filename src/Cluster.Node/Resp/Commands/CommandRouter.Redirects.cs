@@ -4,7 +4,7 @@ namespace Cluster.Node.Resp;
 internal sealed partial class CommandRouter
 {
     /// <summary>A client that lists keys node by node needs a current slot map, and most refresh theirs only after MOVED.</summary>
-    private bool Redirects => services.Routing == Routing.Redirect || session.IsNamedPerNode;
+    private bool Redirects => services.Routing == Routing.Redirect || (session.IsNamedPerNode && services.Identity == Identity.Cluster);
 
     public bool Leads(int shard) => Backend!.Directory[shard].Leadership.Leader == services.NodeId;
 

@@ -123,7 +123,7 @@ internal static class ConnectionCommands
         output.Bulk("id"u8);
         output.Integer(router.Session.Id);
         output.Bulk("mode"u8);
-        output.Bulk("cluster"u8);
+        output.Bulk(router.Services.Mode);
         output.Bulk("role"u8);
         output.Bulk("master"u8);
         output.Bulk("modules"u8);
@@ -136,6 +136,7 @@ internal static class ConnectionCommands
     {
         if (!StringCommands.TryInteger(router, arguments, 1, out long database)) return;
         if (database == 0) router.Ok();
+        else if (router.Services.Identity == Identity.Standalone) router.Fail("ERR DB index is out of range"u8);
         else router.Fail("ERR SELECT is not allowed in cluster mode");
     }
 

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Globalization;
 using System.Text;
 using Cluster.Actors.Shards;
@@ -120,11 +121,25 @@ internal static class InfoCommand
     {
         long used = GC.GetTotalMemory(false);
         line("used_memory", used);
-        line("used_memory_human", string.Create(CultureInfo.InvariantCulture, $"{used / (double)(1 << 20):F2}M"));
+        line("used_memory_human", Megabytes(used));
         line("used_memory_rss", Environment.WorkingSet);
+        long peak = PeakMemory();
+        line("used_memory_peak", peak);
+        line("used_memory_peak_human", Megabytes(peak));
         line("maxmemory", 0);
         line("maxmemory_policy", "noeviction");
+        line("mem_allocator", "dotnet");
+        line("lazyfree_pending_objects", 0);
     }
+
+    /// <summary>The largest resident size of the process. The runtime keeps no peak of its heap.</summary>
+    public static long PeakMemory()
+    {
+        using var process = Process.GetCurrentProcess();
+        return Math.Max(process.PeakWorkingSet64, Environment.WorkingSet);
+    }
+
+    private static string Megabytes(long bytes) => string.Create(CultureInfo.InvariantCulture, $"{bytes / (double)(1 << 20):F2}M");
 
     private static void CommandStats(CommandCounts counts, Action<string, object> line)
     {
@@ -158,7 +173,7 @@ internal static class InfoCommand
         {
             case "server":
                 Line("redis_version", RedisVersion);
-                Line("redis_mode", "cluster");
+                Line("redis_mode", services.Mode);
                 Line("cluster_version", services.Version);
                 Line("node_name", services.NodeName);
                 Line("os", Environment.OSVersion);
@@ -166,6 +181,7 @@ internal static class InfoCommand
                 Line("run_id", ClusterCommands.NodeIdText(services.NodeId));
                 Line("arch_bits", IntPtr.Size * 8);
                 Line("tcp_port", ClusterCommands.Split(router.Session.Local).Port);
+                Line("server_time_usec", (TimeProvider.System.GetUtcNow() - DateTimeOffset.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond);
                 var uptime = TimeProvider.System.GetUtcNow() - services.StartedAt;
                 Line("uptime_in_seconds", (long)uptime.TotalSeconds);
                 Line("uptime_in_days", uptime.Days);
@@ -180,16 +196,15 @@ internal static class InfoCommand
                 break;
             case "persistence":
                 Line("loading", services.Backend is null ? 1 : 0);
+                Line("rdb_bgsave_in_progress", 0);
                 Line("aof_enabled", 1);
+                Line("aof_rewrite_in_progress", 0);
+                Line("aof_rewrite_scheduled", 0);
                 break;
             case "stats":
-                Line("total_connections_received", services.Metrics.Connections);
-                Line("rejected_connections", services.Metrics.RejectedConnections);
+                foreach (var (name, value) in services.Metrics.Statistics()) Line(name, value);
                 Line("evicted_keys", 0);
-                Line("evicted_clients", services.Metrics.EvictedClients);
-                Line("total_commands_processed", services.Metrics.Commands);
-                Line("total_net_input_bytes", services.Metrics.BytesIn);
-                Line("total_net_output_bytes", services.Metrics.BytesOut);
+                Line("total_forks", 0);
                 break;
             case "replication":
                 Line("role", "master");
@@ -207,7 +222,7 @@ internal static class InfoCommand
                 Keyspace(router, Line);
                 break;
             case "cluster":
-                Line("cluster_enabled", 1);
+                Line("cluster_enabled", services.Identity == Identity.Cluster ? 1 : 0);
                 break;
         }
     }

@@ -7,7 +7,7 @@ internal static class Subcommands
     {
         "client" => ["getname", "help", "id", "info", "list", "no-evict", "no-touch", "setinfo", "setname"],
         "command" => ["count", "docs", "getkeys", "help", "info", "list"],
-        "config" => ["get", "help", "resetstat"],
+        "config" => ["get", "help", "resetstat", "rewrite", "set"],
         "cluster" =>
         [
             "addvoter", "archive", "bookmark", "drain", "forget", "help", "info", "keyslot", "level", "maxstaleness", "myid", "nodes",

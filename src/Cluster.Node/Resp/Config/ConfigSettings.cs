@@ -1,0 +1,33 @@
+using static Cluster.Node.Resp.ConfigSetting;
+
+namespace Cluster.Node.Resp;
+
+/// <summary>The table of CONFIG GET and CONFIG SET. A change holds for one node, until it stops.</summary>
+internal static class ConfigSettings
+{
+    private const string AlwaysLogged = "every write is logged and replicated; cluster.fsync and CLUSTER POLICY set its durability";
+    private const string NoEviction = "keys are never evicted, because values are on disk";
+    private const string ByPolicy = "use cluster.commit-policy or CLUSTER POLICY";
+
+    public static readonly ConfigSetting[] All =
+    [
+        Fixed("appendfsync", "always", AlwaysLogged),
+        Fixed("appendonly", "yes", AlwaysLogged),
+        Fixed("save", "", "there are no RDB files; cluster.archive makes backups"),
+        Fixed("maxmemory", "0", NoEviction),
+        Fixed("maxmemory-policy", "noeviction", NoEviction),
+        Fixed("min-replicas-to-write", "0", ByPolicy) with { Alias = "min-slaves-to-write" },
+        Fixed("replica-read-only", "yes", "only the leader of a shard writes") with { Alias = "slave-read-only" },
+        Fixed("activedefrag", "no", "the runtime compacts the memory by itself"),
+        Fixed("latency-tracking", "no", "the latency histogram is at /metrics"),
+        Fixed("proto-max-bulk-len", $"{RespLimits.BulkBytesMax}", "the size limit of a value is fixed"),
+        Fixed("client-query-buffer-limit", $"{RespLimits.CommandBytesMax}", "the size limit of a command is fixed"),
+        Immutable("cluster-enabled", services => services.Identity == Identity.Cluster ? "yes" : "no"),
+        Immutable("databases", _ => "1"),
+        .. LimitSettings.All,
+        .. IgnoredSettings.All,
+    ];
+
+    public static ConfigSetting? Find(string lowerCaseName) =>
+        Array.Find(All, setting => setting.Name == lowerCaseName || setting.Alias == lowerCaseName);
+}

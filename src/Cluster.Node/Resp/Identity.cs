@@ -1,0 +1,11 @@
+namespace Cluster.Node.Resp;
+
+/// <summary>What a node tells clients that it is, in HELLO, INFO and CLUSTER.</summary>
+public enum Identity
+{
+    /// <summary>A node of a Redis Cluster, with a slot map.</summary>
+    Cluster,
+
+    /// <summary>A single Redis server. Clients then send it every command, whatever the slots of its keys.</summary>
+    Standalone,
+}

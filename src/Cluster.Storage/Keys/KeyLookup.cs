@@ -10,6 +10,9 @@ namespace Cluster.Storage.Keys;
 /// <param name="ExpiresAt">The expiry time in µs since 1970; 0 for never. An expired key is found until a record deletes it.</param>
 public readonly record struct KeyLookup(bool Found, Lsn PendingLsn, ValueLocation Location, long ExpiresAt = 0)
 {
+    /// <inheritdoc cref="KeyOperationView.Tag"/>
+    public byte Tag => Location.Tag;
+
     public bool IsExpired(long now) => Found && ExpiresAt != 0 && ExpiresAt <= now;
 
     /// <summary>The value's length in bytes, given the length of the key that was looked up.</summary>

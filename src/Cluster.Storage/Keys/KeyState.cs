@@ -72,9 +72,8 @@ internal sealed class KeyState(ShardStoreOptions options) : IRecordReplay, IDisp
 
     public KeyHash Hash(ReadOnlySpan<byte> key) => options.Hasher.Hash(key);
 
-    public KeyLookup Find(ReadOnlySpan<byte> key)
+    public KeyLookup Find(in KeyHash hash)
     {
-        var hash = Hash(key);
         if (Overlay.TryFind(hash, out var pending))
             return pending;
         return Directory.TryFindAsWriter(hash, out var location, out var expiresAt)
@@ -82,8 +81,8 @@ internal sealed class KeyState(ShardStoreOptions options) : IRecordReplay, IDisp
             : default;
     }
 
-    public KeyLookup FindCommitted(ReadOnlySpan<byte> key) =>
-        Directory.TryFind(Hash(key), out var location, out var expiresAt) ? new KeyLookup(true, Lsn.None, location, expiresAt) : default;
+    public KeyLookup FindCommitted(in KeyHash hash) =>
+        Directory.TryFind(hash, out var location, out var expiresAt) ? new KeyLookup(true, Lsn.None, location, expiresAt) : default;
 
     public void NextExpired(long now, int max, ref ExpiryCursor cursor, List<ExpiredKey> found)
     {
@@ -212,8 +211,8 @@ internal sealed class KeyState(ShardStoreOptions options) : IRecordReplay, IDisp
     }
 
     /// <summary>The location of the operation that starts <paramref name="offset"/> bytes into its record.</summary>
-    public static ValueLocation Locate(RecordLocation record, int offset, int length, bool hasExpiry) =>
-        new(checked((uint)record.Segment), checked((uint)(record.Offset + offset)), length, hasExpiry);
+    public static ValueLocation Locate(RecordLocation record, int offset, int length, bool hasExpiry, byte tag) =>
+        new(checked((uint)record.Segment), checked((uint)(record.Offset + offset)), length, hasExpiry, tag);
 
     public void CommitThrough(Lsn commit)
     {
@@ -264,7 +263,8 @@ internal sealed class KeyState(ShardStoreOptions options) : IRecordReplay, IDisp
             if (operation.Kind == KeyOperationKind.Put)
             {
                 var place = checked((uint)(location.Offset + record.PayloadOffset + offset));
-                feeder.Add(file, DirectoryOperation.Put(hash, place, operation.Length, operation.HasExpiry, operation.ExpiresAt));
+                feeder.Add(
+                    file, DirectoryOperation.Put(hash, place, operation.Length, operation.HasExpiry, operation.ExpiresAt, operation.Tag));
             }
             else
             {
@@ -285,7 +285,7 @@ internal sealed class KeyState(ShardStoreOptions options) : IRecordReplay, IDisp
             var hash = Hash(operation.Key);
             if (operation.Kind == KeyOperationKind.Put)
             {
-                var place = Locate(location, record.PayloadOffset + offset, operation.Length, operation.HasExpiry);
+                var place = Locate(location, record.PayloadOffset + offset, operation.Length, operation.HasExpiry, operation.Tag);
                 Overlay.AddPut(hash, record.Lsn, place, recordBytes, operation.ExpiresAt);
             }
             else

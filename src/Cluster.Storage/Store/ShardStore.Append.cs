@@ -26,7 +26,8 @@ public sealed partial class ShardStore
 
     /// <summary>Appends the write of one key; <paramref name="expiresAt"/> in µs since 1970, 0 for never.</summary>
     public AppendResult AppendPut(
-        Term term, long timestamp, scoped in SessionWrite session, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long expiresAt = 0)
+        Term term, long timestamp, scoped in SessionWrite session, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long expiresAt = 0,
+        byte tag = 0)
     {
         var length = KeyOperationWriter.Length(key.Length, value.Length, expiresAt);
         var refusal = Judge(operations: 1, length);
@@ -36,9 +37,9 @@ public sealed partial class ShardStore
             return AppendResult.Refused(refusal);
 
         var payload = Begin(RecordKind.Keys, term, timestamp, session, (int)length, out var opening);
-        KeyOperationWriter.Write(payload, KeyOperationKind.Put, key, value, expiresAt);
+        KeyOperationWriter.Write(payload, KeyOperationKind.Put, key, value, expiresAt, tag);
         var lsn = Commit(session, opening, out var record);
-        var place = KeyState.Locate(record, record.Length - (int)length, (int)length, expiresAt != 0);
+        var place = KeyState.Locate(record, record.Length - (int)length, (int)length, expiresAt != 0, tag);
         _state.Overlay.AddPut(_state.Hash(key), lsn, place, record.Length, expiresAt);
         return AppendResult.At(lsn);
     }
@@ -87,7 +88,8 @@ public sealed partial class ShardStore
                 operation.Kind,
                 source.Slice(operation.KeyOffset, operation.KeyLength),
                 isPut ? source.Slice(operation.ValueOffset, operation.ValueLength) : default,
-                isPut ? operation.ExpiresAt : 0);
+                isPut ? operation.ExpiresAt : 0,
+                isPut ? operation.Tag : default);
             payload = payload[written..];
         }
 
@@ -228,7 +230,8 @@ public sealed partial class ShardStore
             var length = (int)EncodedLength(operation);
             if (operation.Kind == KeyOperationKind.Put)
                 _state.Overlay.AddPut(
-                    hash, lsn, KeyState.Locate(record, offset, length, operation.ExpiresAt != 0), recordBytes, operation.ExpiresAt);
+                    hash, lsn, KeyState.Locate(record, offset, length, operation.ExpiresAt != 0, operation.Tag), recordBytes,
+                    operation.ExpiresAt);
             else
                 _state.Overlay.AddDelete(hash, lsn, recordBytes);
             recordBytes = 0;

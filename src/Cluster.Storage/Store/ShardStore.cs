@@ -142,6 +142,18 @@ public sealed partial class ShardStore : IDisposable
     /// <summary>The newest pending record that changes keys, none if all such records are committed. Owner only.</summary>
     public Lsn LastPendingLsn => _state.Overlay.LastLsn;
 
+    /// <summary>Changes whenever a record that changes keys is appended. Owner only.</summary>
+    public long KeysVersion => _state.Overlay.Version;
+
+    /// <summary>The number of committed pages (<see cref="PageKey"/>). Any thread.</summary>
+    public long PageCount => _state.Directory.PageCount;
+
+    /// <summary>False if there is no page, committed or pending. Owner only.</summary>
+    public bool MayHavePages => _state.Overlay.HasHadPages || PageCount > 0;
+
+    /// <summary>The number of committed garbage markers (<see cref="PageKey.MarkerOf"/>). Any thread.</summary>
+    public long MarkerCount => _state.Directory.Markers?.Count ?? 0;
+
     /// <summary>Unmanaged memory of the key directory, in bytes. Owner only.</summary>
     public long DirectoryBytes => _state.Directory.AllocatedBytes;
 
@@ -159,10 +171,16 @@ public sealed partial class ShardStore : IDisposable
     public KeyHash HashOf(ReadOnlySpan<byte> key) => _state.Hash(key);
 
     /// <summary>The newest state of a key, pending records included. Owner only; never touches the disk.</summary>
-    public KeyLookup Find(ReadOnlySpan<byte> key) => _state.Find(key);
+    public KeyLookup Find(ReadOnlySpan<byte> key) => _state.Find(HashOf(key));
+
+    /// <inheritdoc cref="Find(ReadOnlySpan{byte})"/>
+    public KeyLookup Find(in KeyHash hash) => _state.Find(hash);
 
     /// <summary>The committed state of a key. Any thread; never touches the disk.</summary>
-    public KeyLookup FindCommitted(ReadOnlySpan<byte> key) => _state.FindCommitted(key);
+    public KeyLookup FindCommitted(ReadOnlySpan<byte> key) => _state.FindCommitted(HashOf(key));
+
+    /// <inheritdoc cref="FindCommitted(ReadOnlySpan{byte})"/>
+    public KeyLookup FindCommitted(in KeyHash hash) => _state.FindCommitted(hash);
 
     /// <summary>
     /// Adds committed keys that have expired at <paramref name="now"/> (µs since 1970) to <paramref name="found"/>, earliest first. Skips
@@ -220,6 +238,10 @@ public sealed partial class ShardStore : IDisposable
     /// <see cref="ReadKey"/>. A cursor is valid for one <see cref="ScanEpoch"/>. Any thread; no disk access.
     /// </summary>
     public ulong ScanCommitted(ulong cursor, int count, List<ValueLocation> found) => _state.Directory.Scan(cursor, count, found);
+
+    /// <summary>Like <see cref="ScanCommitted"/>, for the garbage markers.</summary>
+    public ulong ScanMarkers(ulong cursor, int count, List<ValueLocation> found) =>
+        _state.Directory.Markers?.Scan(cursor, count, found) ?? 0;
 
     /// <summary>
     /// Copies as much of a scanned key as fits in <paramref name="key"/>. Returns Gone if it has since been truncated or released. If

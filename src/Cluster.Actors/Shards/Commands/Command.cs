@@ -23,11 +23,12 @@ public struct Command
 
     public readonly int ValueOffset => KeyOffset + KeyLength;
 
-    public readonly bool IsWrite => Writes(Kind) && (Kind != CommandKind.Transaction || (Flags & CommandFlags.ReadsOnly) == 0);
+    public readonly bool IsWrite =>
+        Writes(Kind) && (Kind is not (CommandKind.Transaction or CommandKind.Call) || (Flags & CommandFlags.ReadsOnly) == 0);
 
     /// <summary>Whether a command of that kind may append a record.</summary>
     public static bool Writes(CommandKind kind) => CommandKinds.IsWrite(kind);
 
     /// <summary>Whether clients must not name the key.</summary>
-    public static bool IsReserved(ReadOnlySpan<byte> key) => Storage.Keys.SystemKeys.Contains(key);
+    public static bool IsReserved(ReadOnlySpan<byte> key) => Storage.Keys.SystemKeys.Contains(key) || Storage.Keys.PageKey.Is(key);
 }

@@ -15,7 +15,44 @@ public sealed partial class CommandBatch
     public ReadOnlySpan<byte> ReplyBytes(int index)
     {
         ref var reply = ref ReplyAt(index);
-        return reply.Kind is ReplyKind.Bulk or ReplyKind.Error or ReplyKind.Array ? _replyBytes.Slice(reply.Offset, reply.Length) : default;
+        return reply.Kind is ReplyKind.Bulk or ReplyKind.Error or ReplyKind.Array or ReplyKind.Resp
+            ? _replyBytes.Slice(reply.Offset, reply.Length)
+            : default;
+    }
+
+    /// <summary>Writes the reply of any command but a transaction.</summary>
+    public void WriteReply(int index, ref RespOutput output)
+    {
+        ref var reply = ref ReplyAt(index);
+        switch (reply.Kind)
+        {
+            case ReplyKind.Ok:
+                output.Ok();
+                break;
+            case ReplyKind.Nil:
+                output.Nil();
+                break;
+            case ReplyKind.Integer:
+                output.Integer(reply.Integer);
+                break;
+            case ReplyKind.Bulk:
+                output.Bulk(ReplyBytes(index));
+                break;
+            case ReplyKind.Error:
+                output.Error(ReplyBytes(index));
+                break;
+            case ReplyKind.Resp:
+                output.Raw(ReplyBytes(index));
+                break;
+            default:
+                throw new InvalidOperationException($"shard {Shard} completed a batch without answering command {index}");
+        }
+    }
+
+    internal void CopyReply(int index, CommandBatch from, int fromIndex)
+    {
+        ReplyAt(index) = from.ReplyAt(fromIndex) with { Offset = _replyBytes.Length };
+        _replyBytes.Append(from.ReplyBytes(fromIndex));
     }
 
     /// <summary>The bytes of a bulk, valid until the replies change.</summary>
@@ -65,7 +102,7 @@ public sealed partial class CommandBatch
     }
 
     /// <summary>Whether the command has an error that holds regardless of the batch's outcome.</summary>
-    internal bool IsRefused(int index) => ReplyAt(index) is { Kind: ReplyKind.Error, Integer: 0 };
+    public bool IsRefused(int index) => ReplyAt(index) is { Kind: ReplyKind.Error, Integer: 0 };
 
     /// <summary>`UNKNOWN outcome unknown, shard=… term=… lsn=…`; a term or LSN of 0 is written as `?`.</summary>
     public void SetUnknown(int index, int shard, long term, long lsn)

@@ -32,6 +32,9 @@ public sealed partial class CommandBatch
     /// <summary>The last command whose reply a record of this batch carries, -1 for none.</summary>
     internal int RecordedThrough { get; set; } = -1;
 
+    /// <summary>The bytes of replies in the stamps of its records.</summary>
+    internal int RecordedBytes { get; set; }
+
     /// <summary>The newest record of its sequence that this evaluation has found or appended; none if there is none.</summary>
     internal Lsn NewestRecord { get; set; }
 
@@ -85,7 +88,7 @@ public sealed partial class CommandBatch
             }
         }
 
-        RecordedThrough = -1;
+        (RecordedThrough, RecordedBytes) = (-1, 0);
         NewestRecord = Lsn.None;
         ClearReplies();
     }
@@ -123,6 +126,7 @@ public sealed partial class CommandBatch
     private bool ChangedNothing(int index) => (_commands[index], ReplyTo(index)) switch
     {
         ({ IsWrite: false }, _) or (_, { Kind: ReplyKind.Error or ReplyKind.Deferred }) => true,
+        (_, { Kind: ReplyKind.Resp } reply) => reply.Integer == 0,
         ({ Kind: CommandKind.Delete or CommandKind.Expire or CommandKind.Persist }, var reply) => reply.Integer == 0,
         ({ Kind: CommandKind.Set, Flags: var flags }, var reply) when flags.HasFlag(CommandFlags.ReturnOld) =>
             flags.HasFlag(reply.Kind == ReplyKind.Nil ? CommandFlags.IfPresent : CommandFlags.IfAbsent),
@@ -136,7 +140,7 @@ public sealed partial class CommandBatch
         IsExplicit = false;
         MayBeAppended = false;
         EarlierTerm = 0;
-        RecordedThrough = -1;
+        (RecordedThrough, RecordedBytes) = (-1, 0);
         NewestRecord = Lsn.None;
         _behind = _dispatch = 0;
     }

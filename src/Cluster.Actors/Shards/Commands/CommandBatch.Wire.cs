@@ -88,7 +88,7 @@ public sealed partial class CommandBatch
     {
         int arguments = ReadHead(from);
         _arguments.Append(from[^arguments..]);
-        CheckPairs();
+        CheckValues();
     }
 
     /// <summary>Like <see cref="ReadCommands"/>, but takes ownership of the bytes, so large arguments are not copied.</summary>
@@ -96,7 +96,7 @@ public sealed partial class CommandBatch
     {
         int arguments = ReadHead(from.Span);
         _arguments.AppendOrTake(from[^arguments..]);
-        CheckPairs();
+        CheckValues();
     }
 
     /// <summary>
@@ -116,7 +116,7 @@ public sealed partial class CommandBatch
             throw new CommandFormatException($"{bytes.Length} bytes of arguments went ahead of a batch that has {MissingArguments}");
         _arguments.AppendOrTake(bytes);
         MissingArguments = 0;
-        CheckPairs();
+        CheckValues();
     }
 
     /// <summary>Returns the length of the arguments, which follow the head if <paramref name="isWhole"/> is set.</summary>
@@ -159,10 +159,11 @@ public sealed partial class CommandBatch
         return (int)offset;
     }
 
-    private void CheckPairs()
+    private void CheckValues()
     {
         for (int i = 0; i < Count; i++)
         {
+            if (_commands[i].Kind == CommandKind.Call) CheckCall(i);
             if (_commands[i].Kind != CommandKind.SetMany) continue;
             for (var pairs = Pairs(i); pairs.Next();)
             {
@@ -254,13 +255,14 @@ public sealed partial class CommandBatch
             throw new CommandFormatException($"{count} replies came for {Count} commands");
         var bytes = from[(count * ReplyHeaderBytes)..];
         long total = 0;
-        byte lastKind = (byte)(Allowance.IsPresent ? ReplyKind.Deferred : ReplyKind.Array);
         for (int i = 0; i < count; i++)
         {
             var header = from.Slice(i * ReplyHeaderBytes, ReplyHeaderBytes);
             int length = BinaryPrimitives.ReadInt32LittleEndian(header[4..]);
             total += length;
-            if (header[0] == 0 || header[0] > lastKind || length < 0 || total > bytes.Length)
+            var kind = (ReplyKind)header[0];
+            bool isKnown = kind is > ReplyKind.None and <= ReplyKind.Resp && (kind != ReplyKind.Deferred || Allowance.IsPresent);
+            if (!isKnown || length < 0 || total > bytes.Length)
                 throw new CommandFormatException("a reply does not have the documented shape");
         }
         if (total != bytes.Length) throw new CommandFormatException("replies have bytes after the last one");

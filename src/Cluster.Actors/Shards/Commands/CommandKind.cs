@@ -77,6 +77,9 @@ public enum CommandKind : byte
     /// <summary>No key → bulk: committed keys from a cursor on, see <see cref="CommandBatch.AddScan"/> and ScanReader.</summary>
     Scan = 20,
 
+    /// <summary>The arguments of a <see cref="DataCommand"/> → its RESP bytes, or an error. At most one record.</summary>
+    Call = 21,
+
     // Shard administration. Each command is alone in its batch and idempotent.
 
     /// <summary>Node id (16 bytes, big-endian) → ok once that voter leads.</summary>
@@ -113,13 +116,13 @@ public enum CommandKind : byte
 internal static class CommandKinds
 {
     public static bool IsKnown(CommandKind kind) =>
-        kind is (>= CommandKind.Get and <= CommandKind.Scan) or (>= CommandKind.Transfer and <= CommandKind.ReplicationSlot);
+        kind is (>= CommandKind.Get and <= CommandKind.Call) or (>= CommandKind.Transfer and <= CommandKind.ReplicationSlot);
 
     /// <summary>It may append a record.</summary>
     public static bool IsWrite(CommandKind kind) =>
         kind is CommandKind.Set or CommandKind.Delete or CommandKind.SetMany or CommandKind.FlushAll
         or CommandKind.Increment or CommandKind.Append or CommandKind.SetRange or CommandKind.Expire or CommandKind.Persist
-        or CommandKind.GetDelete or CommandKind.GetExpire or CommandKind.Transaction;
+        or CommandKind.GetDelete or CommandKind.GetExpire or CommandKind.Transaction or CommandKind.Call;
 
     /// <summary>It cannot be evaluated without the key's value, if there is one.</summary>
     public static bool NeedsValue(CommandKind kind, CommandFlags flags) => kind switch
@@ -130,6 +133,15 @@ internal static class CommandKinds
         _ => false,
     };
 
+    /// <summary>It fails on a key that holds a collection.</summary>
+    public static bool NeedsString(CommandKind kind, CommandFlags flags) => kind switch
+    {
+        CommandKind.Get => (flags & CommandFlags.AnyType) == 0,
+        CommandKind.GetRange or CommandKind.Length => true,
+        CommandKind.Expire or CommandKind.Persist => false,
+        _ => NeedsValue(kind, flags),
+    };
+
     /// <summary>The length of the fixed prefix of the command's value.</summary>
     public static int FixedBytes(CommandKind kind, CommandFlags flags) => kind switch
     {
@@ -137,6 +149,7 @@ internal static class CommandKinds
         CommandKind.Increment or CommandKind.SetRange or CommandKind.Expire => sizeof(long),
         CommandKind.GetRange => 2 * sizeof(long),
         CommandKind.Transaction => TransactionReader.HeaderBytes,
+        CommandKind.Call => sizeof(int),
         CommandKind.Scan => ScanReader.ArgumentBytes,
         CommandKind.ReplicationSlot => Slots.SlotCommand.Bytes,
         _ => 0,
@@ -174,8 +187,14 @@ public enum CommandFlags : byte
     /// <summary>TimeToLive returns seconds.</summary>
     Seconds = 16,
 
-    /// <summary>The Transaction contains no write.</summary>
+    /// <summary>The Transaction or Call contains no write.</summary>
     ReadsOnly = 1,
+
+    /// <summary>The reply of the Call is in RESP3.</summary>
+    Resp3 = 2,
+
+    /// <summary>Get answers nil for a key that is no string, as MGET does.</summary>
+    AnyType = 1,
 
     /// <summary>For GetExpire with the invalid time 0: the client's time was not an integer.</summary>
     NotANumber = 1,

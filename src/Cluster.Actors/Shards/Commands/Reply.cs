@@ -23,6 +23,9 @@ public enum ReplyKind : byte
 
     /// <summary>Not evaluated: the connection submits it again. Only in a batch with a <see cref="ReplyAllowance"/>.</summary>
     Deferred = 7,
+
+    /// <summary>A data command's reply in RESP, from <see cref="CommandBatch.ReplyBytes"/>. The integer is 1 if it wrote.</summary>
+    Resp = 8,
 }
 
 /// <summary>One reply. <see cref="Offset"/> and <see cref="Length"/> point into the batch's reply bytes.</summary>

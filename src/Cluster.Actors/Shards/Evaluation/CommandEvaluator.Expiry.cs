@@ -13,8 +13,8 @@ internal sealed partial class CommandEvaluator
 
     private ReplyDependency TimeToLive(CommandBatch batch, int index)
     {
-        if (!TryFind(batch, index, out var lookup)) return ReplyDependency.None;
-        batch.SetInteger(index, TimeLeft(lookup, batch[index].Flags, _foundAt, clock));
+        if (!TryFind(batch, index, out var lookup)) return Failed(lookup);
+        batch.SetInteger(index, TimeLeft(lookup, batch[index].Flags, _foundAt, _clock));
         return ReplyDependency.Look(lookup.PendingLsn);
     }
 
@@ -30,7 +30,7 @@ internal sealed partial class CommandEvaluator
 
     private ReplyDependency Expire(CommandBatch batch, int index)
     {
-        if (!TryFind(batch, index, out var lookup)) return ReplyDependency.None;
+        if (!TryFind(batch, index, out var lookup)) return Failed(lookup);
         long at = ReadTime(batch.Value(index));
         if (!lookup.Found || !MayExpire(lookup.ExpiresAt, at, batch[index].Flags))
         {
@@ -38,7 +38,7 @@ internal sealed partial class CommandEvaluator
             return ReplyDependency.Look(lookup.PendingLsn);
         }
 
-        if (at <= clock.Now)
+        if (at <= Now)
         {
             batch.SetInteger(index, 1);
             var removed = Remove(batch, index);
@@ -51,7 +51,7 @@ internal sealed partial class CommandEvaluator
 
     private ReplyDependency Persist(CommandBatch batch, int index)
     {
-        if (!TryFind(batch, index, out var lookup)) return ReplyDependency.None;
+        if (!TryFind(batch, index, out var lookup)) return Failed(lookup);
         if (lookup.Found && lookup.ExpiresAt != 0) return PutAgain(batch, index, lookup, expiresAt: 0);
         batch.SetInteger(index, 0);
         return ReplyDependency.Look(lookup.PendingLsn);
@@ -61,7 +61,7 @@ internal sealed partial class CommandEvaluator
     private ReplyDependency GetExpire(CommandBatch batch, int index)
     {
         var key = batch.Key(index);
-        if (!TryFind(batch, index, out var lookup)) return ReplyDependency.None;
+        if (!TryFind(batch, index, out var lookup)) return Failed(lookup);
         if (lookup.Found && !TryReadValue(key, ref lookup)) return ReplyDependency.None;
         bool expires = (batch[index].Flags & CommandFlags.Expires) != 0;
         if (!lookup.Found || (!expires && lookup.ExpiresAt == 0))
@@ -80,7 +80,7 @@ internal sealed partial class CommandEvaluator
         }
 
         AnswerOld(batch, index, hasOld: true);
-        var result = expires && at <= clock.Now ? Remove(batch, index) : Put(batch, index, _value.Written, at);
+        var result = expires && at <= Now ? Remove(batch, index) : Put(batch, index, _value.Written, at);
         if (!Appended(batch, index, result)) return ReplyDependency.None;
         return ReplyDependency.Write(result.Lsn, lookup.PendingLsn, _policy);
     }
@@ -96,7 +96,7 @@ internal sealed partial class CommandEvaluator
         }
 
         batch.SetInteger(index, 1);
-        var result = Put(batch, index, _value.Written, expiresAt);
+        var result = Put(batch, index, _value.Written, expiresAt, lookup.Tag);
         if (!Appended(batch, index, result)) return ReplyDependency.None;
         return ReplyDependency.Write(result.Lsn, lookup.PendingLsn, _policy);
     }
@@ -115,11 +115,14 @@ internal sealed partial class CommandEvaluator
     private long ReadTime(ReadOnlySpan<byte> value)
     {
         long given = BinaryPrimitives.ReadInt64LittleEndian(value);
-        if (given >= 0) return given == 0 ? 0 : clock.FromTimeOfDay(given);
-        long now = clock.Now;
-        // Before the first clock record the next leader may be an older build. It judges expiry by the log's future time, and would
-        // delete the key at once. ExpiryRepair corrects this time with the others.
-        if (store.IsAheadOf(clock, now) && store.LastClock is null) now = store.Log.LastTimestamp;
+        if (given >= 0) return given == 0 ? 0 : _clock.FromTimeOfDay(given);
+        long now = _staged.IsOpen ? _stagedExpiryBase : ExpiryBase(_clock.Now);
         return given < now - long.MaxValue ? long.MaxValue : now - given;
     }
+
+    /// <summary>
+    /// Before the first clock record the next leader may be an older build. It judges expiry by the log's future time, and would delete
+    /// the key at once. ExpiryRepair corrects this time with the others.
+    /// </summary>
+    private long ExpiryBase(long now) => _store.IsAheadOf(_clock, now) && _store.LastClock is null ? _store.Log.LastTimestamp : now;
 }

@@ -1,3 +1,4 @@
+using System.Buffers.Binary;
 using System.Globalization;
 using System.Text.Unicode;
 using Cluster.Actors.Shards.Core;
@@ -26,7 +27,7 @@ internal sealed partial class CommandEvaluator
     /// <summary>Returns the index at which a stamped batch's evaluation resumes. Commands that already have a reply are skipped.</summary>
     private int Resume(CommandBatch batch, ref ReplyDependency dependency)
     {
-        var sessions = store.Sessions;
+        var sessions = _store.Sessions;
         if (!batch.MayBeAppended)
         {
             if (sessions.HighestOf(batch.Stamp.Id) < batch.Stamp.Sequence) return 0;
@@ -34,7 +35,7 @@ internal sealed partial class CommandEvaluator
             return batch.Count;
         }
 
-        dependency = dependency.And(ReplyDependency.Look(store.LastLsn));
+        dependency = dependency.And(ReplyDependency.Look(_store.LastLsn));
         switch (sessions.Judge(batch.Stamp, mayLeaveOut: !batch.IsExplicit, out var lsn, out var reply, out bool isKept))
         {
             case SessionVerdict.Append:
@@ -63,6 +64,22 @@ internal sealed partial class CommandEvaluator
         return new SessionWrite(batch.Stamp, _items.Written);
     }
 
+    /// <summary>Like <see cref="Write"/>, but replies that the session could not keep are added to the record's writes (C20).</summary>
+    private SessionWrite WriteWithLongReplies(CommandBatch batch, int index, StagedWrites writes)
+    {
+        var write = Write(batch, index);
+        bool fits = _items.Length <= (batch.RecordedBytes < SessionLimits.SequenceBytesMax / 4 ? SessionLimits.ReplyBytesMax : 10);
+        if (fits || !batch.HasStamp || batch.ReplyBytes(index).Length > LongReplies.BytesMax) return write;
+        var lsn = _store.LastLsn.Next;
+        EncodeReplies(batch, index, LongReplies.BytesMax);
+        if (_items.Length > LongReplies.BytesMax || !writes.HasRoom(_items.Length)) return Write(batch, index);
+        BinaryPrimitives.WriteInt64LittleEndian(_items.Reserve(sizeof(long)), lsn.Value);
+        writes.Put(LongReplies.KeyOf(lsn).Span, _items.Written);
+        _items.Reset();
+        ReplyItems.WriteReference(_items, lsn);
+        return new SessionWrite(batch.Stamp, _items.Written);
+    }
+
     /// <summary>The command's record is in the log.</summary>
     private void NoteRecord(CommandBatch batch, int index, Lsn lsn)
     {
@@ -70,6 +87,7 @@ internal sealed partial class CommandEvaluator
         Invariant.Check(_stamped == index, "R11: every record of a session's write is stamped");
         _stamped = -1;
         batch.RecordedThrough = index;
+        batch.RecordedBytes += _items.Length;
         batch.NewestRecord = lsn;
     }
 
@@ -82,10 +100,10 @@ internal sealed partial class CommandEvaluator
         if (batch.Owner is ForwardOrigin { IsOver: true }) return true;
         // A batch that has not started is checked as a whole by Resume.
         if (from == 0 || !batch.HasStamp) return false;
-        long highest = store.Sessions.HighestOf(batch.Stamp.Id);
+        long highest = _store.Sessions.HighestOf(batch.Stamp.Id);
         if (highest < batch.Stamp.Sequence) return !batch.NewestRecord.IsNone;
         return highest > batch.Stamp.Sequence
-            || store.Sessions.Judge(batch.Stamp, mayLeaveOut: true, out var newest, out _, out _) != SessionVerdict.Repeat
+            || _store.Sessions.Judge(batch.Stamp, mayLeaveOut: true, out var newest, out _, out _) != SessionVerdict.Repeat
             || newest != batch.NewestRecord;
     }
 
@@ -103,7 +121,7 @@ internal sealed partial class CommandEvaluator
         while (last > batch.RecordedThrough && !HasAnswerToKeep(batch, last)) last--;
         if (last <= batch.RecordedThrough) return ReplyDependency.None;
         EncodeReplies(batch, last);
-        var result = store.AppendReply(_term, store.Stamp(clock), new SessionWrite(batch.Stamp, _items.Written));
+        var result = _store.AppendReply(_term, _store.Stamp(_clock), new SessionWrite(batch.Stamp, _items.Written));
         if (result.Appended)
         {
             batch.CommandAt(last).AppendedLsn = result.Lsn.Value;
@@ -116,14 +134,14 @@ internal sealed partial class CommandEvaluator
         return ReplyDependency.None;
     }
 
-    private void EncodeReplies(CommandBatch batch, int through)
+    private void EncodeReplies(CommandBatch batch, int through, int bytesMax = SessionLimits.ReplyBytesMax)
     {
-        _items.Truncate(0);
+        _items.Reset();
         int before = batch.RecordedThrough;
         for (int i = before + 1; i <= through; i++)
         {
             if (i != through && !HasAnswerToKeep(batch, i)) continue;
-            ReplyItems.Write(_items, i - before - 1, batch.ReplyTo(i), batch.ReplyBytes(i));
+            ReplyItems.Write(_items, i - before - 1, batch.ReplyTo(i), batch.ReplyBytes(i), bytesMax);
             before = i;
         }
 
@@ -137,12 +155,10 @@ internal sealed partial class CommandEvaluator
     private int Repeat(CommandBatch batch, Lsn lsn, ReadOnlySpan<byte> items, bool isKept, bool isNewest)
     {
         int last = -1;
-        while (isKept && ReplyItems.TryTake(ref items, batch, ref last))
+        batch.RecordedBytes = items.Length;
+        if (!isKept || !TryTakeReplies(ref items, batch, ref last) || !ReplyItems.Fits(items, batch, last))
         {
-        }
-
-        if (!isKept || !ReplyItems.Fits(items, batch, last))
-        {
+            if (_wanted is not null) return 0;
             if (batch.IsExplicit) SetApplied(batch, lsn);
             else SetUnknown(batch, lsn);
             return batch.Count;
@@ -155,6 +171,34 @@ internal sealed partial class CommandEvaluator
         if (isNewest) return last + 1;
         SetDefinite(batch, last + 1, ShardErrors.LeaderChanged);
         return batch.Count;
+    }
+
+    /// <summary>Returns false if long replies are gone, do not fit the batch, or must be fetched.</summary>
+    private bool TryTakeReplies(ref ReadOnlySpan<byte> items, CommandBatch batch, ref int last)
+    {
+        while (true)
+        {
+            if (!ReplyItems.TryTakeReference(ref items, out var lsn))
+            {
+                var rest = items;
+                if (!ReplyItems.TryTake(ref rest, batch, ref last)) return items is [] or [ReplyItems.EndMark];
+                items = rest;
+                continue;
+            }
+
+            var key = LongReplies.KeyOf(lsn);
+            var lookup = _store.Find(key);
+            if (!lookup.Found || !TryReadValue(key, ref lookup))
+            {
+                if (_wanted is not null) _fetched?.TryAddUsedTo(_wanted);
+                return false;
+            }
+
+            var stored = _value.Written;
+            if (stored.Length < sizeof(long) || BinaryPrimitives.ReadInt64LittleEndian(stored[^sizeof(long)..]) != lsn.Value) return false;
+            for (stored = stored[..^sizeof(long)]; !stored.IsEmpty;)
+                if (!ReplyItems.TryTake(ref stored, batch, ref last)) return false;
+        }
     }
 
     /// <summary>Sets a definite error after the leader has searched its log. It is released once that log is committed.</summary>

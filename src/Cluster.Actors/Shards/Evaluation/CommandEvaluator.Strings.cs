@@ -9,7 +9,7 @@ internal sealed partial class CommandEvaluator
     private ReplyDependency Increment(CommandBatch batch, int index)
     {
         var key = batch.Key(index);
-        if (!TryFind(batch, index, out var lookup)) return ReplyDependency.None;
+        if (!TryFind(batch, index, out var lookup)) return Failed(lookup);
         long old = 0;
         if (lookup.Found)
         {
@@ -37,7 +37,7 @@ internal sealed partial class CommandEvaluator
     private ReplyDependency Append(CommandBatch batch, int index)
     {
         var key = batch.Key(index);
-        if (!TryFind(batch, index, out var lookup)) return ReplyDependency.None;
+        if (!TryFind(batch, index, out var lookup)) return Failed(lookup);
         var more = batch.Value(index);
         if (!lookup.Found) return PutAndCount(batch, index, lookup, more, more.Length);
         int length = lookup.ValueLength(key.Length);
@@ -51,7 +51,7 @@ internal sealed partial class CommandEvaluator
     private ReplyDependency SetRange(CommandBatch batch, int index)
     {
         var key = batch.Key(index);
-        if (!TryFind(batch, index, out var lookup)) return ReplyDependency.None;
+        if (!TryFind(batch, index, out var lookup)) return Failed(lookup);
         var part = batch.Value(index)[sizeof(long)..];
         long offset = NumberOf(batch, index);
         if (part.IsEmpty)
@@ -79,7 +79,7 @@ internal sealed partial class CommandEvaluator
     private ReplyDependency GetDelete(CommandBatch batch, int index)
     {
         var key = batch.Key(index);
-        if (!TryFind(batch, index, out var lookup)) return ReplyDependency.None;
+        if (!TryFind(batch, index, out var lookup)) return Failed(lookup);
         if (lookup.Found && !TryReadValue(key, ref lookup)) return ReplyDependency.None;
         if (!lookup.Found)
         {

@@ -12,9 +12,6 @@ internal sealed partial class CommandEvaluator
     private ValueFetch? _fetched;
     private ValueFetch? _wanted;
 
-    /// <summary>Bytes of values copied since the last transaction began.</summary>
-    private long _readBytes;
-
     /// <summary>
     /// Transfers to the caller the values that stopped the last evaluation and that later commands need; null if it did not stop.
     /// </summary>
@@ -39,10 +36,10 @@ internal sealed partial class CommandEvaluator
             if (!CommandKinds.NeedsValue(batch[i].Kind, batch[i].Flags) && !(reads && isRead)) continue;
             if (_wanted?.Count >= most) return false;
             var key = batch.Key(i);
-            var lookup = store.Find(key);
-            if (!lookup.Found || lookup.IsExpired(clock.Now)) continue;
+            var lookup = _store.Find(key);
+            if (!lookup.Found || lookup.IsExpired(_clock.Now)) continue;
             if (batch[i].Kind == CommandKind.Increment && lookup.ValueLength(key.Length) > StrictInteger.LengthMax) continue;
-            if (store.ReadRangeFromMemory(lookup.Location, key, 0, default, out _) == ValueReadOutcome.NotInMemory
+            if (_store.ReadRangeFromMemory(lookup.Location, key, 0, default, out _) == ValueReadOutcome.NotInMemory
                 && !Want(lookup.Location, key))
                 return false;
         }
@@ -52,24 +49,21 @@ internal sealed partial class CommandEvaluator
 
     /// <summary>
     /// Copies the key's value into <see cref="_value"/>. Returns false, with no side effect on the command, if it must be fetched. A hash
-    /// collision counts as no value.
+    /// collision counts as no value. A staged evaluation is interrupted instead.
     /// </summary>
     private bool TryReadValue(ReadOnlySpan<byte> key, ref KeyLookup lookup)
     {
         _value.Reset();
         int length = lookup.ValueLength(key.Length);
-        _readBytes += length;
         var outcome = ValueReadOutcome.AnotherKey;
-        if (StagedWrites.Holds(lookup.Location))
+        if (length >= 0 && _staged.IsOpen)
         {
-            _staged.ValueOf(lookup.Location).CopyTo(_value.Reserve(length));
-            return true;
+            if (_staged.TryCopy(key, lookup.Location, 0, _value.Reserve(length))) return true;
         }
-
-        if (length >= 0)
+        else if (length >= 0)
         {
             var to = _value.Reserve(length);
-            outcome = store.ReadFromMemory(lookup.Location, key, to);
+            outcome = _store.ReadFromMemory(lookup.Location, key, to);
             if (outcome is ValueReadOutcome.NotInMemory or ValueReadOutcome.Gone
                 && _fetched?.TryCopy(lookup.Location, key, to) is { } known)
                 outcome = known;
@@ -89,7 +83,7 @@ internal sealed partial class CommandEvaluator
         }
     }
 
-    private bool Want(ValueLocation location, ReadOnlySpan<byte> key) => (_wanted ??= new ValueFetch(store)).TryAdd(location, key);
+    private bool Want(ValueLocation location, ReadOnlySpan<byte> key) => (_wanted ??= new ValueFetch(_store)).TryAdd(location, key);
 
     /// <summary>The value that was read last, or nil.</summary>
     private void AnswerOld(CommandBatch batch, int index, bool hasOld)

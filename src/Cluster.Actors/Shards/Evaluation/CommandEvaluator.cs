@@ -7,36 +7,40 @@ using Cluster.Storage.Time;
 
 namespace Cluster.Actors.Shards;
 
-/// <summary>A value on disk, or a scan, which must be read on a blocking thread.</summary>
-/// <param name="Pin">Pins the value's location. A later lookup could find a newer value, even from the same connection.</param>
-/// <param name="Now">The time of a scan, µs since 1970.</param>
-/// <param name="Page">The keys of a scan.</param>
-internal readonly record struct ColdValue(int Command, ValueLocation Location, ValuePin? Pin, long Now = 0, ScanPage? Page = null)
-{
-    public static ColdValue Of(ShardStore store, int command, ValueLocation location) => new(command, location, store.Pin(location));
-
-    public static void Release(IEnumerable<ColdValue> values)
-    {
-        foreach (var value in values)
-        {
-            value.Pin?.Dispose();
-            value.Page?.Dispose();
-        }
-    }
-}
-
 /// <summary>
 /// Evaluates batches on the leader against committed and pending state. Owned by the shard's actor. Replies are written immediately, and
 /// the returned dependency says when they may be released (R7, R10). Evaluation pauses at the first command that needs a value from disk.
 /// Each command is evaluated completely or not at all.
 /// </summary>
-internal sealed partial class CommandEvaluator(ShardStore store, HybridClock clock, WritePolicy defaultPolicy)
+internal sealed partial class CommandEvaluator
 {
+    private readonly ShardStore _store;
+    private readonly HybridClock _clock;
+    private readonly WritePolicy _defaultPolicy;
     private KeyOperation[] _operations = new KeyOperation[16];
     private Term _term;
     private WritePolicy _policy;
 
-    public ReplyLimiter Limiter { get; init; } = new(store, new ReplyMemory(TimeProvider.System));
+    public CommandEvaluator(ShardStore store, HybridClock clock, WritePolicy defaultPolicy)
+    {
+        (_store, _clock, _defaultPolicy) = (store, clock, defaultPolicy);
+        Limiter = new ReplyLimiter(store, new ReplyMemory(TimeProvider.System));
+        _nested = new NestedCommands(this);
+        _staged = new StagedKeys(store, clock, _nested);
+        _nested.Keyspace = _staged.Keyspace;
+        _reply = new ReplyBuffer(_staged.Keyspace);
+    }
+
+    public ReplyLimiter Limiter { get; init; }
+
+    /// <summary>The shards of the cluster. A script may use only the keys of its own.</summary>
+    public int Shards { get => _staged.Shards; init => _staged.Shards = value; }
+
+    /// <inheritdoc cref="ShardSettings.ActorStepsMax"/>
+    public long StepsMax { init => _staged.StepsMax = value; }
+
+    /// <summary>Cluster time. It stands still within a staged evaluation.</summary>
+    private long Now => _staged.IsOpen ? _staged.ClusterTime : _clock.Now;
 
     /// <summary>The values of the last evaluation that are still to be read; their commands have no reply yet.</summary>
     public List<ColdValue> Cold { get; } = [];
@@ -52,16 +56,16 @@ internal sealed partial class CommandEvaluator(ShardStore store, HybridClock clo
 
     /// <summary>
     /// Evaluates the commands from <paramref name="from"/> and adds their dependencies. Returns the index of the first command that needs
-    /// values (<see cref="TakeWanted"/>), or the command count.
+    /// values (<see cref="TakeWanted"/>) or a worker, or the command count.
     /// </summary>
     /// <param name="fetched">Values read for this batch. Only those that are still current are used.</param>
     public int Evaluate(CommandBatch batch, int from, Term term, ValueFetch? fetched, ref ReplyDependency dependency)
     {
         if (from == 0) batch.NoteDispatch();
         Cold.Clear();
-        HasExpired = false;
+        HasExpired = NeedsWorker = MayUseWorker = false;
         _term = term;
-        _policy = batch.Policy.Or(defaultPolicy);
+        _policy = batch.Policy.Or(_defaultPolicy);
         _fetched = fetched;
         if (term != _watchedTerm) ForgetWatches(term);
         if (IsOvertaken(batch, from))
@@ -71,6 +75,7 @@ internal sealed partial class CommandEvaluator(ShardStore store, HybridClock clo
         }
 
         if (from == 0 && batch.HasStamp) from = Resume(batch, ref dependency);
+        if (_wanted is not null) return 0;
         if (from == 0) Limiter.Begin(batch);
         if (Impossible is not null) RefuseImpossible(batch, from);
 
@@ -78,7 +83,8 @@ internal sealed partial class CommandEvaluator(ShardStore store, HybridClock clo
         {
             // Commands that the caller rejected beforehand already have a reply.
             if (batch.IsAnswered(i) || !Limiter.Admits(batch, i)) continue;
-            var own = EvaluateOne(batch, i);
+            var own = IsStaged(batch, i) ? EvaluateStaged(batch, i) : EvaluateOne(batch, i);
+            if (NeedsWorker) return i;
             if (_wanted is not null)
             {
                 if (batch[i].Kind != CommandKind.Transaction) LookAhead(batch, i + 1);
@@ -125,14 +131,14 @@ internal sealed partial class CommandEvaluator(ShardStore store, HybridClock clo
                 return Get(batch, index);
             case CommandKind.Exists:
             {
-                if (!TryFind(batch, index, out var lookup)) return ReplyDependency.None;
+                if (!TryFind(batch, index, out var lookup)) return Failed(lookup);
                 batch.SetInteger(index, lookup.Found ? 1 : 0);
                 return ReplyDependency.Look(lookup.PendingLsn);
             }
 
             case CommandKind.Length:
             {
-                if (!TryFind(batch, index, out var lookup)) return ReplyDependency.None;
+                if (!TryFind(batch, index, out var lookup)) return Failed(lookup);
                 batch.SetInteger(index, lookup.Found ? lookup.ValueLength(batch[index].KeyLength) : 0);
                 return ReplyDependency.Look(lookup.PendingLsn);
             }
@@ -161,21 +167,21 @@ internal sealed partial class CommandEvaluator(ShardStore store, HybridClock clo
                 return SetMany(batch, index);
             case CommandKind.Watch:
                 return Watch(batch, index);
+            case CommandKind.Call:
+                return Call(batch, index);
             case var _ when _staged.IsOpen:
                 batch.SetError(index, "ERR Command not allowed inside a transaction"u8);
                 return ReplyDependency.None;
-            case CommandKind.Transaction:
-                return Transaction(batch, index);
             case CommandKind.Scan:
-                ScanReader.Begin(store, batch, index, Cold, withPending: true, clock.Now);
-                return ReplyDependency.Look(store.LastPendingLsn);
+                ScanReader.Begin(_store, batch, index, Cold, withPending: true, _clock.Now);
+                return ReplyDependency.Look(_store.LastPendingLsn);
             case CommandKind.Count:
-                batch.SetInteger(index, store.CountWithPending());
-                return ReplyDependency.Look(store.LastPendingLsn);
+                batch.SetInteger(index, _store.CountWithPending());
+                return ReplyDependency.Look(_store.LastPendingLsn);
             case CommandKind.FlushAll:
             {
                 batch.SetOk(index);
-                var result = store.AppendFlushKeys(_term, store.Stamp(clock), Write(batch, index));
+                var result = _store.AppendFlushKeys(_term, _store.Stamp(_clock), Write(batch, index));
                 if (!Appended(batch, index, result)) return ReplyDependency.None;
                 _watched.AllChanged(result.Lsn);
                 return ReplyDependency.BlindWrite(result.Lsn, _policy);
@@ -189,11 +195,12 @@ internal sealed partial class CommandEvaluator(ShardStore store, HybridClock clo
 
     private ReplyDependency Get(CommandBatch batch, int index)
     {
-        if (!TryFind(batch, index, out var lookup)) return ReplyDependency.None;
+        if (!TryFind(batch, index, out var lookup)) return Failed(lookup);
+        if (lookup.Tag != 0) lookup = lookup with { Found = false };
         if (_staged.IsOpen) return GetStaged(batch, index, lookup);
         if (!lookup.Found) CommittedReader.SetAbsent(batch, index);
-        else if (!CommittedReader.TryCopyFromMemory(store, batch, index, lookup.Location))
-            Cold.Add(ColdValue.Of(store, index, lookup.Location));
+        else if (!CommittedReader.TryCopyFromMemory(_store, batch, index, lookup.Location))
+            Cold.Add(ColdValue.Of(_store, index, lookup.Location));
         return ReplyDependency.Look(lookup.PendingLsn);
     }
 
@@ -220,7 +227,7 @@ internal sealed partial class CommandEvaluator(ShardStore store, HybridClock clo
         bool hasOld = false;
         if (looks)
         {
-            if (!TryFind(batch, index, out lookup)) return ReplyDependency.None;
+            if (!TryFind(batch, index, out lookup)) return Failed(lookup);
             if ((flags & CommandFlags.ReturnOld) != 0 && lookup.Found)
             {
                 if (!TryReadValue(key, ref lookup)) return ReplyDependency.None;
@@ -248,7 +255,7 @@ internal sealed partial class CommandEvaluator(ShardStore store, HybridClock clo
 
     private ReplyDependency Delete(CommandBatch batch, int index)
     {
-        if (!TryFind(batch, index, out var lookup)) return ReplyDependency.None;
+        if (!TryFind(batch, index, out var lookup)) return Failed(lookup);
         if (!lookup.Found)
         {
             batch.SetInteger(index, 0);
@@ -281,13 +288,13 @@ internal sealed partial class CommandEvaluator(ShardStore store, HybridClock clo
 
         if (_staged.IsOpen)
         {
-            for (var pairs = batch.Pairs(index); pairs.Next();) _staged.Put(pairs.Key, pairs.Value, expiresAt: 0);
+            for (var pairs = batch.Pairs(index); pairs.Next();) StageString(pairs.Key, pairs.Value, expiresAt: 0);
             batch.SetOk(index);
             return ReplyDependency.None;
         }
 
         batch.SetOk(index);
-        var result = store.AppendKeys(_term, store.Stamp(clock), Write(batch, index), batch.Value(index), _operations.AsSpan(0, count));
+        var result = _store.AppendKeys(_term, _store.Stamp(_clock), Write(batch, index), batch.Value(index), _operations.AsSpan(0, count));
         if (!Appended(batch, index, result)) return ReplyDependency.None;
         NoteChanges(batch.Value(index), _operations.AsSpan(0, count), result.Lsn);
         return ReplyDependency.BlindWrite(result.Lsn, _policy);
@@ -295,32 +302,36 @@ internal sealed partial class CommandEvaluator(ShardStore store, HybridClock clo
 
     /// <summary>
     /// Looks up the command's key. An expired key is deleted with a record (S11), so that it cannot reappear under another leader's clock.
-    /// Returns false and sets the command's error if that append is rejected.
+    /// Returns false if that needs a value from disk. Returns false with an error if that append is rejected, or the type is wrong.
     /// </summary>
     private bool TryFind(CommandBatch batch, int index, out KeyLookup lookup)
     {
         var key = batch.Key(index);
-        if (!_staged.IsOpen || !_staged.TryFind(key, out lookup)) lookup = store.Find(key);
-        if (lookup.ExpiresAt == 0 || !lookup.IsExpired(_foundAt = clock.Now)) return true;
-        var result = RemoveExpired(key);
-        if (!result.Appended)
-        {
-            batch.SetError(index, ShardErrors.Of(result.Refusal));
-            return false;
-        }
-
-        HasExpired |= !_staged.IsOpen;
-        lookup = new KeyLookup(false, _staged.IsOpen ? lookup.PendingLsn : result.Lsn, default);
-        return true;
+        lookup = _staged.IsOpen ? _staged.Lookup(key) : _store.Find(key);
+        if (lookup.ExpiresAt != 0 && lookup.IsExpired(_foundAt = Now)) return TryAppendExpired(batch, index, key, ref lookup);
+        if (lookup.Tag == 0 || !CommandKinds.NeedsString(batch[index].Kind, batch[index].Flags)) return true;
+        batch.SetDataError(index, CommandCall.WrongType);
+        return false;
     }
 
+    /// <summary>The dependency of a command whose <see cref="TryFind"/> has returned false.</summary>
+    private static ReplyDependency Failed(in KeyLookup lookup) =>
+        lookup.Found ? ReplyDependency.Look(lookup.PendingLsn) : ReplyDependency.None;
+
     /// <summary>Writes the command's key. The reply must be set first, because the record carries it (R11).</summary>
-    private AppendResult Put(CommandBatch batch, int index, ReadOnlySpan<byte> value, long expiresAt)
+    /// <param name="tag">Not 0 only for the head that the key has already.</param>
+    private AppendResult Put(CommandBatch batch, int index, ReadOnlySpan<byte> value, long expiresAt, byte tag = 0)
     {
         var key = batch.Key(index);
-        if (_staged.IsOpen) return _staged.Put(key, value, expiresAt);
-        var result = store.AppendPut(_term, store.Stamp(clock), Write(batch, index), key, value, expiresAt);
-        if (!_watched.IsEmpty) _watched.Changed(store.HashOf(key), result.Lsn);
+        if (_staged.IsOpen)
+        {
+            if (tag == 0) StageString(key, value, expiresAt);
+            else _staged.Writes.Put(key, value, expiresAt, tag);
+            return AppendResult.At(Lsn.None);
+        }
+
+        var result = _store.AppendPut(_term, _store.Stamp(_clock), Write(batch, index), key, value, expiresAt, tag);
+        if (!_watched.IsEmpty) _watched.Changed(_store.HashOf(key), result.Lsn);
         return result;
     }
 
@@ -328,26 +339,49 @@ internal sealed partial class CommandEvaluator(ShardStore store, HybridClock clo
     private AppendResult Remove(CommandBatch batch, int index)
     {
         var key = batch.Key(index);
-        if (_staged.IsOpen) return _staged.Remove(key);
-        var result = store.AppendDelete(_term, store.Stamp(clock), Write(batch, index), key);
-        if (!_watched.IsEmpty) _watched.Changed(store.HashOf(key), result.Lsn);
+        if (_staged.IsOpen)
+        {
+            _staged.Release(key);
+            _staged.Writes.Remove(key);
+            return AppendResult.At(Lsn.None);
+        }
+
+        var result = _store.AppendDelete(_term, _store.Stamp(_clock), Write(batch, index), key);
+        if (!_watched.IsEmpty) _watched.Changed(_store.HashOf(key), result.Lsn);
         return result;
     }
 
-    /// <summary>An expiry is not part of the command's write, so it has no stamp.</summary>
-    private AppendResult RemoveExpired(ReadOnlySpan<byte> key) => _staged.IsOpen ? _staged.Remove(key) : AppendExpired(key);
-
-    private AppendResult AppendExpired(ReadOnlySpan<byte> key)
+    private void StageString(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long expiresAt)
     {
-        var result = store.AppendDelete(_term, store.Stamp(clock), session: default, key);
-        if (!_watched.IsEmpty) _watched.Changed(store.HashOf(key), result.Lsn);
-        return result;
+        _staged.Release(key);
+        _staged.Writes.Put(key, value, expiresAt);
+    }
+
+    /// <summary>Leaves the lookup as that of a missing key. Returns false as <see cref="TryFind"/> does.</summary>
+    private bool TryAppendExpired(CommandBatch batch, int index, ReadOnlySpan<byte> key, ref KeyLookup lookup)
+    {
+        _value.Reset();
+        bool isRead = !KeyTags.HasPages(lookup.Tag) || TryReadValue(key, ref lookup);
+        lookup = default;
+        if (!isRead) return false;
+        var result = _store.AppendExpiry(_term, _store.Stamp(_clock), key, _value.Written);
+        if (!result.Appended)
+        {
+            batch.SetError(index, ShardErrors.Of(result.Refusal));
+            return false;
+        }
+
+        if (!_watched.IsEmpty) _watched.Changed(_store.HashOf(key), result.Lsn);
+        HasExpired = true;
+        lookup = new KeyLookup(false, result.Lsn, default);
+        return true;
     }
 
     private bool Appended(CommandBatch batch, int index, AppendResult result)
     {
         if (result.Appended)
         {
+            if (result.Lsn.IsNone) return true; // It is only staged.
             batch.CommandAt(index).AppendedLsn = result.Lsn.Value;
             NoteRecord(batch, index, result.Lsn);
             return true;

@@ -45,10 +45,12 @@ internal static class CommittedReader
     /// <summary>
     /// Evaluates reads from memory and adds the rest to <paramref name="cold"/>. Writes are rejected. Keys expired at
     /// <paramref name="now"/> (cluster time) are hidden, but are counted until the leader deletes them.
+    /// Returns false, with no replies, if a data command needs the disk or takes long. The leader must serve the batch then.
     /// </summary>
-    public static void Evaluate(
-        ShardStore store, ReplyLimiter limiter, CommandBatch batch, List<ColdValue> cold, long now, HybridClock clock)
+    public static bool TryEvaluate(
+        ShardStore store, CommandEvaluator evaluator, CommandBatch batch, List<ColdValue> cold, long now, HybridClock clock)
     {
+        var limiter = evaluator.Limiter;
         cold.Clear();
         limiter.Begin(batch);
         for (int i = 0; i < batch.Count; i++)
@@ -59,7 +61,8 @@ internal static class CommittedReader
                 case CommandKind.Get or CommandKind.GetRange:
                 {
                     var lookup = store.FindCommitted(batch.Key(i));
-                    if (!lookup.Found || lookup.IsExpired(now)) SetAbsent(batch, i);
+                    if (IsWrongType(batch, i, lookup, now)) break;
+                    if (!lookup.Found || lookup.IsExpired(now) || lookup.Tag != 0) SetAbsent(batch, i);
                     else if (!TryCopyFromMemory(store, batch, i, lookup.Location)) cold.Add(ColdValue.Of(store, i, lookup.Location));
                     break;
                 }
@@ -74,6 +77,7 @@ internal static class CommittedReader
                 case CommandKind.Length:
                 {
                     var lookup = store.FindCommitted(batch.Key(i));
+                    if (IsWrongType(batch, i, lookup, now)) break;
                     batch.SetInteger(i, lookup.Found && !lookup.IsExpired(now) ? lookup.ValueLength(batch[i].KeyLength) : 0);
                     break;
                 }
@@ -81,6 +85,11 @@ internal static class CommittedReader
                 case CommandKind.TimeToLive:
                     batch.SetInteger(i, CommandEvaluator.TimeLeft(store.FindCommitted(batch.Key(i)), batch[i].Flags, now, clock));
                     break;
+                case CommandKind.Call when !batch[i].IsWrite:
+                    if (evaluator.TryReadCommitted(batch, i, now)) break;
+                    ColdValue.Release(cold);
+                    batch.ClearReplies();
+                    return false;
                 case CommandKind.Scan:
                     ScanReader.Begin(store, batch, i, cold, withPending: false, now);
                     break;
@@ -94,6 +103,15 @@ internal static class CommittedReader
         }
 
         limiter.End(batch);
+        return true;
+    }
+
+    /// <summary>Sets the error if it returns true.</summary>
+    private static bool IsWrongType(CommandBatch batch, int index, in KeyLookup lookup, long now)
+    {
+        if (lookup.Tag == 0 || lookup.IsExpired(now) || !CommandKinds.NeedsString(batch[index].Kind, batch[index].Flags)) return false;
+        batch.SetDataError(index, CommandCall.WrongType);
+        return true;
     }
 
     /// <summary>False if there is no memory. The command has its error then.</summary>

@@ -89,7 +89,7 @@ internal sealed class ReplyLimiter(ShardStore store, ReplyMemory memory)
 
     private int SizeOf(CommandBatch batch, int index)
     {
-        if (batch[index].Kind is CommandKind.Scan or CommandKind.Transaction) return 0;
+        if (batch[index].Kind is CommandKind.Scan or CommandKind.Transaction or CommandKind.Call) return 0;
         var key = batch.Key(index);
         var lookup = batch.ReadOnly ? store.FindCommitted(key) : store.Find(key);
         int length = lookup.Found ? Math.Max(0, lookup.ValueLength(key.Length)) : 0;
@@ -103,7 +103,7 @@ internal sealed class ReplyLimiter(ShardStore store, ReplyMemory memory)
     private static bool ReturnsBytes(in Command command) => command.Kind switch
     {
         CommandKind.Get or CommandKind.GetRange or CommandKind.GetDelete or CommandKind.GetExpire => true,
-        CommandKind.Scan or CommandKind.Transaction => true,
+        CommandKind.Scan or CommandKind.Transaction or CommandKind.Call => true,
         CommandKind.Set => (command.Flags & CommandFlags.ReturnOld) != 0,
         _ => false,
     };

@@ -1,105 +1,116 @@
+using System.Runtime.InteropServices;
 using Cluster.Storage;
 using Cluster.Storage.Keys;
 
 namespace Cluster.Actors.Shards;
 
 /// <summary>
-/// A transaction's uncommitted writes, one per key, visible to its later commands. They are appended as one record or discarded. Owned by
-/// the evaluator.
+/// The writes of a transaction, script or data command, one per key, visible to its later commands. They are appended as one record or
+/// discarded.
 /// </summary>
 internal sealed class StagedWrites(ShardStore store)
 {
-    /// <summary>
-    /// Bytes of all values that commands of one transaction write, also those that are overwritten in it: somewhat more than a record
-    /// holds.
-    /// </summary>
+    /// <summary>Bytes of all keys and values, with the room that overwritten ones left: somewhat more than a record holds.</summary>
     private const long BytesMax = 192L << 20;
 
     /// <summary>The file number that marks a staged value. Real files are numbered upward from the low end.</summary>
     private const uint StagedFile = uint.MaxValue;
 
+    private const int KeptMax = 256;
+
     private readonly PooledBytes _bytes = new();
-    private readonly Dictionary<KeyHash, int> _indexes = [];
-    private KeyOperation[] _operations = new KeyOperation[16];
-    private int _count;
+    private readonly List<KeyOperation> _operations = [];
 
-    /// <summary>A transaction is being evaluated.</summary>
-    public bool IsOpen { get; private set; }
+    /// <summary>The room of each operation's value.</summary>
+    private readonly List<int> _capacities = [];
 
-    public bool IsTooLarge { get; private set; }
+    private Dictionary<KeyHash, int> _indexes = [];
 
     public ReadOnlySpan<byte> Bytes => _bytes.Written;
 
-    public ReadOnlySpan<KeyOperation> Operations => _operations.AsSpan(0, _count);
+    public ReadOnlySpan<KeyOperation> Operations => CollectionsMarshal.AsSpan(_operations);
+
+    public static CommandLimitException TooLarge() => new("ERR the transaction is too large");
 
     /// <summary>Whether the location came from <see cref="TryFind"/>.</summary>
     public static bool Holds(ValueLocation location) => location.File == StagedFile;
 
-    public void Open() => IsOpen = true;
+    /// <summary>Whether a value of that size can be added, with room to spare in the record.</summary>
+    public bool HasRoom(int bytes) => _bytes.Length + bytes < KeyOperationFormat.ValueBytesMax;
 
-    public void Close()
+    public void Clear()
     {
-        IsOpen = IsTooLarge = false;
-        _count = 0;
-        _indexes.Clear();
+        _operations.Clear();
+        _capacities.Clear();
         _bytes.Reset();
-        if (_operations.Length > 1024) _operations = new KeyOperation[16];
+        if (_operations.Capacity <= KeptMax) _indexes.Clear();
+        else (_indexes, _operations.Capacity, _capacities.Capacity) = ([], 0, 0);
     }
 
-    /// <summary>The key's state if the transaction has written it.</summary>
-    public bool TryFind(ReadOnlySpan<byte> key, out KeyLookup lookup)
+    /// <summary>The key's state if it was written here.</summary>
+    public bool TryFind(in KeyHash hash, out KeyLookup lookup)
     {
         lookup = default;
-        if (_count == 0 || !_indexes.TryGetValue(store.HashOf(key), out int index)) return false;
-        ref var operation = ref _operations[index];
+        if (_operations.Count == 0 || !_indexes.TryGetValue(hash, out int index)) return false;
+        ref readonly var operation = ref Operations[index];
         if (operation.Kind == KeyOperationKind.Delete) return true;
         bool expires = operation.ExpiresAt != 0;
         int length = KeyOperationFormat.HeaderBytes(expires) + operation.KeyLength + operation.ValueLength;
-        lookup = new KeyLookup(true, Lsn.None, new ValueLocation(StagedFile, (uint)index, length, expires), operation.ExpiresAt);
+        var location = new ValueLocation(StagedFile, (uint)index, length, expires, operation.Tag);
+        lookup = new KeyLookup(true, Lsn.None, location, operation.ExpiresAt);
         return true;
     }
 
     public ReadOnlySpan<byte> ValueOf(ValueLocation location)
     {
-        ref var operation = ref _operations[(int)location.Offset];
+        ref readonly var operation = ref Operations[(int)location.Offset];
         return _bytes.Slice(operation.ValueOffset, operation.ValueLength);
     }
 
-    public AppendResult Put(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long expiresAt)
+    public void Put(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long expiresAt = 0, byte tag = 0)
     {
-        if (value.Length > KeyOperationFormat.ValueBytesMax || !HasRoom(key.Length + value.Length)) return Refuse();
-        ref var operation = ref OperationOf(key);
-        int offset = _bytes.Length;
-        _bytes.Append(value);
-        operation = operation with { Kind = KeyOperationKind.Put, ValueOffset = offset, ValueLength = value.Length, ExpiresAt = expiresAt };
-        return AppendResult.At(Lsn.None);
+        if (value.Length > KeyOperationFormat.ValueBytesMax) throw new CommandLimitException("ERR key or value too large");
+        ref var operation = ref OperationOf(key, out int index);
+        int offset = operation.ValueOffset, room = _capacities[index];
+        if (value.Length > room)
+        {
+            // A page that a script writes again and again tends to grow.
+            room = room == 0 ? value.Length : value.Length + Math.Min(value.Length, 4096);
+            offset = Reserve(_capacities[index] = room);
+        }
+
+        value.CopyTo(_bytes.Range(offset, value.Length));
+        operation = operation with
+        {
+            Kind = KeyOperationKind.Put, ValueOffset = offset, ValueLength = value.Length, ExpiresAt = expiresAt, Tag = tag,
+        };
     }
 
-    public AppendResult Remove(ReadOnlySpan<byte> key)
+    public void Remove(ReadOnlySpan<byte> key)
     {
-        if (!HasRoom(key.Length)) return Refuse();
-        ref var operation = ref OperationOf(key);
-        operation = operation with { Kind = KeyOperationKind.Delete, ValueOffset = 0, ValueLength = 0, ExpiresAt = 0 };
-        return AppendResult.At(Lsn.None);
+        ref var operation = ref OperationOf(key, out _);
+        operation = operation with { Kind = KeyOperationKind.Delete, ValueLength = 0, ExpiresAt = 0, Tag = 0 };
     }
 
-    private bool HasRoom(long bytes) => _bytes.Length + bytes <= BytesMax;
-
-    private AppendResult Refuse()
+    private int Reserve(int bytes)
     {
-        IsTooLarge = true;
-        return AppendResult.Refused(AppendRefusal.TooLarge);
+        if ((long)_bytes.Length + bytes > BytesMax) throw TooLarge();
+        _bytes.Reserve(bytes);
+        return _bytes.Length - bytes;
     }
 
-    private ref KeyOperation OperationOf(ReadOnlySpan<byte> key)
+    private ref KeyOperation OperationOf(ReadOnlySpan<byte> key, out int index)
     {
-        var hash = store.HashOf(key);
-        if (_indexes.TryGetValue(hash, out int known)) return ref _operations[known];
-        if (_count == _operations.Length) Array.Resize(ref _operations, _count * 2);
-        _indexes.Add(hash, _count);
-        ref var operation = ref _operations[_count++];
-        operation = new KeyOperation(KeyOperationKind.Delete, _bytes.Length, key.Length, 0, 0);
-        _bytes.Append(key);
-        return ref operation;
+        ref int known = ref CollectionsMarshal.GetValueRefOrAddDefault(_indexes, store.HashOf(key), out bool exists);
+        if (!exists)
+        {
+            known = _operations.Count;
+            _operations.Add(new KeyOperation(KeyOperationKind.Delete, _bytes.Length, key.Length, 0, 0));
+            _capacities.Add(0);
+            key.CopyTo(_bytes.Range(Reserve(key.Length), key.Length));
+        }
+
+        index = known;
+        return ref CollectionsMarshal.AsSpan(_operations)[index];
     }
 }

@@ -26,6 +26,9 @@ internal sealed class ValueFetch(ShardStore store) : IBlockingWork, IShardEvent
     /// <summary>The fetch has completed or was never started.</summary>
     public bool IsDone { get; set; }
 
+    /// <summary>The values that were copied. The evaluator clears it for each command that may have to start again.</summary>
+    public HashSet<ValueLocation> Used { get; } = [];
+
     public HeldBatch? For { get; private set; }
 
     public Exception? Failure { get; private set; }
@@ -71,12 +74,21 @@ internal sealed class ValueFetch(ShardStore store) : IBlockingWork, IShardEvent
     }
 
     /// <summary>Copies the value at the location and returns Copied or AnotherKey. Returns null if it must be read again.</summary>
-    public ValueReadOutcome? TryCopy(ValueLocation location, ReadOnlySpan<byte> key, Span<byte> to)
+    public ValueReadOutcome? TryCopy(ValueLocation location, ReadOnlySpan<byte> key, Span<byte> to, int offset = 0)
     {
         if (!_entries.TryGetValue(location, out var entry)) return null;
         if (!_bytes.Slice(entry.KeyOffset, entry.KeyLength).SequenceEqual(key)) return ValueReadOutcome.AnotherKey;
-        if (entry.Outcome == ValueReadOutcome.Copied) _bytes.Slice(entry.ValueOffset, entry.ValueLength).CopyTo(to);
+        Used.Add(location);
+        if (entry.Outcome == ValueReadOutcome.Copied) _bytes.Slice(entry.ValueOffset + offset, to.Length).CopyTo(to);
         return entry.Outcome is ValueReadOutcome.Copied or ValueReadOutcome.AnotherKey ? entry.Outcome : null;
+    }
+
+    /// <summary>Adds the values that were copied from this fetch to the next one. Returns false if that would become too large.</summary>
+    public bool TryAddUsedTo(ValueFetch next)
+    {
+        foreach (var location in Used)
+            if (!next.TryAdd(location, _bytes.Slice(_entries[location].KeyOffset, _entries[location].KeyLength))) return false;
+        return true;
     }
 
     /// <summary>Frees the memory. Must not be called while the fetch runs.</summary>

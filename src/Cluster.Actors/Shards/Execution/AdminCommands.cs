@@ -28,7 +28,7 @@ internal sealed class AdminCommands(
     {
         var kind = batch[0].Kind;
         if (kind == CommandKind.Bookmark) waiting.Add(batch, ReplyDependency.Look(bookmarks.Issue(batch)));
-        else if (kind is CommandKind.WaitBookmark or CommandKind.Staleness) reads.Read(batch);
+        else if (kind is CommandKind.WaitBookmark or CommandKind.Staleness) reads.Describe(batch, now);
         else if (kind == CommandKind.ReplicationSlot) slots.Execute(batch, now);
         else if (batch.Key(0).Length != NodeIdBytes) batch.Reject("ERR a node id has 16 bytes"u8);
         else

@@ -4,7 +4,7 @@ namespace Cluster.Actors.Shards;
 
 /// <summary>
 /// Evaluates the batches that a leader has accepted. A batch is held while it needs a value from disk or while writes are throttled.
-/// Later batches of its lane are held behind it.
+/// Later batches of its lane are held behind it. All batches are held while a long command runs alone (C19).
 /// </summary>
 internal sealed class BatchExecutor(
     ReplicaContext context, CommandEvaluator evaluator, WaitingBatches waiting, ColdReads coldReads, WriteThrottle throttle,
@@ -12,6 +12,9 @@ internal sealed class BatchExecutor(
 {
     /// <summary>A command is rejected after this many fetches: its key keeps being written, or its value keeps moving.</summary>
     private const int FetchAttemptsMax = 32;
+
+    /// <summary>A data command runs on a worker after this many fetches. That is more than one path through a collection needs.</summary>
+    private const int DataFetchesMax = 12;
 
     /// <summary>Above this size of fetched values, nothing is prefetched.</summary>
     private const long PrefetchBytesMax = 64L << 20;
@@ -24,6 +27,14 @@ internal sealed class BatchExecutor(
 
     /// <summary>Stays set if the evaluation throws.</summary>
     private CommandBatch? _evaluating;
+
+    /// <summary>The batch whose next command runs alone, or waits for the commit of all earlier writes in order to.</summary>
+    private HeldBatch? _alone;
+
+    private LongCommand? _long;
+
+    /// <summary>No key may be changed.</summary>
+    public bool RunsAlone => _alone is not null;
 
     /// <summary>Commands evaluated since the replica started.</summary>
     public long Commands { get; private set; }
@@ -40,7 +51,7 @@ internal sealed class BatchExecutor(
             return;
         }
 
-        if (batch.HasWrite && !throttle.MayWrite())
+        if (RunsAlone || (batch.HasWrite && !throttle.MayWrite()))
         {
             TryHold(batch);
             return;
@@ -76,6 +87,38 @@ internal sealed class BatchExecutor(
         if (_leadership.CanFinishAccepted) ResumeLane(held.Lane);
     }
 
+    /// <summary>Starts the command that waits to run alone, once no write is pending.</summary>
+    public void CommitAdvanced()
+    {
+        if (_alone is not { } held || _long is not null || !context.Store.LastPendingLsn.IsNone) return;
+        var command = evaluator.BeginLong(held.Batch, held.Next, context.Mailbox);
+        if (context.Workers.TryRunScan(command)) _long = command;
+        else command.Release();
+    }
+
+    public void LongCommandDone(LongCommand command)
+    {
+        if (command != _long)
+        {
+            command.Release();
+            return;
+        }
+
+        if (command.Failure is { } failure) context.Journal.Error(failure, "a long command has failed and changed nothing");
+        var held = _alone!;
+        (_alone, _long) = (null, null);
+        if (_leadership.CanFinishAccepted) Resume(held, command);
+        command.Release();
+        if (_leadership.CanFinishAccepted) ResumeLanes();
+    }
+
+    /// <summary>Ends the long command with that error and without effects. Returns false if none runs.</summary>
+    public bool StopLongCommand(string error)
+    {
+        _long?.Evaluator.Stop(error);
+        return _long is not null;
+    }
+
     public void ResumeHeld()
     {
         if (HasHeld && _leadership.CanAppend) ResumeLanes();
@@ -86,7 +129,11 @@ internal sealed class BatchExecutor(
         waiting.Expire(now, _leadership.Term);
         if (HasHeld)
         {
-            while (_held.FirstOlderThan(now - context.WriteTimeoutMicros) is { } held) RejectRest(held, throttle.Reason);
+            // The rest of the timeout is for its reply, and for the commands that have waited behind it.
+            if (now - _alone?.Batch.Progress.SubmittedAt > context.WriteTimeoutMicros / 5 * 4)
+                StopLongCommand("ERR the command was stopped and changed nothing: it takes longer than cluster.write-timeout allows");
+            while (_held.FirstOlderThan(now - context.WriteTimeoutMicros) is { } held) RejectRest(held, HoldReason);
+            CommitAdvanced();
             if (_leadership.CanFinishAccepted) ResumeLanes();
         }
 
@@ -98,6 +145,7 @@ internal sealed class BatchExecutor(
     {
         var batches = new List<CommandBatch>();
         waiting.TakeAll(batches);
+        AbandonLongCommand();
         _held.TakeAll(batches);
         coldReads.TakeLeaderReads(batches);
         return batches;
@@ -112,6 +160,14 @@ internal sealed class BatchExecutor(
         return _held.IsFirst(batch) ? null : batch;
     }
 
+    private ReadOnlySpan<byte> HoldReason => RunsAlone ? ShardErrors.LongCommand : throttle.Reason;
+
+    private void AbandonLongCommand()
+    {
+        StopLongCommand("ERR the command was abandoned");
+        (_alone, _long) = (null, null);
+    }
+
     private int Evaluate(CommandBatch batch, int from, ValueFetch? fetched, ref ReplyDependency dependency)
     {
         _evaluating = batch;
@@ -119,6 +175,7 @@ internal sealed class BatchExecutor(
         int next = evaluator.Evaluate(batch, from, _leadership.Term, fetched, ref dependency);
         Commands += next - from;
         _evaluating = null;
+        evaluator.LogFault(context.Journal);
         if (batch.ArgumentsAt is not null) largeRecords.Note(batch, from, next);
         return next;
     }
@@ -136,7 +193,7 @@ internal sealed class BatchExecutor(
     {
         if (_held.Count >= context.Settings.QueueBatchesMax)
         {
-            batch.Reject(throttle.Reason);
+            batch.Reject(HoldReason);
             return null;
         }
 
@@ -157,8 +214,16 @@ internal sealed class BatchExecutor(
 
     private void Fetch(HeldBatch held)
     {
-        var wanted = evaluator.TakeWanted()!;
+        var wanted = evaluator.TakeWanted();
         _held.SetFetch(held, null);
+        if (wanted is null || (evaluator.MayUseWorker && held.Attempts >= DataFetchesMax))
+        {
+            wanted?.Release();
+            _alone = held;
+            CommitAdvanced();
+            return;
+        }
+
         bool isAllowed = held.Attempts++ < FetchAttemptsMax && _held.FetchBytes + wanted.Bytes <= FetchBytesMax;
         if (isAllowed && wanted.TryStart(held, context.Workers, context.Mailbox))
         {
@@ -177,30 +242,36 @@ internal sealed class BatchExecutor(
 
     private void ResumeLane(object lane)
     {
-        while (_held.FirstReady(lane) is { } held)
-        {
-            var batch = held.Batch;
-            if (batch.HasWrite && !throttle.MayWrite()) return;
-            int began = held.Next;
-            var dependency = held.Dependency;
-            held.Next = Evaluate(batch, began, held.Fetch, ref dependency);
-            held.Dependency = dependency;
-            if (held.Next > began) held.Attempts = 0;
-            if (evaluator.Cold.Count > 0) (held.Cold ??= []).AddRange(evaluator.Cold);
-            if (held.Next < batch.Count)
-            {
-                Fetch(held);
-                continue;
-            }
+        while (!RunsAlone && _held.FirstReady(lane) is { } held && (!held.Batch.HasWrite || throttle.MayWrite()))
+            Resume(held, finished: null);
+    }
 
-            _held.RemoveFirst(held);
-            Finish(batch, held.Cold ?? evaluator.Cold, evaluator.Settle(batch, began, dependency));
+    /// <param name="finished">The result of its next command, if that has run on a worker.</param>
+    private void Resume(HeldBatch held, LongCommand? finished)
+    {
+        var batch = held.Batch;
+        int began = held.Next;
+        var dependency = held.Dependency;
+        evaluator.Finished = finished;
+        held.Next = Evaluate(batch, began, held.Fetch, ref dependency);
+        evaluator.Finished = null;
+        held.Dependency = dependency;
+        if (held.Next > began) held.Attempts = 0;
+        if (evaluator.Cold.Count > 0) (held.Cold ??= []).AddRange(evaluator.Cold);
+        if (held.Next < batch.Count)
+        {
+            Fetch(held);
+            return;
         }
+
+        _held.RemoveFirst(held);
+        Finish(batch, held.Cold ?? evaluator.Cold, evaluator.Settle(batch, began, dependency));
     }
 
     /// <summary>For the first batch of a lane. Its evaluated commands keep their replies.</summary>
     private void RejectRest(HeldBatch held, ReadOnlySpan<byte> error)
     {
+        if (held == _alone) AbandonLongCommand();
         held.Batch.RefuseUnanswered(held.Next, error);
         _held.RemoveFirst(held);
         evaluator.Cold.Clear();

@@ -35,8 +35,8 @@ internal sealed class CommandIntake(
         for (; taken < BatchesPerWakeMax && queue.TryTake(out var batch); taken++)
         {
             batch.TakeSequence(hybrid);
-            if (reads.Serves(batch)) reads.Read(batch);
-            else if (!_large.Takes(batch) || (_large.Count == 0 && context.Core.Configuration.Voters.Length == 1)) Submit(batch);
+            if (reads.Serves(batch) && reads.TryRead(batch)) continue;
+            if (!_large.Takes(batch) || (_large.Count == 0 && context.Core.Configuration.Voters.Length == 1)) Submit(batch);
             else if (_large.IsFull) batch.Reject(ShardErrors.LargeValuesWait);
             else _large.Add(batch);
         }

@@ -22,6 +22,7 @@ internal static class ShardErrors
         "MISCONF too much of the shard's log waits for the archive (CLUSTER ARCHIVE STATUS); writes resume once it has caught up"u8;
     public static ReadOnlySpan<byte> TooLarge => "ERR key or value too large"u8;
     public static ReadOnlySpan<byte> ReadersBusy => "TRYAGAIN too many reads wait for the disk"u8;
+    public static ReadOnlySpan<byte> LongCommand => "TRYAGAIN the shard is busy with a long command or script"u8;
     public static ReadOnlySpan<byte> ScansBusy => "TRYAGAIN too many SCAN commands are in progress"u8;
     public static ReadOnlySpan<byte> PatternTooCostly => "ERR the MATCH pattern takes too long on one key: use a shorter pattern"u8;
     public static ReadOnlySpan<byte> WritersThrottled =>

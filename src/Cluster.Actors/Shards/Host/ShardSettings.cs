@@ -56,6 +56,9 @@ public sealed record ShardSettings
     /// <summary>The arguments of a batch of this size are sent ahead. Less fits into a few replies to a pull.</summary>
     internal int LargeBatchBytes { get; init; } = 1 << 20;
 
+    /// <summary>A command that needs more steps of about 100 ns starts again on a worker, so that the actor stays responsive.</summary>
+    internal long ActorStepsMax { get; init; } = 200_000;
+
     /// <summary>Interval of the node's one shard tick.</summary>
     public TimeSpan TickInterval { get; init; } = TimeSpan.FromMilliseconds(20);
 }

@@ -7,7 +7,7 @@ namespace Cluster.Actors.Shards;
 
 /// <summary>Serves READONLY batches from this replica's committed state, within the staleness that the client allows.</summary>
 internal sealed class LocalReads(
-    ReplicaContext context, ReplyLimiter limiter, ShardClock clock, ColdReads coldReads, Freshness freshness, Bookmarks bookmarks,
+    ReplicaContext context, CommandEvaluator evaluator, ShardClock clock, ColdReads coldReads, Freshness freshness, Bookmarks bookmarks,
     Resync resync, ReplicaParking parking)
 {
     private readonly Leadership _leadership = context.Leadership;
@@ -27,25 +27,30 @@ internal sealed class LocalReads(
         batch.ReadOnly && !batch.HasWrite && !(batch.MaxStalenessMicros > 0 && _leadership.CanAppend)
         && (freshness.IsComplete || batch.IsAdministrative);
 
-    public void Read(CommandBatch batch)
+    /// <summary>Returns false if the batch needs the leader after all.</summary>
+    public bool TryRead(CommandBatch batch)
     {
         if (_leadership.IsFenced) batch.Reject(ShardErrors.Failed);
         else if (batch.IsAdministrative) Describe(batch, context.Clock.Now);
-        else if (batch.MaxStalenessMicros == 0 || IsFreshEnough(batch.MaxStalenessMicros, context.Clock.Now)) Evaluate(batch);
+        else if (batch.MaxStalenessMicros == 0 || IsFreshEnough(batch.MaxStalenessMicros, context.Clock.Now)) return TryEvaluate(batch);
         else RejectStale(batch, context.Clock.Now);
+        return true;
     }
 
-    private void Evaluate(CommandBatch batch)
+    private bool TryEvaluate(CommandBatch batch)
     {
         Interrupted = batch;
         Commands += batch.Count;
-        CommittedReader.Evaluate(context.Store, limiter, batch, _cold, clock.ReadTime, clock.Hybrid);
+        bool isServed = CommittedReader.TryEvaluate(context.Store, evaluator, batch, _cold, clock.ReadTime, clock.Hybrid);
         Interrupted = null;
+        evaluator.LogFault(context.Journal);
+        if (!isServed) return false;
         if (_cold.Count > 0) coldReads.Start(batch, _cold, ReplyDependency.None, Term.None);
         else batch.Complete();
+        return true;
     }
 
-    private void Describe(CommandBatch batch, long now)
+    public void Describe(CommandBatch batch, long now)
     {
         if (batch[0].Kind == CommandKind.Staleness) ReportStaleness(batch, now);
         else if (batch[0].Kind != CommandKind.WaitBookmark) batch.Reject("ERR unknown command kind"u8);

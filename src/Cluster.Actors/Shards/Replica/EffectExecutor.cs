@@ -196,6 +196,7 @@ internal sealed class EffectExecutor(
     {
         _store.AdvanceCommit(commit);
         parts.Waiting.CommitAdvanced(commit);
+        parts.Executor.CommitAdvanced();
         meta?.CommitAdvanced(commit);
         parts.Bookmarks.Settle(now);
         parts.Slots.CommitAdvanced();
@@ -240,6 +241,7 @@ internal sealed class EffectExecutor(
         parts.Placement.Review(now);
         parts.Freshness.BeginLeading();
         parts.Sweep.Begin();
+        parts.Pages.Begin();
         proxy.Receiver.BeginLeading(term.Value);
         meta?.BeginLeading(term);
         proxy.Sender.SelfLeads(term.Value, now);

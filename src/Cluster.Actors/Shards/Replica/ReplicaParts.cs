@@ -13,6 +13,8 @@ internal sealed class ReplicaParts
         var evaluator = new CommandEvaluator(store, services.Hybrid, services.Settings.CommitPolicy)
         {
             Limiter = new ReplyLimiter(store, services.ReplyMemory),
+            Shards = services.Router.Shards,
+            StepsMax = services.Settings.ActorStepsMax,
         };
         var largeRecords = new LargeRecords(services.Settings.LargeBatchBytes);
 
@@ -34,6 +36,7 @@ internal sealed class ReplicaParts
         Retention = new LogRetention(context, Registry, options.WalKeepBytes);
 
         Sweep = new ExpirySweep(store, services.Hybrid, evaluator.Watched, services.Workers, mailbox);
+        Pages = new PageSweep(context);
         Repair = new ExpiryRepair(store, services.Hybrid, evaluator.Watched, services.Workers, mailbox, journal);
         Clock = new ShardClock(store, services.Hybrid, services.Clocks, Repair);
         TimeRecords = new TimeRecords(store, services.Hybrid, services.Settings);
@@ -43,7 +46,7 @@ internal sealed class ReplicaParts
         Policies = new PolicyCheck(context);
         ColdReads = new ColdReads(context, Waiting);
         Executor = new BatchExecutor(context, evaluator, Waiting, ColdReads, Throttle, Policies, largeRecords);
-        Reads = new LocalReads(context, evaluator.Limiter, Clock, ColdReads, Freshness, Bookmarks, Resync, Parking);
+        Reads = new LocalReads(context, evaluator, Clock, ColdReads, Freshness, Bookmarks, Resync, Parking);
         Transfer = new LeadershipTransfer(context, services.Directory, Registry, Parking, Executor, proxy.Receiver);
         Placement = new PlacementDriver(context, Transfer, Registry, Parking, services.Transfers.LeadershipThrottle);
         Membership = new Membership(context, Waiting, Parking, executeEffects);
@@ -82,6 +85,8 @@ internal sealed class ReplicaParts
     public LogRetention Retention { get; }
 
     public ExpirySweep Sweep { get; }
+
+    public PageSweep Pages { get; }
 
     public ExpiryRepair Repair { get; }
 

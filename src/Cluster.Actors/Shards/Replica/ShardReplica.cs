@@ -65,11 +65,14 @@ internal sealed class ShardReplica
             due = Min(due, parts.Source.DueAt, parts.Resync.DueAt, parts.Sender.DueAt);
             if (parts.Intake.HasWaiting || parts.Executor.HasHeld || parts.Transfer.HasWaiting || parts.Bookmarks.HasWaiting)
                 due = Math.Min(due, _context.Clock.Now + ShardTicker.PollMicros);
-            if (_leadership.CanAppend) due = Min(due, parts.Sweep.DueAt, parts.TimeRecords.DueAt, parts.Clock.DueAt);
+            if (_leadership.CanAppend) due = Math.Min(due, Math.Min(parts.TimeRecords.DueAt, parts.Clock.DueAt));
+            if (MaySweep) due = Math.Min(due, Math.Min(parts.Sweep.DueAt, parts.Pages.DueAt));
             if (_leadership.IsLeading) due = Math.Min(due, parts.Placement.DueAt);
             return Core.Parked ? due : Math.Min(due, parts.Status.DueAt);
         }
     }
+
+    private bool MaySweep => _leadership.CanAppend && !_parts.Executor.RunsAlone;
 
     private bool IsIdle =>
         !_parts.Intake.HasWaiting && !_parts.Executor.HasUnanswered && _parts.ColdReads.Count == 0 && _parts.Source.Count == 0
@@ -269,10 +272,16 @@ internal sealed class ShardReplica
                 _parts.Retention.ReclaimMemory();
                 break;
             case ExpiryRead read:
-                _parts.Sweep.ReadDone(read, _leadership.Term, _leadership.CanAppend);
+                _parts.Sweep.ReadDone(read, _leadership.Term, MaySweep);
+                break;
+            case MarkerRead read:
+                _parts.Pages.ReadDone(read, now);
+                break;
+            case LongCommand command:
+                _parts.Executor.LongCommandDone(command);
                 break;
             case FutureExpiryScan scan:
-                _parts.Repair.ScanDone(scan, _leadership.Term, _leadership.CanAppend, now);
+                _parts.Repair.ScanDone(scan, _leadership.Term, MaySweep, now);
                 break;
             case StateSaved saved:
                 if (saved.Error is null) StatePersisted(saved.State, now);
@@ -367,7 +376,8 @@ internal sealed class ShardReplica
         if (parts.Clock.Judge(Core, now) is { } isWrong && parts.Status.SetClockWrong(isWrong)) BroadcastHealth(now);
         Core.Tick(now);
 
-        if (_leadership.CanAppend) parts.Sweep.Run(_leadership.Term, now);
+        if (MaySweep) parts.Sweep.Run(_leadership.Term, now);
+        if (MaySweep) parts.Pages.Run(_leadership.Term, now);
         parts.Executor.Tick(now);
         parts.Intake.Tick(now);
         if (parts.Throttle.Update(_leadership.CanAppend ? parts.Source.PaceAt(now) : null, now)) parts.Executor.ResumeHeld();

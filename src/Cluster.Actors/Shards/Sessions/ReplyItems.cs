@@ -1,3 +1,4 @@
+using Cluster.Storage;
 using Cluster.Storage.Sessions;
 
 namespace Cluster.Actors.Shards;
@@ -8,9 +9,14 @@ namespace Cluster.Actors.Shards;
 /// </summary>
 internal static class ReplyItems
 {
+    public const byte EndMark = (byte)ItemKind.End;
+
     private const int SkipInHeadMax = 30;
     private const int HeadBytesMax = 1 + 9;
     private const int IntegerBytesMax = 10;
+
+    /// <summary>No reply: the items of one record lie in <see cref="LongReplies"/>. That record's LSN follows.</summary>
+    private const byte Reference = EndMark | (1 << 3);
 
     private enum ItemKind : byte
     {
@@ -25,13 +31,16 @@ internal static class ReplyItems
 
         /// <summary>No reply: the named write has no more commands. Readers that do not know it skip it.</summary>
         End = 6,
+
+        /// <summary>The reply of a data command.</summary>
+        Resp = 7,
     }
 
     /// <summary>
-    /// Appends a reply. One that is too long to keep is shortened, but still exceeds the limit. <paramref name="skipped"/> counts the
-    /// commands since the previous item.
+    /// Appends a reply. One above <paramref name="bytesMax"/> is shortened, but still exceeds it.
+    /// <paramref name="skipped"/> counts the commands since the previous item.
     /// </summary>
-    public static void Write(PooledBytes to, int skipped, in Reply reply, ReadOnlySpan<byte> bytes)
+    public static void Write(PooledBytes to, int skipped, in Reply reply, ReadOnlySpan<byte> bytes, int bytesMax = SessionLimits.ReplyBytesMax)
     {
         var kind = reply.Kind switch
         {
@@ -41,6 +50,7 @@ internal static class ReplyItems
             ReplyKind.Bulk => ItemKind.Bulk,
             ReplyKind.Error => ItemKind.Error,
             ReplyKind.Array => ItemKind.Array,
+            ReplyKind.Resp => ItemKind.Resp,
             _ => throw new InvalidOperationException($"a reply of kind {reply.Kind} cannot be kept"),
         };
         Span<byte> head = stackalloc byte[HeadBytesMax + IntegerBytesMax];
@@ -48,10 +58,10 @@ internal static class ReplyItems
         int length = 1;
         if (skipped > SkipInHeadMax) length += WriteVarint(head[length..], (ulong)skipped);
         if (kind == ItemKind.Integer) length += WriteVarint(head[length..], (ulong)((reply.Integer << 1) ^ (reply.Integer >> 63)));
-        bool hasBytes = kind is ItemKind.Bulk or ItemKind.Error or ItemKind.Array;
+        bool hasBytes = kind is ItemKind.Bulk or ItemKind.Error or ItemKind.Array or ItemKind.Resp;
         if (hasBytes) length += WriteVarint(head[length..], (ulong)bytes.Length);
         to.Append(head[..length]);
-        if (hasBytes) to.Append(bytes[..Math.Min(bytes.Length, SessionLimits.ReplyBytesMax)]);
+        if (hasBytes) to.Append(bytes[..Math.Min(bytes.Length, bytesMax)]);
     }
 
     /// <summary>
@@ -60,13 +70,30 @@ internal static class ReplyItems
     /// </summary>
     public static void WriteEnd(PooledBytes to, in Reply last)
     {
-        if (last.Kind == ReplyKind.Integer) to.Append([(byte)ItemKind.End]);
+        if (last.Kind == ReplyKind.Integer) to.Append([EndMark]);
+    }
+
+    public static void WriteReference(PooledBytes to, Lsn lsn)
+    {
+        Span<byte> item = stackalloc byte[1 + IntegerBytesMax];
+        item[0] = Reference;
+        to.Append(item[..(1 + WriteVarint(item[1..], (ulong)lsn.Value))]);
+    }
+
+    /// <summary>Takes the first item if it is a reference.</summary>
+    public static bool TryTakeReference(ref ReadOnlySpan<byte> items, out Lsn lsn)
+    {
+        lsn = Lsn.None;
+        if (items is not [Reference, .. var rest] || !TryReadVarint(ref rest, out ulong value) || value > long.MaxValue) return false;
+        items = rest;
+        lsn = new Lsn((long)value);
+        return true;
     }
 
     /// <summary>Whether the items taken through command <paramref name="last"/>, and the rest, can stem from this batch.</summary>
     public static bool Fits(ReadOnlySpan<byte> rest, CommandBatch batch, int last)
     {
-        if (last == batch.Count - 1) return rest is [] or [(byte)ItemKind.End];
+        if (last == batch.Count - 1) return rest is [] or [EndMark];
         return rest.IsEmpty && last >= 0 && (batch[last].Kind != CommandKind.Delete || batch.ReplyTo(last).Kind == ReplyKind.Integer);
     }
 
@@ -76,7 +103,7 @@ internal static class ReplyItems
     /// </summary>
     public static bool TryTake(ref ReadOnlySpan<byte> items, CommandBatch batch, ref int index)
     {
-        if (items is [] or [(byte)ItemKind.End]) return false;
+        if (items is [] or [EndMark]) return false;
         var kind = (ItemKind)(items[0] & 7);
         ulong skipped = (ulong)items[0] >> 3;
         items = items[1..];
@@ -87,6 +114,7 @@ internal static class ReplyItems
         // A different command may reuse the stamp. Its owner could not read this reply.
         bool isTransaction = batch[index].Kind == CommandKind.Transaction;
         if (isTransaction ? kind is not (ItemKind.Array or ItemKind.Nil or ItemKind.Error) : kind == ItemKind.Array) return false;
+        if (kind != ItemKind.Error && (kind == ItemKind.Resp) != (batch[index].Kind == CommandKind.Call)) return false;
         switch (kind)
         {
             case ItemKind.Ok:
@@ -98,11 +126,12 @@ internal static class ReplyItems
             case ItemKind.Integer when TryReadVarint(ref items, out ulong zigzag):
                 batch.SetInteger(index, (long)(zigzag >> 1) ^ -(long)(zigzag & 1));
                 return true;
-            case ItemKind.Bulk or ItemKind.Error or ItemKind.Array
+            case ItemKind.Bulk or ItemKind.Error or ItemKind.Array or ItemKind.Resp
                 when TryReadVarint(ref items, out ulong length) && length <= (ulong)items.Length:
                 var bytes = items[..(int)length];
                 if (kind == ItemKind.Bulk) batch.SetBulk(index, bytes);
                 else if (kind == ItemKind.Error) batch.SetDataError(index, bytes);
+                else if (kind == ItemKind.Resp) batch.SetResp(index, bytes, hasWritten: true);
                 else bytes.CopyTo(batch.SetArray(index, bytes.Length));
                 items = items[(int)length..];
                 return true;

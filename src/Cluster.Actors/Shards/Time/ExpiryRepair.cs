@@ -63,7 +63,7 @@ internal sealed class ExpiryRepair(
             if (store.ReadFromMemory(lookup.Location, found.Key, value) != ValueReadOutcome.Copied) return false;
         }
 
-        var result = store.AppendPut(_term, store.Stamp(clock), session: default, found.Key, value, found.Right);
+        var result = store.AppendPut(_term, store.Stamp(clock), session: default, found.Key, value, found.Right, lookup.Tag);
         if (!result.Appended) return false;
         if (!watched.IsEmpty) watched.Changed(store.HashOf(found.Key), result.Lsn);
         _repaired++;

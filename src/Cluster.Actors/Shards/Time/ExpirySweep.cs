@@ -53,7 +53,8 @@ internal sealed class ExpirySweep(ShardStore store, HybridClock clock, WatchedKe
                 outcome = store.ReadKeyFromMemory(key.Location, _key, out length);
             }
 
-            if (outcome == ValueReadOutcome.Copied) Delete(_key.AsSpan(0, length), term, time);
+            // The worker also reads the heads of collections with pages.
+            if (outcome == ValueReadOutcome.Copied && !KeyTags.HasPages(key.Location.Tag)) Delete(_key.AsSpan(0, length), term, time);
             else (cold ??= []).Add(key.Location);
         }
 
@@ -69,14 +70,16 @@ internal sealed class ExpirySweep(ShardStore store, HybridClock clock, WatchedKe
         _reading = null;
         if (!mayAppend || term != read.Term) return;
         long time = clock.Now;
-        foreach (byte[] key in read.Keys) Delete(key, term, time);
+        foreach (var (key, place, head) in read.Keys) Delete(key, term, time, place, head);
     }
 
     /// <summary>Checks the newest version, even a pending one. The key may have changed since it was found.</summary>
-    private void Delete(ReadOnlySpan<byte> key, Term term, long time)
+    private void Delete(ReadOnlySpan<byte> key, Term term, long time, ValueLocation headPlace = default, byte[]? head = null)
     {
-        if (!store.Find(key).IsExpired(time)) return;
-        var result = store.AppendDelete(term, store.Stamp(clock), session: default, key);
+        var lookup = store.Find(key);
+        bool hasPages = KeyTags.HasPages(lookup.Tag);
+        if (!lookup.IsExpired(time) || (hasPages && lookup.Location != headPlace)) return;
+        var result = store.AppendExpiry(term, store.Stamp(clock), key, hasPages ? head : null);
         if (!watched.IsEmpty) watched.Changed(store.HashOf(key), result.Lsn);
     }
 }
@@ -87,7 +90,7 @@ internal sealed class ExpiryRead(ShardStore store, List<ValueLocation> places, T
 {
     public Term Term => term;
 
-    public List<byte[]> Keys { get; } = [];
+    public List<(byte[] Key, ValueLocation Place, byte[]? Head)> Keys { get; } = [];
 
     public void Run()
     {
@@ -98,7 +101,9 @@ internal sealed class ExpiryRead(ShardStore store, List<ValueLocation> places, T
             {
                 var outcome = store.ReadKey(place, key, out int length);
                 if (length > key.Length) outcome = store.ReadKey(place, key = new byte[length], out length);
-                if (outcome == ValueReadOutcome.Copied) Keys.Add(key.AsSpan(0, length).ToArray());
+                byte[]? head = KeyTags.HasPages(place.Tag) ? new byte[PageRange.HeadBytes] : null;
+                if (outcome == ValueReadOutcome.Copied && head is not null) outcome = store.ReadFromDisk(place, key.AsSpan(0, length), head);
+                if (outcome == ValueReadOutcome.Copied) Keys.Add((key.AsSpan(0, length).ToArray(), place, head));
             }
         }
         catch (Exception e) when (e is StorageException or IOException or InvalidOperationException or OutOfMemoryException)

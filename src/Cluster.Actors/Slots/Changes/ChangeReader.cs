@@ -28,7 +28,7 @@ public struct ChangeReader(CommittedRecords records)
             {
                 change = Operation(bytes, record);
                 // A record never mixes system keys with others.
-                if (SystemKeys.Contains(change.Key.Span)) continue;
+                if (SystemKeys.Contains(change.Key.Span) || PageKey.Is(change.Key.Span)) continue;
                 return true;
             }
 

@@ -18,4 +18,7 @@ public static class FeatureLevels
 
     /// <summary>Shards may hold system keys, which clients cannot see or flush. Page logs consist of them.</summary>
     public const int SystemKeys = 4;
+
+    /// <summary>Keys may have tags and pages, and batches may hold data commands.</summary>
+    public const int Collections = 5;
 }

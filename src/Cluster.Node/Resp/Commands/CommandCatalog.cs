@@ -71,13 +71,13 @@ internal static class CommandCatalog
     {
         int count = arguments.Count - 2;
         if (CommandTable.Find(arguments[2]) is not { } spec) output.Error("ERR Invalid command specified"u8);
-        else if (spec.FirstKey == 0) output.Error("ERR The command has no key arguments"u8);
+        else if (spec.Keys.First == 0) output.Error("ERR The command has no key arguments"u8);
         else if (!spec.Accepts(count)) output.Error("ERR Invalid number of arguments specified for command"u8);
         else
         {
-            int last = spec.LastKey < 0 ? count + spec.LastKey : spec.LastKey;
-            output.ArrayHeader((last - spec.FirstKey) / spec.KeyStep + 1);
-            for (int i = spec.FirstKey; i <= last; i += spec.KeyStep) output.Bulk(arguments[2 + i]);
+            int last = spec.Keys.Last < 0 ? count + spec.Keys.Last : spec.Keys.Last;
+            output.ArrayHeader((last - spec.Keys.First) / spec.Keys.Step + 1);
+            for (int i = spec.Keys.First; i <= last; i += spec.Keys.Step) output.Bulk(arguments[2 + i]);
         }
     }
 
@@ -87,13 +87,13 @@ internal static class CommandCatalog
         output.Bulk(spec.NameBytes);
         output.Integer(spec.Arity);
         Words(ref output, [.. Flags.Where(flag => spec.Traits.HasFlag(flag.Trait)).Select(flag => flag.Name)]);
-        output.Integer(spec.FirstKey);
-        output.Integer(spec.LastKey);
-        output.Integer(spec.KeyStep);
+        output.Integer(spec.Keys.First);
+        output.Integer(spec.Keys.Last);
+        output.Integer(spec.Keys.Step);
         Words(ref output, Categories(spec));
         output.SetHeader(0); // tips
-        output.SetHeader(spec.FirstKey == 0 ? 0 : 1);
-        if (spec.FirstKey > 0) KeySpecification(ref output, spec);
+        output.SetHeader(spec.Keys.First == 0 ? 0 : 1);
+        if (spec.Keys.First > 0) KeySpecification(ref output, spec);
         output.SetHeader(0); // subcommands: none has keys
     }
 
@@ -102,9 +102,9 @@ internal static class CommandCatalog
         output.MapHeader(3);
         output.Bulk("flags"u8);
         Words(ref output, [spec.Traits.HasFlag(CommandTraits.Write) ? "RW" : "RO"]);
-        Search(ref output, "begin_search", "index", [("index", spec.FirstKey)]);
-        int last = spec.LastKey < 0 ? spec.LastKey : spec.LastKey - spec.FirstKey;
-        Search(ref output, "find_keys", "range", [("lastkey", last), ("keystep", spec.KeyStep), ("limit", 0)]);
+        Search(ref output, "begin_search", "index", [("index", spec.Keys.First)]);
+        int last = spec.Keys.Last < 0 ? spec.Keys.Last : spec.Keys.Last - spec.Keys.First;
+        Search(ref output, "find_keys", "range", [("lastkey", last), ("keystep", spec.Keys.Step), ("limit", 0)]);
     }
 
     private static void Search(ref RespOutput output, string name, string type, (string Name, int Value)[] fields)

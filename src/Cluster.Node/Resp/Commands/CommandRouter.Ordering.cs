@@ -34,15 +34,15 @@ internal sealed partial class CommandRouter
         if (writes ? !_hasReplicaReads : !reads) return false;
         _readKeys ??= new BitArray(ReadKeyBits);
         _hasReplicaReads = true;
-        if (spec.FirstKey == 0)
+        var keys = KeysOf(spec, arguments);
+        if (keys.Count == 0)
         {
             // SCAN, DBSIZE and FLUSHALL concern every key.
             if (reads) _readKeys.SetAll(true);
             return writes;
         }
 
-        int last = spec.LastKey < 0 ? arguments.Count + spec.LastKey : spec.LastKey;
-        for (int i = spec.FirstKey; i <= last; i += spec.KeyStep)
+        foreach (int i in keys)
         {
             var hash = default(HashCode);
             hash.AddBytes(arguments[i]);

@@ -34,7 +34,7 @@ internal sealed partial class CommandRouter
     private void ExecuteNamed(CommandSpec spec, CommandArguments arguments)
     {
         BeginNamed();
-        if (IsOfOneShard(spec, arguments)) spec.Handler(this, arguments);
+        if (KeysOf(spec, arguments) is { Count: > 0 } keys && AreOfOneShard(keys, arguments)) spec.Handler(this, arguments);
         else FailNamed();
         EndNamed();
     }
@@ -45,15 +45,5 @@ internal sealed partial class CommandRouter
         _namedBatch = _round.NewBatch(shard, readOnly: false, session.Policy);
         _round.Batch(_namedBatch).NameWrite(_named);
         return _namedBatch;
-    }
-
-    private bool IsOfOneShard(CommandSpec spec, CommandArguments arguments)
-    {
-        if (spec.FirstKey == 0) return false;
-        int last = spec.LastKey < 0 ? arguments.Count + spec.LastKey : spec.LastKey;
-        int shard = ShardOf(arguments[spec.FirstKey]);
-        for (int i = spec.FirstKey; i <= last && i < arguments.Count; i += spec.KeyStep)
-            if (ShardOf(arguments[i]) != shard) return false;
-        return true;
     }
 }

@@ -61,7 +61,7 @@ internal sealed partial class CommandRouter(RespServices services, ClientSession
         if (spec is null) Unknown(arguments);
         else if (!session.IsKnown && (spec.Traits & CommandTraits.NoAuth) == 0) Fail("NOAUTH Authentication required."u8);
         else if (!spec.Accepts(arguments.Count)) FailArity(spec);
-        else if (spec.NamesReservedKey(arguments)) Fail("ERR the key begins with the reserved prefix of system keys"u8);
+        else if (NamesReservedKey(spec, arguments)) Fail("ERR the key begins with the reserved prefix of system keys"u8);
         else if (Backend is null && (spec.Traits & CommandTraits.Loading) == 0) FailLoading(spec);
         else if (open is null || (spec.Traits & CommandTraits.EndsQueueing) != 0)
         {
@@ -107,7 +107,7 @@ internal sealed partial class CommandRouter(RespServices services, ClientSession
     private bool TryQueue(ClientTransaction transaction, CommandSpec spec, CommandArguments arguments)
     {
         if ((spec.Traits & CommandTraits.NoMulti) != 0) Fail("ERR Command not allowed inside a transaction"u8);
-        else if (spec.FirstKey > 0 && RedirectedQueued(transaction, arguments[spec.FirstKey])) return false;
+        else if (KeysOf(spec, arguments) is [var key, ..] && RedirectedQueued(transaction, arguments[key])) return false;
         else if (!transaction.TryQueue(spec, arguments)) Fail("ERR the transaction is too large"u8);
         else
         {
@@ -202,23 +202,6 @@ internal sealed partial class CommandRouter(RespServices services, ClientSession
         if (Redirected(key, read)) return false;
         batch = BatchFor(ShardOf(key), read);
         return true;
-    }
-
-    /// <summary>A command on one key whose reply is the shard's.</summary>
-    public void Single(CommandKind kind, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value = default, CommandFlags flags = CommandFlags.None)
-    {
-        if (!TryBatchFor(key, !Command.Writes(kind), out int batch)) return;
-        _round.ArgumentBytes += key.Length + value.Length;
-        _round.AddSingle(batch, _round.Batch(batch).Add(kind, key, value, flags));
-    }
-
-    /// <summary>Like <see cref="Single"/>, with the number prefixed to the value.</summary>
-    public void SingleWithNumber(
-        CommandKind kind, ReadOnlySpan<byte> key, long number, ReadOnlySpan<byte> value = default, CommandFlags flags = CommandFlags.None)
-    {
-        if (!TryBatchFor(key, !Command.Writes(kind), out int batch)) return;
-        _round.ArgumentBytes += key.Length + value.Length;
-        _round.AddSingle(batch, _round.Batch(batch).AddWithNumber(kind, key, number, value, flags));
     }
 
     private void Count(CommandSpec spec)

@@ -61,7 +61,7 @@ internal static class CommandSyntax
             Text("type").After("TYPE").Optional(),
         ],
         "flushall" => [Choice("mode", Word("ASYNC"), Word("SYNC"))],
-        _ => spec.FirstKey == 0 ? [] : [spec.LastKey < 0 ? Key.Repeated() : Key],
+        _ => spec.Keys.First == 0 ? [] : [spec.Keys.Last < 0 ? Key.Repeated() : Key],
     };
 
     /// <summary>Writes one pair of a map: "arguments" and their list.</summary>

@@ -122,7 +122,7 @@ internal static class TransactionCommands
         if (!isOneShard)
         {
             commands.ReturnNested();
-            router.Fail("CROSSSLOT Keys in request don't belong to the same shard"u8);
+            router.Fail(CommandRouter.CrossShard);
             return;
         }
 

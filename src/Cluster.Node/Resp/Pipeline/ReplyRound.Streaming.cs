@@ -65,15 +65,15 @@ internal sealed partial class ReplyRound
         if (batch.IsDeferred(part.Index)) await ResumeAsync(sink, part).ConfigureAwait(false);
         if (sink.IsClosed) return;
         var reply = batch.ReplyTo(part.Index);
-        bool isLarge = reply is { Kind: ReplyKind.Bulk, Length: > ReplySink.SliceBytes };
+        bool isLarge = reply is { Kind: ReplyKind.Bulk or ReplyKind.Resp, Length: > ReplySink.SliceBytes };
         var output = new RespOutput(sink.Buffer, Protocol);
-        if (isLarge) output.BulkHeader(reply.Length);
-        else WriteOne(ref output, batch, part.Index);
+        if (!isLarge) WriteOne(ref output, batch, part.Index);
+        else if (reply.Kind == ReplyKind.Bulk) output.BulkHeader(reply.Length);
         output.Flush();
         if (isLarge)
         {
             await sink.WriteAsync(batch.BulkMemory(part.Index)).ConfigureAwait(false);
-            if (!sink.IsClosed) sink.Buffer.Write("\r\n"u8);
+            if (!sink.IsClosed && reply.Kind == ReplyKind.Bulk) sink.Buffer.Write("\r\n"u8);
         }
 
         FreeIfLast(part);

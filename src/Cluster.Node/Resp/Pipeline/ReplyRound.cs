@@ -248,7 +248,7 @@ internal sealed partial class ReplyRound(ConnectionLane lane) : IBatchOwner
     {
         foreach (var batch in _batches)
             for (int i = 0; i < batch.Count; i++)
-                if (batch.ReplyTo(i).Kind == ReplyKind.Error && !batch.ReplyBytes(i).StartsWith("ERR "u8)) return true;
+                if (batch.IsRefused(i) && !batch.ReplyBytes(i).StartsWith("ERR "u8)) return true;
         return false;
     }
 
@@ -271,28 +271,8 @@ internal sealed partial class ReplyRound(ConnectionLane lane) : IBatchOwner
 
     private void WriteOne(ref RespOutput output, CommandBatch batch, int index)
     {
-        ref readonly var reply = ref batch.ReplyTo(index);
-        switch (reply.Kind)
-        {
-            case ReplyKind.Ok:
-                output.Ok();
-                break;
-            case ReplyKind.Nil:
-                output.Nil();
-                break;
-            case ReplyKind.Integer:
-                output.Integer(reply.Integer);
-                break;
-            case ReplyKind.Bulk:
-                output.Bulk(batch.ReplyBytes(index));
-                break;
-            case ReplyKind.Error:
-                if (batch[index].IsWrite) _failedWrites?.Count(batch.ReplyBytes(index));
-                output.Error(batch.ReplyBytes(index));
-                break;
-            default:
-                throw new InvalidOperationException($"shard {batch.Shard} completed a batch without answering command {index}");
-        }
+        if (batch.ReplyTo(index).Kind == ReplyKind.Error && batch[index].IsWrite) _failedWrites?.Count(batch.ReplyBytes(index));
+        batch.WriteReply(index, ref output);
     }
 
     private void WriteParts(ref RespOutput output, Plan plan)

@@ -1,8 +1,5 @@
 namespace Cluster.Node.Resp;
 
-/// <summary>An argument's position, in bytes from the start of its command.</summary>
-public readonly record struct ArgumentRange(int Start, int Length);
-
 public enum ParseStatus
 {
     /// <summary>More bytes are needed; <see cref="RespParser.BytesNeeded"/> says how many at least.</summary>

@@ -48,7 +48,7 @@ internal sealed class ExpiryRemover(RestoringShard shard, Term term, long timest
             shard.Store.ReadFromDisk(expiring.Location, key, value) == ValueReadOutcome.Copied, "a committed value can be read");
         while (true)
         {
-            var result = shard.Store.AppendPut(term, timestamp, session: default, key, value);
+            var result = shard.Store.AppendPut(term, timestamp, session: default, key, value, tag: expiring.Location.Tag);
             if (result.Appended)
                 return;
             shard.Commit();

@@ -25,6 +25,8 @@ internal readonly ref struct DataEntry
 
     public bool HasExpiry => Kind == DataEntryKind.PutWithExpiry;
 
+    public byte Tag => _bytes[1];
+
     /// <summary>Where the operation begins among the section's values.</summary>
     public int Offset => BinaryPrimitives.ReadInt32LittleEndian(_bytes[8..]);
 
@@ -41,10 +43,12 @@ internal readonly ref struct DataEntry
     public static int LengthOf(DataEntryKind kind, int keyLength) => HeadBytes + (kind == DataEntryKind.PutWithExpiry ? 8 : 0) + keyLength;
 
     public static void Write(
-        Span<byte> target, DataEntryKind kind, ReadOnlySpan<byte> key, int offset, int operationLength, Lsn lsn, long expiresAt)
+        Span<byte> target, DataEntryKind kind, ReadOnlySpan<byte> key, int offset, int operationLength, Lsn lsn, long expiresAt,
+        byte tag = 0)
     {
         target[0] = (byte)kind;
-        target[1] = target[2] = target[3] = 0;
+        target[1] = tag;
+        target[2] = target[3] = 0;
         BinaryPrimitives.WriteInt32LittleEndian(target[4..], key.Length);
         BinaryPrimitives.WriteInt32LittleEndian(target[8..], offset);
         BinaryPrimitives.WriteInt32LittleEndian(target[12..], operationLength);
@@ -63,7 +67,8 @@ internal readonly ref struct DataEntry
     public static bool TryRead(ReadOnlySpan<byte> source, in DataSection section, out DataEntry entry)
     {
         entry = default;
-        if (source.Length < HeadBytes || source[0] is < 1 or > 3 || source[1] != 0 || source[2] != 0 || source[3] != 0)
+        if (source.Length < HeadBytes || source[0] is < 1 or > 3 || source[1] > KeyOperationFormat.TagMax || source[2] != 0
+            || source[3] != 0)
             return false;
         var kind = (DataEntryKind)source[0];
         var keyLength = BinaryPrimitives.ReadUInt32LittleEndian(source[4..]);
@@ -72,7 +77,7 @@ internal readonly ref struct DataEntry
         var found = new DataEntry(source[..LengthOf(kind, (int)keyLength)]);
         var fits = found.Lsn >= section.First && found.Lsn <= section.Last
             && (kind == DataEntryKind.Tombstone
-                ? found is { Offset: 0, OperationLength: 0 }
+                ? found is { Offset: 0, OperationLength: 0, Tag: 0 }
                 : found.Offset >= 0 && found.OperationLength <= ValueLocation.LengthMax
                     && found.OperationLength >= KeyOperationFormat.HeaderBytes(found.HasExpiry) + (long)keyLength
                     && (long)found.Offset + found.OperationLength <= section.ValueBytes);

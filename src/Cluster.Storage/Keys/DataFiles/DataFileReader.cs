@@ -126,7 +126,7 @@ internal sealed class DataFileReader : IDisposable
     {
         bytes = Values.Slice(entry.Offset, entry.OperationLength);
         if (!KeyOperationView.TryParse(bytes, out var operation) || operation.Length != bytes.Length
-            || operation.Kind != KeyOperationKind.Put
+            || operation.Kind != KeyOperationKind.Put || operation.Tag != entry.Tag
             || operation.HasExpiry != entry.HasExpiry || operation.ExpiresAt != entry.ExpiresAt || !operation.Key.SequenceEqual(entry.Key))
             throw Damage(_file, ValuesOffset + entry.Offset, entry.Lsn, "a value does not match its index entry");
         return operation;

@@ -92,7 +92,7 @@ internal static class DataFileRestore
                 changes[count++] = entry.Kind == DataEntryKind.Tombstone
                     ? DirectoryOperation.Remove(hash)
                     : DirectoryOperation.Put(hash, checked((uint)(reader.ValuesOffset + entry.Offset)), entry.OperationLength,
-                        entry.HasExpiry, entry.ExpiresAt);
+                        entry.HasExpiry, entry.ExpiresAt, entry.Tag);
                 if (count < ChangesPerCall)
                     continue;
                 state.Directory.Apply(file.Number, changes);

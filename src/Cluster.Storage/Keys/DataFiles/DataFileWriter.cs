@@ -68,7 +68,7 @@ internal sealed class DataFileWriter : IDisposable
     public void AddPut(Lsn lsn, in KeyOperationView operation, ReadOnlySpan<byte> bytes)
     {
         var kind = operation.HasExpiry ? DataEntryKind.PutWithExpiry : DataEntryKind.Put;
-        Add(kind, lsn, operation.Key, bytes.Length, operation.ExpiresAt);
+        Add(kind, lsn, operation.Key, bytes.Length, operation.ExpiresAt, operation.Tag);
         if (_valuesLength + bytes.Length > _values.Length)
             Grow(ref _values, _valuesLength, _valuesLength + bytes.Length);
         bytes.CopyTo(_values.AsSpan(_valuesLength));
@@ -79,7 +79,7 @@ internal sealed class DataFileWriter : IDisposable
 
     public void AddTombstone(Lsn lsn, ReadOnlySpan<byte> key)
     {
-        Add(DataEntryKind.Tombstone, lsn, key, 0, 0);
+        Add(DataEntryKind.Tombstone, lsn, key, 0, 0, 0);
         _tombstones++;
         WriteSectionIfFull();
     }
@@ -135,12 +135,12 @@ internal sealed class DataFileWriter : IDisposable
         _index = _values = [];
     }
 
-    private void Add(DataEntryKind kind, Lsn lsn, ReadOnlySpan<byte> key, int operationLength, long expiresAt)
+    private void Add(DataEntryKind kind, Lsn lsn, ReadOnlySpan<byte> key, int operationLength, long expiresAt, byte tag)
     {
         var length = DataEntry.LengthOf(kind, key.Length);
         if (_indexLength + length > _index.Length)
             Grow(ref _index, _indexLength, _indexLength + length);
-        DataEntry.Write(_index.AsSpan(_indexLength), kind, key, operationLength == 0 ? 0 : _valuesLength, operationLength, lsn, expiresAt);
+        DataEntry.Write(_index.AsSpan(_indexLength), kind, key, operationLength == 0 ? 0 : _valuesLength, operationLength, lsn, expiresAt, tag);
         _indexLength += length;
         if (_sectionEntries++ == 0)
             _sectionFirst = lsn;

@@ -17,31 +17,35 @@ internal enum DirectoryOperationKind : byte
 internal readonly struct DirectoryOperation
 {
     // Above the 27 bits of a length.
-    private const int KindShift = 30;
-    private const uint ExpiryFlag = 1u << 29;
+    private const uint ExpiryFlag = 1u << 27;
+    private const int TagShift = 28;
     private const uint LengthMask = ValueLocation.LengthMax;
+
+    /// <summary>No put is that long. It marks another kind, which then stands in the offset.</summary>
+    private const uint NoPut = uint.MaxValue;
 
     public readonly KeyHash Hash;
     public readonly long ExpiresAt;
     private readonly uint _offset;
     private readonly uint _packed;
 
-    private DirectoryOperation(DirectoryOperationKind kind, in KeyHash hash, uint offset, uint length, bool hasExpiry, long expiresAt)
+    private DirectoryOperation(in KeyHash hash, uint offset, uint packed, long expiresAt)
     {
         Hash = hash;
         ExpiresAt = expiresAt;
         _offset = offset;
-        _packed = ((uint)kind << KindShift) | (hasExpiry ? ExpiryFlag : 0) | length;
+        _packed = packed;
     }
 
-    public DirectoryOperationKind Kind => (DirectoryOperationKind)(_packed >> KindShift);
+    public DirectoryOperationKind Kind => _packed == NoPut ? (DirectoryOperationKind)_offset : DirectoryOperationKind.Put;
 
-    public static DirectoryOperation Put(in KeyHash hash, uint offset, int length, bool hasExpiry, long expiresAt) =>
-        new(DirectoryOperationKind.Put, hash, offset, (uint)length, hasExpiry, expiresAt);
+    public static DirectoryOperation Put(in KeyHash hash, uint offset, int length, bool hasExpiry, long expiresAt, byte tag = 0) =>
+        new(hash, offset, (uint)length | (hasExpiry ? ExpiryFlag : 0) | ((uint)tag << TagShift), expiresAt);
 
-    public static DirectoryOperation Remove(in KeyHash hash) => new(DirectoryOperationKind.Remove, hash, 0, 0, false, 0);
+    public static DirectoryOperation Remove(in KeyHash hash) => new(hash, (uint)DirectoryOperationKind.Remove, NoPut, 0);
 
-    public static DirectoryOperation Clear() => new(DirectoryOperationKind.Clear, default, 0, 0, false, 0);
+    public static DirectoryOperation Clear() => new(default, (uint)DirectoryOperationKind.Clear, NoPut, 0);
 
-    public ValueLocation Location(uint file) => new(file, _offset, (int)(_packed & LengthMask), (_packed & ExpiryFlag) != 0);
+    public ValueLocation Location(uint file) =>
+        new(file, _offset, (int)(_packed & LengthMask), (_packed & ExpiryFlag) != 0, (byte)(_packed >> TagShift));
 }

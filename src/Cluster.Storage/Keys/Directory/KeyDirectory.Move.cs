@@ -14,7 +14,7 @@ public sealed unsafe partial class KeyDirectory
     internal bool Move(in KeyHash hash, MergeSources sources, ValueLocation to)
     {
         if (IsDelegated(hash))
-            return SystemDirectory.Move(hash, sources, to);
+            return OpenDirectoryOf(hash).Move(hash, sources, to);
         var table = Table();
         var page = (KeyPage*)KeyTable.Slot(table, LinearAddress.Bucket(hash.Low, KeyTable.Buckets(table)));
         var index = page == null ? -1 : KeyPage.IndexOf(page, hash);

@@ -41,7 +41,7 @@ public sealed unsafe partial class KeyDirectory : IDisposable
 
     /// <summary>Unmanaged bytes, including those awaiting reclamation. Writer only.</summary>
     public long AllocatedBytes =>
-        KeyTable.Bytes(Table()) + _pageBytes + _reclaimer.PendingBytes + _expiries.AllocatedBytes + (_system?.AllocatedBytes ?? 0);
+        KeyTable.Bytes(Table()) + _pageBytes + _reclaimer.PendingBytes + _expiries.AllocatedBytes + HiddenBytes;
 
     /// <summary>Any thread.</summary>
     public bool TryFind(in KeyHash hash, out ValueLocation location) => TryFind(hash, out location, out _);
@@ -63,7 +63,7 @@ public sealed unsafe partial class KeyDirectory : IDisposable
     public bool Put(in KeyHash hash, ValueLocation location, long expiresAt = 0)
     {
         if (IsDelegated(hash))
-            return SystemDirectory.Put(hash, location, expiresAt);
+            return OpenDirectoryOf(hash).Put(hash, location, expiresAt);
         var table = Table();
         FreeSomeOfClearedTables();
         Usage?.Add(location, HoldsSystemKeys);
@@ -97,7 +97,7 @@ public sealed unsafe partial class KeyDirectory : IDisposable
     public bool Remove(in KeyHash hash)
     {
         if (IsDelegated(hash))
-            return SystemDirectory.Remove(hash);
+            return OpenDirectoryOf(hash).Remove(hash);
         var table = Table();
         FreeSomeOfClearedTables();
         ref var slot = ref KeyTable.Slot(table, LinearAddress.Bucket(hash.Low, KeyTable.Buckets(table)));
@@ -127,9 +127,12 @@ public sealed unsafe partial class KeyDirectory : IDisposable
     /// <summary>Removes all keys in constant time. Writer only.</summary>
     public void Clear()
     {
-        if (_count == 0)
+        if (_count == 0 && PageCount == 0 && _markers is null or { Count: 0 })
             return;
-        Usage?.DropAll();
+        if (!HoldsHiddenKeys)
+            Usage?.DropAll();
+        _pages?.Clear();
+        _markers?.Clear();
         var old = Table();
         Volatile.Write(ref _table, (nint)KeyTable.Allocate());
         Volatile.Write(ref _count, 0);
@@ -147,6 +150,8 @@ public sealed unsafe partial class KeyDirectory : IDisposable
         _reclaimer.ReclaimTables(tableBuckets);
         _expiries.FreeRetired(tableBuckets);
         _system?.Reclaim(tableBuckets);
+        _pages?.Reclaim(tableBuckets);
+        _markers?.Reclaim(tableBuckets);
     }
 
     /// <summary>Waits for readers inside a guard; those that come later get an <see cref="ObjectDisposedException"/>.</summary>
@@ -159,13 +164,15 @@ public sealed unsafe partial class KeyDirectory : IDisposable
         _reclaimer.ReclaimAll();
         _expiries.Dispose();
         _system?.Dispose();
+        _pages?.Dispose();
+        _markers?.Dispose();
         _pageBytes = 0;
     }
 
     private bool Find(in KeyHash hash, out ValueLocation location, out long expiresAt)
     {
-        if (hash.IsSystem && _system is { } system)
-            return system.Find(hash, out location, out expiresAt);
+        if (IsDelegated(hash) && DirectoryOf(hash) is { } hidden)
+            return hidden.Find(hash, out location, out expiresAt);
         var table = Table();
         var buckets = KeyTable.Buckets(table);
         while (true)

@@ -8,6 +8,18 @@ public readonly record struct KeyHash(ulong Low, ulong High)
 {
     internal const ulong SystemBit = 1UL << 63;
 
+    // Bits 56 to 62 are the tag within a directory page.
+    internal const ulong PageBit = 1UL << 55;
+    internal const ulong MarkerBit = 1UL << 54;
+    internal const ulong HiddenBits = SystemBit | PageBit | MarkerBit;
+
     /// <summary>The key is one of the <see cref="SystemKeys"/>.</summary>
     public bool IsSystem => (High & SystemBit) != 0;
+
+    /// <summary>The key is a system key or a <see cref="PageKey"/>, so clients do not see it.</summary>
+    public bool IsHidden => (High & HiddenBits) != 0;
+
+    internal bool IsPage => (High & PageBit) != 0;
+
+    internal bool IsMarker => (High & MarkerBit) != 0;
 }

@@ -8,8 +8,10 @@ public abstract class KeyHasher
 {
     public KeyHash Hash(ReadOnlySpan<byte> key)
     {
+        if (PageKey.Is(key))
+            return PageKey.Hash(key);
         var hash = Compute(key);
-        return new KeyHash(hash.Low, SystemKeys.Contains(key) ? hash.High | KeyHash.SystemBit : hash.High & ~KeyHash.SystemBit);
+        return new KeyHash(hash.Low, (hash.High & ~KeyHash.HiddenBits) | (SystemKeys.Contains(key) ? KeyHash.SystemBit : 0));
     }
 
     protected abstract KeyHash Compute(ReadOnlySpan<byte> key);

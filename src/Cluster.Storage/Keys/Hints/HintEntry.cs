@@ -35,6 +35,9 @@ internal readonly ref struct HintEntry
     /// <summary>Valid for a control record.</summary>
     public RecordKind RecordKind => (RecordKind)_bytes[1];
 
+    /// <summary>Valid for a put.</summary>
+    public byte Tag => _bytes[2];
+
     /// <summary>The operation's offset in its segment.</summary>
     public uint Offset => BinaryPrimitives.ReadUInt32LittleEndian(_bytes[8..]);
 
@@ -87,15 +90,17 @@ internal readonly ref struct HintEntry
 
     private static bool IsPut(in HintEntry entry, uint keyLength, bool hasExpiry, long segmentBytes) =>
         keyLength <= KeyOperationFormat.KeyBytesMax
+        && entry.Tag <= KeyOperationFormat.TagMax
         && entry.OperationLength <= ValueLocation.LengthMax
         && entry.OperationLength >= KeyOperationFormat.HeaderBytes(hasExpiry) + (long)keyLength
         && entry.Offset + (long)entry.OperationLength <= segmentBytes;
 
-    public static void WriteHead(Span<byte> target, HintKind kind, int extra, ulong value, RecordKind recordKind = default)
+    public static void WriteHead(Span<byte> target, HintKind kind, int extra, ulong value, RecordKind recordKind = default, byte tag = 0)
     {
         target[0] = (byte)kind;
         target[1] = (byte)recordKind;
-        target[2] = target[3] = 0;
+        target[2] = tag;
+        target[3] = 0;
         BinaryPrimitives.WriteInt32LittleEndian(target[4..], extra);
         BinaryPrimitives.WriteUInt64LittleEndian(target[8..], value);
     }

@@ -150,7 +150,7 @@ internal sealed class HintWriter : IDisposable
                 : HintKind.Put;
             var place = kind == HintKind.Delete ? 0 : (uint)offset | ((ulong)(uint)operation.Length << 32);
             var before = kind == HintKind.PutWithExpiry ? HintEntry.ExpiryBytes : 0;
-            var extra = Entry(kind, before + operation.Key.Length, place);
+            var extra = Entry(kind, before + operation.Key.Length, place, tag: operation.Tag);
             if (before > 0)
                 BinaryPrimitives.WriteInt64LittleEndian(extra, operation.ExpiresAt);
             operation.Key.CopyTo(extra[before..]);
@@ -160,14 +160,14 @@ internal sealed class HintWriter : IDisposable
     }
 
     /// <summary>Adds an entry and returns the buffer for its variable-length part.</summary>
-    private Span<byte> Entry(HintKind kind, int extra, ulong value, RecordKind recordKind = default)
+    private Span<byte> Entry(HintKind kind, int extra, ulong value, RecordKind recordKind = default, byte tag = 0)
     {
         if (_length >= BlockBytes)
             FlushBlock();
         var needed = _length + HintEntry.HeadBytes + extra;
         if (needed > _block.Length)
             Grow(needed);
-        HintEntry.WriteHead(_block.AsSpan(_length), kind, extra, value, recordKind);
+        HintEntry.WriteHead(_block.AsSpan(_length), kind, extra, value, recordKind, tag);
         var span = _block.AsSpan(_length + HintEntry.HeadBytes, extra);
         _length = needed;
         _entries++;

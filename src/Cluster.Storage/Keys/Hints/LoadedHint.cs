@@ -72,7 +72,7 @@ internal sealed class LoadedHint(HintHeader header)
                 break;
             case HintKind.Put or HintKind.PutWithExpiry:
                 Add(DirectoryOperation.Put(hasher.Hash(entry.Key), entry.Offset, (int)entry.OperationLength,
-                    entry.Kind == HintKind.PutWithExpiry, entry.ExpiresAt));
+                    entry.Kind == HintKind.PutWithExpiry, entry.ExpiresAt, entry.Tag));
                 break;
             case HintKind.Delete:
                 Add(DirectoryOperation.Remove(hasher.Hash(entry.Key)));

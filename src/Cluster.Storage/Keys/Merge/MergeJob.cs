@@ -203,7 +203,7 @@ internal sealed class MergeJob : IDisposable
             }
 
             var place = new ValueLocation(
-                file.Number, checked((uint)(_reader.ValuesOffset + entry.Offset)), entry.OperationLength, entry.HasExpiry);
+                file.Number, checked((uint)(_reader.ValuesOffset + entry.Offset)), entry.OperationLength, entry.HasExpiry, entry.Tag);
             if (_state.Directory.TryFind(_state.Hash(entry.Key), out var current) && current == place)
                 Output.AddPut(entry.Lsn, _reader.Operation(entry, out var bytes), bytes);
         }
@@ -303,7 +303,7 @@ internal sealed class MergeJob : IDisposable
             }
             else
             {
-                var place = new ValueLocation(file, checked((uint)offset), length, operation.HasExpiry);
+                var place = new ValueLocation(file, checked((uint)offset), length, operation.HasExpiry, operation.Tag);
                 if (_state.Directory.TryFind(_state.Hash(operation.Key), out var current) && current == place)
                     Output.AddPut(record.Lsn, operation, rest[..length]);
             }

@@ -76,7 +76,7 @@ internal sealed class Relocator : IDisposable
             var entry = _reader.Take(ref index);
             if (entry.Kind != DataEntryKind.Tombstone)
                 _batch.Add(_state.Hash(entry.Key), new ValueLocation(Files[_file].Number,
-                    checked((uint)(_reader.ValuesOffset + entry.Offset)), entry.OperationLength, entry.HasExpiry));
+                    checked((uint)(_reader.ValuesOffset + entry.Offset)), entry.OperationLength, entry.HasExpiry, entry.Tag));
         }
 
         _indexDone = _reader.Index.Length - index.Length;

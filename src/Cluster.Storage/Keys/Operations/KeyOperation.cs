@@ -10,4 +10,5 @@ public readonly record struct KeyOperation(
     int KeyLength,
     int ValueOffset,
     int ValueLength,
-    long ExpiresAt = 0);
+    long ExpiresAt = 0,
+    byte Tag = 0);

@@ -15,6 +15,9 @@ public readonly ref struct KeyOperationView
 
     public bool HasExpiry => (_bytes[KeyOperationFormat.FlagsOffset] & KeyOperationFormat.ExpiryFlag) != 0;
 
+    /// <summary>Four bits that tell the shard's owner what the value is. They are known without reading it. 0 is plain bytes.</summary>
+    public byte Tag => _bytes[KeyOperationFormat.TagOffset];
+
     /// <summary>µs since 1970, 0 for never.</summary>
     public long ExpiresAt => HasExpiry ? BinaryPrimitives.ReadInt64LittleEndian(_bytes[KeyOperationFormat.ExpiryOffset..]) : 0;
 
@@ -35,7 +38,8 @@ public readonly ref struct KeyOperationView
         var flags = source[KeyOperationFormat.FlagsOffset];
         if (kind is not (KeyOperationKind.Put or KeyOperationKind.Delete)
             || (flags & ~KeyOperationFormat.ExpiryFlag) != 0
-            || BinaryPrimitives.ReadUInt16LittleEndian(source[KeyOperationFormat.ReservedOffset..]) != 0)
+            || source[KeyOperationFormat.TagOffset] > (kind == KeyOperationKind.Put ? KeyOperationFormat.TagMax : 0)
+            || source[KeyOperationFormat.ReservedOffset] != 0)
             return false;
         var keyLength = BinaryPrimitives.ReadUInt32LittleEndian(source[KeyOperationFormat.KeyLengthOffset..]);
         var valueLength = BinaryPrimitives.ReadUInt32LittleEndian(source[KeyOperationFormat.ValueLengthOffset..]);

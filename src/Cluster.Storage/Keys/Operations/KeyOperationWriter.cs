@@ -9,12 +9,14 @@ public static class KeyOperationWriter
         KeyOperationFormat.HeaderBytes(expiresAt != 0) + (long)keyLength + valueLength;
 
     /// <summary>Returns the number of bytes written. A delete has neither value nor expiry.</summary>
-    public static int Write(Span<byte> target, KeyOperationKind kind, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long expiresAt)
+    public static int Write(
+        Span<byte> target, KeyOperationKind kind, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long expiresAt, byte tag = 0)
     {
         var hasExpiry = expiresAt != 0;
         target[KeyOperationFormat.KindOffset] = (byte)kind;
         target[KeyOperationFormat.FlagsOffset] = hasExpiry ? KeyOperationFormat.ExpiryFlag : (byte)0;
-        BinaryPrimitives.WriteUInt16LittleEndian(target[KeyOperationFormat.ReservedOffset..], 0);
+        target[KeyOperationFormat.TagOffset] = tag;
+        target[KeyOperationFormat.ReservedOffset] = 0;
         BinaryPrimitives.WriteInt32LittleEndian(target[KeyOperationFormat.KeyLengthOffset..], key.Length);
         BinaryPrimitives.WriteInt32LittleEndian(target[KeyOperationFormat.ValueLengthOffset..], value.Length);
         if (hasExpiry)

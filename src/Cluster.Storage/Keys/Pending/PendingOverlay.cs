@@ -32,6 +32,11 @@ public sealed class PendingOverlay
     /// <summary>Pending operations, marks included.</summary>
     public int Operations => _entries.Count;
 
+    /// <summary>Grows with every operation that is added.</summary>
+    public long Version { get; private set; }
+
+    public bool HasHadPages { get; private set; }
+
     /// <summary>The size of the pending records.</summary>
     public long Bytes { get; private set; }
 
@@ -154,7 +159,7 @@ public sealed class PendingOverlay
         for (var sequence = emptied ? _newestMark + 1 : _entries.First; sequence < _entries.End; sequence++)
         {
             ref var entry = ref _entries[sequence];
-            if (entry.Superseded || entry.Hash.IsSystem)
+            if (entry.Superseded || entry.Hash.IsHidden)
                 continue;
             var exists = !emptied && directory.TryFindAsWriter(entry.Hash, out _, out _);
             if (entry.Kind == PendingKind.Put && !exists)
@@ -172,7 +177,7 @@ public sealed class PendingOverlay
         for (var sequence = _newestMark != 0 ? _newestMark + 1 : _entries.First; sequence < _entries.End; sequence++)
         {
             ref var entry = ref _entries[sequence];
-            if (entry.Superseded || entry.Kind != PendingKind.Put || entry.Hash.IsSystem)
+            if (entry.Superseded || entry.Kind != PendingKind.Put || entry.Hash.IsHidden)
                 continue;
             var position = ScannedKey.PositionOf(entry.Hash);
             if (position >= from && position < end)
@@ -185,6 +190,7 @@ public sealed class PendingOverlay
         ref var entry = ref Append(lsn, recordBytes, out var sequence);
         entry.Kind = kind;
         entry.Hash = hash;
+        HasHadPages |= hash.IsPage;
         entry.Location = location;
         entry.ExpiresAt = expiresAt;
         var older = _index.Add(sequence);
@@ -201,6 +207,7 @@ public sealed class PendingOverlay
         entry.Lsn = lsn;
         entry.RecordBytes = recordBytes;
         Bytes += recordBytes;
+        Version++;
         return ref entry;
     }
 }

@@ -3,10 +3,11 @@ namespace Cluster.Storage.Keys;
 /// <summary>The file and byte range of a key operation (header, key and value). Packed into 12 bytes, because every key has one.</summary>
 public readonly struct ValueLocation : IEquatable<ValueLocation>
 {
-    // A record is at most 128 MiB, so an operation's length fits 27 bits; the other five are flags.
+    // A record is at most 128 MiB, so an operation's length fits 27 bits; the other five are the expiry flag and the tag.
     private const int LengthBits = 27;
     private const uint LengthMask = (1u << LengthBits) - 1;
     private const uint ExpiryFlag = 1u << LengthBits;
+    private const int TagShift = LengthBits + 1;
 
     /// <summary>Longest operation that can be addressed, in bytes.</summary>
     public const int LengthMax = (int)LengthMask;
@@ -15,13 +16,13 @@ public readonly struct ValueLocation : IEquatable<ValueLocation>
     private readonly uint _offset;
     private readonly uint _lengthAndFlags;
 
-    public ValueLocation(uint file, uint offset, int length, bool hasExpiry)
+    public ValueLocation(uint file, uint offset, int length, bool hasExpiry, byte tag = 0)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(length);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(length, LengthMax);
         _file = file;
         _offset = offset;
-        _lengthAndFlags = (uint)length | (hasExpiry ? ExpiryFlag : 0);
+        _lengthAndFlags = (uint)length | (hasExpiry ? ExpiryFlag : 0) | ((uint)tag << TagShift);
     }
 
     /// <summary>Number of the file within the shard.</summary>
@@ -34,6 +35,9 @@ public readonly struct ValueLocation : IEquatable<ValueLocation>
     public int Length => (int)(_lengthAndFlags & LengthMask);
 
     public bool HasExpiry => (_lengthAndFlags & ExpiryFlag) != 0;
+
+    /// <inheritdoc cref="KeyOperationView.Tag"/>
+    public byte Tag => (byte)(_lengthAndFlags >> TagShift);
 
     /// <summary>The value's length, assuming that the stored key is the requested one. Only a read can detect a hash collision.</summary>
     public int ValueLength(int keyLength) => Length - KeyOperationFormat.HeaderBytes(HasExpiry) - keyLength;

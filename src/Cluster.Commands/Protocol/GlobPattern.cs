@@ -1,6 +1,6 @@
 using System.Buffers;
 
-namespace Cluster.Actors.Shards;
+namespace Cluster.Commands;
 
 /// <summary>
 /// Patterns as Redis has them for keys: `*`, `?`, `[abc]`, `[^a-c]`, `\x`. Bytes, not characters.

@@ -3,10 +3,10 @@ using System.Buffers.Text;
 using System.Runtime.CompilerServices;
 using System.Text;
 
-namespace Cluster.Node.Resp;
+namespace Cluster.Commands;
 
 /// <summary>Writes RESP2 or RESP3 replies. Output is buffered until <see cref="Flush"/>.</summary>
-internal ref struct RespOutput
+public ref struct RespOutput
 {
     private readonly IBufferWriter<byte> _to;
     private Span<byte> _span;
@@ -69,16 +69,16 @@ internal ref struct RespOutput
 
     public void BulkHeader(int length) => Number((byte)'$', length);
 
-    public void ArrayHeader(int count) => Number((byte)'*', count);
+    public void ArrayHeader(long count) => Number((byte)'*', count);
 
     /// <summary>An array in RESP2.</summary>
-    public void SetHeader(int count) => Number(Protocol == 3 ? (byte)'~' : (byte)'*', count);
+    public void SetHeader(long count) => Number(Protocol == 3 ? (byte)'~' : (byte)'*', count);
 
     /// <summary>A map of that many pairs; in RESP2 an array of twice as many elements.</summary>
-    public void MapHeader(int pairs)
+    public void MapHeader(long pairs)
     {
         if (Protocol == 3) Number((byte)'%', pairs);
-        else Number((byte)'*', pairs * 2L);
+        else Number((byte)'*', pairs * 2);
     }
 
     public void Bulk(scoped ReadOnlySpan<byte> bytes)
@@ -89,6 +89,22 @@ internal ref struct RespOutput
     }
 
     public void Bulk(string text) => Bulk(Encoding.UTF8.GetBytes(text));
+
+    /// <summary>A number as a bulk of its digits.</summary>
+    public void Bulk(long value)
+    {
+        Span<byte> text = stackalloc byte[StrictInteger.LengthMax];
+        Bulk(text[..StrictInteger.Format(value, text)]);
+    }
+
+    /// <summary>A bulk in RESP2.</summary>
+    public void Double(double value)
+    {
+        Span<byte> text = stackalloc byte[DoubleText.LengthMax];
+        text = text[..DoubleText.Format(value, text)];
+        if (Protocol == 3) Line((byte)',', text);
+        else Bulk(text);
+    }
 
     /// <summary>Human-readable text: a verbatim string in RESP3.</summary>
     public void Text(string text)

@@ -1,4 +1,4 @@
-namespace Cluster.Node.Resp;
+namespace Cluster.Commands;
 
 /// <summary>
 /// A key's hash slot, 0 to 16383, as in Redis: CRC16/XMODEM of the key, or of the non-empty text between the first '{' and the next '}'.

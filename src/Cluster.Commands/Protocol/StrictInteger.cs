@@ -1,6 +1,6 @@
 using System.Buffers.Text;
 
-namespace Cluster.Actors.Shards;
+namespace Cluster.Commands;
 
 /// <summary>
 /// Parses 64-bit integers in Redis's canonical form (no spaces, '+', leading zeros or '-0'), so that values round-trip exactly.

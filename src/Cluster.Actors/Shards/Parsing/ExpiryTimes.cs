@@ -1,4 +1,4 @@
-namespace Cluster.Node.Resp;
+namespace Cluster.Actors.Shards;
 
 internal enum ExpiryUnit
 {
@@ -30,12 +30,12 @@ internal static class ExpiryTimes
     }
 
     /// <summary>Reads a positive time. Replies with an error and returns false if it is invalid.</summary>
-    public static bool TryRead(CommandRouter router, CommandArguments arguments, int index, ExpiryUnit unit, string command, out long at)
+    public static bool TryRead(ICommandSink sink, CommandArguments arguments, int index, ExpiryUnit unit, string command, out long at)
     {
         at = 0;
-        if (!StringCommands.TryInteger(router, arguments, index, out long given)) return false;
+        if (!StringCommands.TryInteger(sink, arguments, index, out long given)) return false;
         if (given > 0 && TryConvert(given, unit, out at)) return true;
-        router.Fail($"ERR invalid expire time in '{command}' command");
+        sink.Fail($"ERR invalid expire time in '{command}' command");
         return false;
     }
 

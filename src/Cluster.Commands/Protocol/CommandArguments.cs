@@ -1,7 +1,10 @@
-namespace Cluster.Node.Resp;
+namespace Cluster.Commands;
 
-/// <summary>One parsed command in the receive buffer. Argument 0 is its name.</summary>
-internal readonly ref struct CommandArguments(ReadOnlySpan<byte> data, ReadOnlySpan<ArgumentRange> ranges)
+/// <summary>The place of one argument among a command's bytes.</summary>
+public readonly record struct ArgumentRange(int Start, int Length);
+
+/// <summary>One parsed command. Argument 0 is its name.</summary>
+public readonly ref struct CommandArguments(ReadOnlySpan<byte> data, ReadOnlySpan<ArgumentRange> ranges)
 {
     private readonly ReadOnlySpan<byte> _data = data;
     private readonly ReadOnlySpan<ArgumentRange> _ranges = ranges;
@@ -9,6 +12,9 @@ internal readonly ref struct CommandArguments(ReadOnlySpan<byte> data, ReadOnlyS
     public int Count => _ranges.Length;
 
     public ReadOnlySpan<byte> this[int index] => _data.Slice(_ranges[index].Start, _ranges[index].Length);
+
+    /// <summary>The arguments from that index on, as a command of their own.</summary>
+    public CommandArguments From(int index) => new(_data, _ranges[index..]);
 
     /// <summary>Compares case-insensitively. <paramref name="word"/> must be ASCII.</summary>
     public bool Is(int index, ReadOnlySpan<byte> word) => System.Text.Ascii.EqualsIgnoreCase(this[index], word);

@@ -1,0 +1,57 @@
+using System.Buffers.Binary;
+using System.Runtime.InteropServices;
+
+namespace Cluster.Actors.Shards;
+
+// The value of a Call, little-endian: `i32 count`, per argument `i32 offset, i32 length`, then the bytes into which the offsets point.
+public sealed partial class CommandBatch
+{
+    private const int RangeBytes = 8;
+
+    /// <summary>Appends a <see cref="CommandKind.Call"/> of a data command.</summary>
+    public int AddCall(CommandArguments arguments, bool writes, int protocol)
+    {
+        ref var command = ref NewCommand(
+            CommandKind.Call, (writes ? CommandFlags.None : CommandFlags.ReadsOnly) | (protocol == 3 ? CommandFlags.Resp3 : 0));
+        var header = _arguments.Reserve(sizeof(int) + arguments.Count * RangeBytes);
+        BinaryPrimitives.WriteInt32LittleEndian(header, arguments.Count);
+        var ranges = MemoryMarshal.Cast<byte, ArgumentRange>(header[sizeof(int)..]);
+        for (int i = 0, offset = 0; i < ranges.Length; offset += arguments[i++].Length) ranges[i] = new(offset, arguments[i].Length);
+        for (int i = 0; i < arguments.Count; i++) _arguments.Append(arguments[i]);
+        command.ValueLength = _arguments.Length - command.KeyOffset;
+        return Count - 1;
+    }
+
+    public CommandArguments CallArguments(int index)
+    {
+        var ranges = RangesOf(Value(index), out var bytes);
+        return new CommandArguments(bytes, ranges);
+    }
+
+    /// <summary>The reply of a data command.</summary>
+    internal void SetResp(int index, ReadOnlySpan<byte> resp, bool hasWritten)
+    {
+        SetBulk(index, resp);
+        ref var reply = ref ReplyAt(index);
+        (reply.Kind, reply.Integer) = (ReplyKind.Resp, hasWritten ? 1 : 0);
+    }
+
+    private static ReadOnlySpan<ArgumentRange> RangesOf(ReadOnlySpan<byte> call, out ReadOnlySpan<byte> bytes)
+    {
+        int count = BinaryPrimitives.ReadInt32LittleEndian(call);
+        if (count < 1 || count > (call.Length - sizeof(int)) / RangeBytes) throw new CommandFormatException("a call is truncated");
+        bytes = call[(sizeof(int) + count * RangeBytes)..];
+        return MemoryMarshal.Cast<byte, ArgumentRange>(call.Slice(sizeof(int), count * RangeBytes));
+    }
+
+    private void CheckCall(int index)
+    {
+        int offset = 0;
+        foreach (var range in RangesOf(Value(index), out var bytes))
+        {
+            if (range.Start != offset || (uint)range.Length > bytes.Length - offset)
+                throw new CommandFormatException("an argument lies outside its call");
+            offset += range.Length;
+        }
+    }
+}

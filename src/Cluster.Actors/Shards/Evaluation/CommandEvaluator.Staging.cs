@@ -1,0 +1,223 @@
+using System.Text;
+using Cluster.Actors.Shards.Core;
+using Cluster.Storage;
+using Cluster.Storage.Keys;
+
+namespace Cluster.Actors.Shards;
+
+// Commands whose writes are staged and then appended as one record: transactions, data commands, and writes that replace a collection
+// with pages (docs/design/collections.md).
+internal sealed partial class CommandEvaluator
+{
+    /// <summary>Bytes of all replies of one transaction.</summary>
+    private const int TransactionReplyBytesMax = 192 << 20;
+
+    /// <summary>The limit for a forwarded command. Its reply must fit in one message with the earlier replies.</summary>
+    private const int ForwardedReplyBytesMax = Peers.PeerItem.BytesMax - (64 << 10);
+
+    private readonly StagedKeys _staged;
+    private readonly NestedCommands _nested;
+    private readonly ReplyBuffer _reply;
+    private long _replyBytesMax;
+
+    /// <summary>Relative expiry times of the staged commands count from here.</summary>
+    private long _stagedExpiryBase;
+
+    /// <summary>The staged evaluation includes a data command.</summary>
+    private bool _hasCalled;
+
+    /// <summary>The last evaluation stopped at a command that takes too long for the actor.</summary>
+    public bool NeedsWorker { get; private set; }
+
+    /// <summary>The command at which the last evaluation stopped may run on a worker.</summary>
+    public bool MayUseWorker { get; private set; }
+
+    /// <summary>The result for the first command of the next evaluation, if a worker has run it.</summary>
+    public LongCommand? Finished { get; set; }
+
+    /// <summary>An unexpected failure of a data command that is not logged yet.</summary>
+    public Exception? Fault { get; private set; }
+
+    public void LogFault(IShardJournal journal)
+    {
+        if (Fault is not null) journal.Error(Fault, "a command has failed and changed nothing; its key may be damaged: run `cluster verify`");
+        Fault = null;
+    }
+
+    /// <summary>Prepares a command of the batch for a worker. No record that changes keys may be pending.</summary>
+    public LongCommand BeginLong(CommandBatch batch, int index, IShardMailbox mailbox)
+    {
+        Invariant.Check(_store.LastPendingLsn.IsNone, "C19: a worker sees every appended key");
+        var own = new CommandEvaluator(_store, _clock, _defaultPolicy) { Shards = Shards, _policy = _policy };
+        own.Open(KeyView.Frozen, batch, _clock.Now);
+        return new LongCommand(own, batch, index, _store.KeysVersion, mailbox);
+    }
+
+    /// <summary>For the evaluator of a <see cref="LongCommand"/>, on its worker.</summary>
+    public void RunLong(CommandBatch standIn) => TryRunStaged(standIn, 0, out _);
+
+    /// <summary>For the evaluator of a <see cref="LongCommand"/>. Any thread.</summary>
+    public void Stop(string error) => _staged.StopReason = error;
+
+    /// <summary>For the evaluator of a <see cref="LongCommand"/>, once the worker is done with it.</summary>
+    public void EndLong() => _staged.Close();
+
+    /// <summary>Answers a reading data command from committed keys. Returns false if it needs the disk or too many steps.</summary>
+    public bool TryReadCommitted(CommandBatch batch, int index, long now)
+    {
+        Open(KeyView.Committed, batch, now);
+        try
+        {
+            TryRunStaged(batch, index, out _);
+            return true;
+        }
+        catch (CommandInterruptedException)
+        {
+            return false;
+        }
+        finally
+        {
+            _staged.Close();
+        }
+    }
+
+    /// <summary>Evaluates a command that a script has called.</summary>
+    internal void EvaluateNested(CommandBatch batch, int index) => EvaluateOne(batch, index);
+
+    private void Open(KeyView view, CommandBatch batch, long now)
+    {
+        _staged.Open(view, batch.Shard, now, view == KeyView.Newest ? _fetched : null);
+        _stagedExpiryBase = ExpiryBase(now);
+        _hasCalled = false;
+        _replyBytesMax = batch.Owner is ForwardOrigin ? ForwardedReplyBytesMax - batch.ExpectedReplyBytes : TransactionReplyBytesMax;
+    }
+
+    private bool IsStaged(CommandBatch batch, int index)
+    {
+        var kind = batch[index].Kind;
+        if (kind is CommandKind.Transaction or CommandKind.Call) return true;
+        if (!_store.MayHavePages) return false;
+        if (kind is CommandKind.Set or CommandKind.Delete or CommandKind.Expire) return KeyTags.HasPages(_store.Find(batch.Key(index)).Tag);
+        if (kind != CommandKind.SetMany) return false;
+        for (var pairs = batch.Pairs(index); pairs.Next();)
+            if (KeyTags.HasPages(_store.Find(pairs.Key).Tag)) return true;
+        return false;
+    }
+
+    private ReplyDependency EvaluateStaged(CommandBatch batch, int index)
+    {
+        var watches = ReplyDependency.None;
+        if (batch[index].Kind == CommandKind.Transaction && !AreWatchesUnchanged(batch, index, ref watches)) return watches;
+        if (Finished is { } finished && finished.Index == index && finished.KeysVersion == _store.KeysVersion)
+        {
+            var looked = watches.And(ReplyDependency.Look(Lsn.None));
+            batch.CopyReply(index, finished.StandIn, 0);
+            return batch.IsRefused(index) ? ReplyDependency.None : AppendStaged(batch, index, finished.Evaluator, looked);
+        }
+
+        _fetched?.Used.Clear();
+        Open(KeyView.Newest, batch, _clock.Now);
+        try
+        {
+            return TryRunStaged(batch, index, out var own) ? AppendStaged(batch, index, this, watches.And(own)) : ReplyDependency.None;
+        }
+        catch (CommandInterruptedException)
+        {
+            batch.ReplyAt(index) = default;
+            (_wanted, _staged.Missing) = (_staged.Missing, null);
+            (NeedsWorker, MayUseWorker) = (_wanted is null, _hasCalled);
+            if (_wanted is not null) WantEarlierValues(batch, index);
+            return ReplyDependency.None;
+        }
+        finally
+        {
+            _staged.Close();
+        }
+    }
+
+    /// <summary>Sets the command's reply. Returns false if it is refused or deferred, and its writes must be dropped.</summary>
+    private bool TryRunStaged(CommandBatch batch, int index, out ReplyDependency dependency)
+    {
+        dependency = ReplyDependency.None;
+        try
+        {
+            if (batch[index].Kind == CommandKind.Transaction) return TryRunTransaction(batch, index, ref dependency);
+            dependency = EvaluateOne(batch, index);
+            return !batch.IsDeferred(index);
+        }
+        catch (CommandLimitException limit)
+        {
+            batch.SetError(index, Encoding.UTF8.GetBytes(limit.Message));
+        }
+        catch (CommandFormatException)
+        {
+            batch.SetError(index, "ERR the transaction is malformed"u8);
+        }
+        catch (OutOfMemoryException)
+        {
+            batch.SetNoMemory(index);
+        }
+        catch (Exception fault) when (_hasCalled && fault is InvalidDataException or ArgumentException or IndexOutOfRangeException
+            or ArithmeticException or InvalidCastException or NullReferenceException or KeyNotFoundException)
+        {
+            // Nothing outside the staged writes has changed, so the shard goes on. Its other keys do not depend on a damaged one.
+            Fault = fault;
+            batch.SetError(index, "ERR the command has failed and changed nothing; the log of the shard's leader has the cause"u8);
+        }
+        finally
+        {
+            _reply.Reset();
+        }
+
+        return false;
+    }
+
+    private ReplyDependency Call(CommandBatch batch, int index)
+    {
+        _hasCalled = true;
+        var arguments = batch.CallArguments(index);
+        if (_nested.Find(arguments[0]) is not DataCommand command || !command.Accepts(arguments.Count))
+        {
+            batch.SetError(index, "ERR the shard's leader does not know this command: it runs another build"u8);
+            return ReplyDependency.None;
+        }
+
+        _reply.Clear();
+        CommandCall.Run(command, arguments, _staged.Keyspace, (batch[index].Flags & CommandFlags.Resp3) != 0 ? 3 : 2, _reply);
+        var reply = _reply.Span;
+        if (reply.Length > _replyBytesMax) throw ReplyBuffer.TooLarge();
+        if (!Limiter.HasRoom(batch, index, reply.Length)) return ReplyDependency.None;
+        if (reply[0] == '-') batch.SetDataError(index, reply[1..^2]);
+        else batch.SetResp(index, reply, hasWritten: !_staged.Writes.Operations.IsEmpty);
+        return ReplyDependency.Look(_staged.Seen);
+    }
+
+    /// <param name="from">The evaluator that has staged the writes.</param>
+    private ReplyDependency AppendStaged(CommandBatch batch, int index, CommandEvaluator from, in ReplyDependency dependency)
+    {
+        var writes = from._staged.Writes;
+        if (writes.Operations.IsEmpty) return dependency;
+        var session = from._hasCalled ? WriteWithLongReplies(batch, index, writes) : Write(batch, index);
+        var result = _store.AppendKeys(_term, _store.Stamp(_clock), session, writes.Bytes, writes.Operations);
+        if (!Appended(batch, index, result)) return ReplyDependency.None;
+        NoteChanges(writes.Bytes, writes.Operations, result.Lsn);
+        return dependency.And(ReplyDependency.BlindWrite(result.Lsn, _policy));
+    }
+
+    /// <summary>An interrupted command starts again, so the next fetch must hold what it has read from the last one too.</summary>
+    private void WantEarlierValues(CommandBatch batch, int index)
+    {
+        bool fits = _fetched?.TryAddUsedTo(_wanted!) != false && (batch[index].Kind != CommandKind.Transaction || TryWantAll(batch, index));
+        if (fits) return;
+        TakeWanted()!.Release();
+        if (_hasCalled) NeedsWorker = true;
+        else batch.SetError(index, "ERR the transaction reads too many bytes that are not in memory"u8);
+    }
+
+    private void NoteChanges(ReadOnlySpan<byte> source, ReadOnlySpan<KeyOperation> operations, Lsn lsn)
+    {
+        if (_watched.IsEmpty) return;
+        foreach (ref readonly var operation in operations)
+            _watched.Changed(_store.HashOf(source.Slice(operation.KeyOffset, operation.KeyLength)), lsn);
+    }
+}

@@ -1,0 +1,54 @@
+using Cluster.Storage;
+
+namespace Cluster.Actors.Shards;
+
+/// <summary>
+/// A command that runs on a worker because it takes long or needs many values from disk (C19). It has an evaluator and a copy of the
+/// command of its own, and only reads the store. It comes back to the shard as a message, with its reply and its staged writes.
+/// </summary>
+internal sealed class LongCommand : IBlockingWork, IShardEvent
+{
+    private readonly IShardMailbox _mailbox;
+
+    public LongCommand(CommandEvaluator evaluator, CommandBatch batch, int index, long keysVersion, IShardMailbox mailbox)
+    {
+        (Evaluator, Index, KeysVersion, _mailbox) = (evaluator, index, keysVersion, mailbox);
+        StandIn.Add(batch[index].Kind, batch.Key(index), batch.Value(index), batch[index].Flags);
+    }
+
+    public CommandEvaluator Evaluator { get; }
+
+    public CommandBatch StandIn { get; } = CommandBatch.Rent();
+
+    /// <summary>The command's place in its own batch.</summary>
+    public int Index { get; }
+
+    /// <summary>The result holds only while the store has this version.</summary>
+    public long KeysVersion { get; }
+
+    public Exception? Failure { get; private set; }
+
+    public void Run()
+    {
+        try
+        {
+            Evaluator.RunLong(StandIn);
+            Failure = Evaluator.Fault;
+        }
+        catch (Exception e)
+        {
+            // Anything can be thrown once the shard has given it up: the keys change under it then, or the store closes.
+            Failure = e;
+            StandIn.SetError(0, ShardErrors.Failed);
+        }
+
+        _mailbox.Post(this);
+    }
+
+    /// <summary>Must not be called while it runs.</summary>
+    public void Release()
+    {
+        Evaluator.EndLong();
+        StandIn.Release();
+    }
+}

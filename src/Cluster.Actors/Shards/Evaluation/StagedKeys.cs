@@ -1,0 +1,223 @@
+using Cluster.Storage;
+using Cluster.Storage.Keys;
+using Cluster.Storage.Time;
+
+namespace Cluster.Actors.Shards;
+
+/// <summary>Which state of the store a staged evaluation reads, and on which thread.</summary>
+internal enum KeyView
+{
+    /// <summary>Committed and pending keys, on the shard's actor.</summary>
+    Newest,
+
+    /// <summary>Committed keys, on the shard's actor.</summary>
+    Committed,
+
+    /// <summary>Committed keys, on a worker that may wait for the disk. No key changes meanwhile (C19).</summary>
+    Frozen,
+}
+
+/// <summary>
+/// The keys as one transaction, script or data command sees them: its staged writes over the store. On the actor it interrupts the
+/// command when a value is not in memory, or when the command has used up its steps.
+/// </summary>
+internal sealed class StagedKeys : IStagedKeys
+{
+    /// <summary>The bytes that one evaluation may read on the actor. It blocks the shard meanwhile.</summary>
+    private const long ReadBytesMax = 1L << 30;
+
+    private readonly ShardStore _store;
+    private readonly HybridClock _clock;
+    private KeyView _view;
+    private ValueFetch? _fetched;
+    private long _ownerLsn;
+    private uint _owners;
+    private long _steps;
+    private long _readBytes;
+
+    public StagedKeys(ShardStore store, HybridClock clock, IShardCommands commands)
+    {
+        (_store, _clock) = (store, clock);
+        Writes = new StagedWrites(store);
+        Keyspace = new Keyspace(this, commands);
+    }
+
+    public StagedWrites Writes { get; }
+
+    public Keyspace Keyspace { get; }
+
+    public int Shard { get; private set; }
+
+    public int Shards { get; set; } = 1;
+
+    public long StepsMax { get; set; } = long.MaxValue;
+
+    public bool IsOpen { get; private set; }
+
+    /// <summary>The newest pending record that it has read, or none.</summary>
+    public Lsn Seen { get; private set; }
+
+    /// <summary>After an interruption: the value that was not in memory. Null if the command ran out of steps.</summary>
+    public ValueFetch? Missing { get; set; }
+
+    /// <summary>Ends a command on a worker at its next checkpoint, with this error. Any thread.</summary>
+    public string? StopReason { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
+
+    public long ClusterTime { get; private set; }
+
+    public long TimeOfDay => _clock.ToTimeOfDay(ClusterTime);
+
+    public Random Random => field ??= new SecretRandom(_store, _clock.Now);
+
+    /// <summary>On the shard's actor.</summary>
+    public void Open(KeyView view, int shard, long now, ValueFetch? fetched = null)
+    {
+        (_view, Shard, ClusterTime, _fetched) = (view, shard, now, fetched);
+        (_ownerLsn, _owners, _steps, _readBytes, Seen, IsOpen) = (_store.LastLsn.Value + 1, 0, 0, 0, Lsn.None, true);
+    }
+
+    public void Close()
+    {
+        (IsOpen, _fetched) = (false, null);
+        Keyspace.Abandon();
+        Writes.Clear();
+    }
+
+    /// <summary>An expired key is deleted along with the other writes (S11).</summary>
+    public KeyLookup Lookup(ReadOnlySpan<byte> key)
+    {
+        var lookup = LookupExpiredToo(key);
+        if (!lookup.IsExpired(ClusterTime)) return lookup;
+        if (_view != KeyView.Committed)
+        {
+            if (KeyTags.HasPages(lookup.Tag)) DiscardPages(key, lookup);
+            Writes.Remove(key);
+            Notify(KeyEvent.Expired, "expired"u8, key);
+        }
+
+        return new KeyLookup(false, lookup.PendingLsn, default);
+    }
+
+    /// <summary>Gives up the pages of a key that is about to be replaced or deleted.</summary>
+    public void Release(ReadOnlySpan<byte> key)
+    {
+        var lookup = LookupExpiredToo(key);
+        if (KeyTags.HasPages(lookup.Tag)) DiscardPages(key, lookup);
+    }
+
+    /// <summary>Copies a range of a value that was just looked up. Returns false if another key has the same hash.</summary>
+    public bool TryCopy(ReadOnlySpan<byte> key, ValueLocation location, int offset, Span<byte> to)
+    {
+        if ((_readBytes += to.Length) > ReadBytesMax && _view != KeyView.Frozen) throw StagedWrites.TooLarge();
+        if (StagedWrites.Holds(location))
+        {
+            Writes.ValueOf(location).Slice(offset, to.Length).CopyTo(to);
+            return true;
+        }
+
+        var outcome = _view == KeyView.Frozen ? ReadFromDisk(key, location, offset, to)
+            : offset == 0 ? _store.ReadFromMemory(location, key, to)
+            : _store.ReadRangeFromMemory(location, key, offset, to, out _);
+        if (outcome is ValueReadOutcome.NotInMemory or ValueReadOutcome.Gone)
+            outcome = _fetched?.TryCopy(location, key, to, offset) ?? outcome;
+        if (outcome is ValueReadOutcome.Copied or ValueReadOutcome.AnotherKey) return outcome == ValueReadOutcome.Copied;
+        if (_view == KeyView.Newest) (Missing = new ValueFetch(_store)).TryAdd(location, key);
+        throw new CommandInterruptedException();
+    }
+
+    public bool Owns(ReadOnlySpan<byte> key) =>
+        !Command.IsReserved(key) && (Shards == 1 || HashSlot.ToShard(HashSlot.Of(key), Shards) == Shard);
+
+    public StoredKey Find(ReadOnlySpan<byte> key)
+    {
+        Keyspace.Spend(1 + key.Length / 128);
+        var lookup = Lookup(key);
+        return lookup.Found ? new StoredKey(true, lookup.Tag, Math.Max(0, lookup.ValueLength(key.Length)), lookup.ExpiresAt) : default;
+    }
+
+    public bool TryRead(ReadOnlySpan<byte> key, ByteBuffer to)
+    {
+        var lookup = Lookup(key);
+        if (!lookup.Found) return false;
+        int before = to.Length, length = Math.Max(0, lookup.ValueLength(key.Length));
+        Keyspace.Spend(10 + length / 1024);
+        if (TryCopy(key, lookup.Location, 0, to.Reserve(length))) return true;
+        to.Truncate(before);
+        return false;
+    }
+
+    public void ReadRange(ReadOnlySpan<byte> key, int offset, Span<byte> to)
+    {
+        Keyspace.Spend(10 + to.Length / 1024);
+        if (!TryCopy(key, Lookup(key).Location, offset, to)) to.Clear();
+    }
+
+    public void Put(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, byte tag = 0, long expiresAt = 0)
+    {
+        Keyspace.Spend(4 + value.Length / 1024);
+        Writes.Put(key, value, expiresAt, tag);
+    }
+
+    public void Delete(ReadOnlySpan<byte> key)
+    {
+        Keyspace.Spend(4);
+        Writes.Remove(key);
+    }
+
+    public PageOwner NewOwner() => new(_ownerLsn, _owners++);
+
+    public void Checkpoint()
+    {
+        if (StopReason is { } reason) throw new CommandLimitException(reason);
+        if ((_steps += Keyspace.StepsPerCheckpoint) > StepsMax && _view != KeyView.Frozen) throw new CommandInterruptedException();
+    }
+
+    public void Notify(KeyEvent kind, ReadOnlySpan<byte> name, ReadOnlySpan<byte> key)
+    {
+    }
+
+    private KeyLookup LookupExpiredToo(ReadOnlySpan<byte> key)
+    {
+        var hash = _store.HashOf(key);
+        if (Writes.TryFind(hash, out var lookup)) return lookup;
+        lookup = _view == KeyView.Newest ? _store.Find(hash) : _store.FindCommitted(hash);
+        Seen = Lsn.Max(Seen, lookup.PendingLsn);
+        return lookup;
+    }
+
+    private void DiscardPages(ReadOnlySpan<byte> key, in KeyLookup lookup)
+    {
+        Span<byte> head = stackalloc byte[PageRange.HeadBytes];
+        if (TryCopy(key, lookup.Location, 0, head)) PageRange.OfHead(head).Discard(this);
+    }
+
+    /// <summary>A merge may move the value between the lookup and the read.</summary>
+    private ValueReadOutcome ReadFromDisk(ReadOnlySpan<byte> key, ValueLocation location, int offset, Span<byte> to)
+    {
+        while (true)
+        {
+            Checkpoint();
+            var outcome = offset == 0
+                ? _store.ReadFromDisk(location, key, to)
+                : _store.ReadRangeFromDisk(location, key, offset, to, out _);
+            if (outcome != ValueReadOutcome.Gone) return outcome;
+            var moved = _store.FindCommitted(key);
+            if (!moved.Found || moved.Location == location) throw new ValueGoneException();
+            location = moved.Location;
+        }
+    }
+
+    /// <summary>Numbers that no client can predict, because they come from the store's keyed hash. A simulation repeats them.</summary>
+    private sealed class SecretRandom(ShardStore store, long counter) : Random
+    {
+        public override long NextInt64()
+        {
+            counter++;
+            return (long)(store.HashOf(System.Runtime.InteropServices.MemoryMarshal.AsBytes([counter])).Low >> 1);
+        }
+
+        public override int Next() => (int)(NextInt64() % int.MaxValue);
+
+        protected override double Sample() => (NextInt64() >> 10) / (double)(1L << 53);
+    }
+}

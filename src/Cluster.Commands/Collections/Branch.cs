@@ -1,0 +1,158 @@
+using System.Buffers.Binary;
+
+namespace Cluster.Commands;
+
+/// <summary>
+/// An inner node of a <see cref="Tree"/>, with the child that a search has taken. Its page has an entry per child: the lowest key that the
+/// child may hold, and the child's page. The first entry's key is ignored.
+/// The numbers of elements below the children lie in a second, small page, because they change far more often. That page leaves out the
+/// child that changed last, whose number follows from the total. Repeated changes at one place, as in a queue, therefore do not write it.
+/// </summary>
+internal sealed class Branch(Keyspace keys, PageSet pages)
+{
+    public const int ChildrenMax = 64;
+
+    private readonly uint[] _counts = new uint[ChildrenMax + 1];
+    private Page _entries = null!;
+    private Page _countsPage = null!;
+    private int _implied;
+
+    public uint Number => _entries.Number;
+
+    public int Children { get; private set; }
+
+    /// <summary>The selected child.</summary>
+    public int Index { get; private set; }
+
+    public long Total => Before(Children);
+
+    public long CountOf(int child) => _counts[child];
+
+    public uint PageOf(int child) => new Entry(pages, _entries.Span, Entry.Skip(_entries.Span, 0, child)).PageNumber;
+
+    /// <summary>The elements below the children before that one.</summary>
+    public long Before(int child)
+    {
+        long sum = 0;
+        foreach (uint count in _counts.AsSpan(0, child)) sum += count;
+        return sum;
+    }
+
+    public void Load(uint number, long total)
+    {
+        _entries = pages.Get(number);
+        _countsPage = pages.Get(number | PageRange.CountsFlag);
+        var bytes = _countsPage.Span;
+        _implied = bytes[0];
+        Children = 0;
+        for (int at = 1; at < bytes.Length; Children++) total -= _counts[Children] = (uint)Varint.Read(bytes, ref at);
+        _counts[_implied] = (uint)total;
+        keys.Spend(4);
+    }
+
+    /// <summary>Becomes a new branch with one child.</summary>
+    public void Create(uint child, long count)
+    {
+        Allocate();
+        Insert(0, default, child, count);
+        Index = 0;
+    }
+
+    /// <summary>Selects the child that may hold the key, and returns its page.</summary>
+    public uint SelectKey(ReadOnlySpan<byte> key)
+    {
+        var bytes = _entries.Span;
+        var selected = new Entry(pages, bytes, 0);
+        for (Index = 0; selected.End < bytes.Length; Index++)
+        {
+            var next = new Entry(pages, bytes, selected.End);
+            if (next.Key.SequenceCompareTo(key) > 0) break;
+            selected = next;
+        }
+
+        return selected.PageNumber;
+    }
+
+    /// <summary>Selects the child that holds the rank, or else the last one. Returns its page, and the rank within it.</summary>
+    public uint SelectRank(ref long rank)
+    {
+        for (Index = 0; Index < Children - 1 && rank >= _counts[Index]; Index++) rank -= _counts[Index];
+        return PageOf(Index);
+    }
+
+    /// <summary>The selected child has gained or lost elements.</summary>
+    public void Add(long elements)
+    {
+        _counts[Index] = (uint)(_counts[Index] + elements);
+        if (_implied != Index) SaveCounts(Index);
+    }
+
+    /// <summary>The last elements of the selected child have moved to a new child after it.</summary>
+    public void SplitChild(ReadOnlySpan<byte> separator, uint child, long count)
+    {
+        _counts[Index] -= (uint)count;
+        Insert(Index + 1, separator, child, count);
+    }
+
+    /// <summary>Removes a child. The one before it has taken its elements, if it had any.</summary>
+    public void Remove(int child)
+    {
+        int offset = Entry.Skip(_entries.Span, 0, child);
+        _entries.Splice(offset, Entry.Skip(_entries.Span, offset, 1) - offset, default);
+        pages.Changed(_entries);
+        if (child > 0) _counts[child - 1] += _counts[child];
+        _counts.AsSpan(child + 1, --Children - child).CopyTo(_counts.AsSpan(child));
+        SaveCounts(Math.Max(0, child - 1));
+    }
+
+    /// <summary>Makes <paramref name="right"/> a new branch with the children from that one on. Returns the lowest key for it.</summary>
+    public ReadOnlySpan<byte> MoveTo(Branch right, int child)
+    {
+        int offset = Entry.Skip(_entries.Span, 0, child);
+        right.Allocate();
+        right._entries.Append(_entries.Span[offset..]);
+        right.Children = Children - child;
+        _counts.AsSpan(child, right.Children).CopyTo(right._counts);
+        right.SaveCounts(right.Children - 1);
+        _entries.Truncate(offset);
+        Children = child;
+        SaveCounts(0);
+        return new Entry(pages, right._entries.Span, 0).Key;
+    }
+
+    public void Free()
+    {
+        _countsPage.Clear();
+        pages.Changed(_countsPage);
+        pages.Free(Number);
+    }
+
+    /// <summary>Lets go of the pages, which may be large.</summary>
+    public void Reset() => _entries = _countsPage = null!;
+
+    private void Allocate()
+    {
+        _entries = pages.Allocate();
+        _countsPage = pages.GetOrEmpty(Number | PageRange.CountsFlag);
+        Children = 0;
+    }
+
+    private void Insert(int index, ReadOnlySpan<byte> separator, uint child, long count)
+    {
+        Span<byte> number = stackalloc byte[sizeof(uint)];
+        BinaryPrimitives.WriteUInt32LittleEndian(number, child);
+        _entries.Splice(Entry.Skip(_entries.Span, 0, index), 0, Entry.Encode(keys, pages, separator, number));
+        pages.Changed(_entries);
+        _counts.AsSpan(index, Children++ - index).CopyTo(_counts.AsSpan(index + 1));
+        _counts[index] = (uint)count;
+        SaveCounts(index);
+    }
+
+    private void SaveCounts(int implied)
+    {
+        _implied = implied;
+        _countsPage.Assign([(byte)implied]);
+        for (int i = 0; i < Children; i++) _countsPage.AppendVarint(i == implied ? 0 : _counts[i]);
+        pages.Changed(_countsPage);
+    }
+}

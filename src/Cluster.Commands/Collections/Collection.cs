@@ -1,0 +1,124 @@
+namespace Cluster.Commands;
+
+/// <summary>
+/// An open hash, list, set, sorted set or stream: a hash table, some trees and a few bytes of state, of which each type uses what it
+/// needs. The key's value is its head (docs/formats/collection.md). Small parts lie in the head, and larger ones in pages.
+/// Spans that it returns are valid until it is changed. Copy them before you pass them to a change of the same collection.
+/// </summary>
+public sealed class Collection
+{
+    public const int TreesMax = 5;
+
+    internal const byte Version = 1;
+    internal const int HeaderBytes = 2;
+
+    private const int PagesPart = 1, TablePart = 2, FirstTreePart = 4, StatePart = 128;
+
+    private readonly Keyspace _keys;
+    private readonly Tree?[] _trees = new Tree?[TreesMax];
+    private readonly ByteBuffer _state = new();
+
+    internal Collection(Keyspace keys)
+    {
+        _keys = keys;
+        Pages = new PageSet(keys, this);
+        Table = new HashTable(keys, Pages);
+    }
+
+    public KeyType Type { get; internal set; }
+
+    /// <summary>Its key existed when it was opened.</summary>
+    public bool Existed { get; private set; }
+
+    public HashTable Table { get; }
+
+    /// <summary>The first tree.</summary>
+    public Tree Tree => TreeAt(0);
+
+    /// <summary>The type's own bytes in the head. A collection with state exists even without elements.</summary>
+    public ReadOnlySpan<byte> State
+    {
+        get => _state.Span;
+        set
+        {
+            _state.Assign(value);
+            IsChanged = true;
+        }
+    }
+
+    public bool IsEmpty => (Parts & ~PagesPart) == 0;
+
+    /// <summary>Whether anything lies outside the head.</summary>
+    public bool HasPages => Pages.HasAny;
+
+    internal PageSet Pages { get; }
+
+    internal ByteBuffer Key { get; } = new();
+
+    internal bool HasKey { get; set; }
+
+    internal bool IsChanged { get; set; }
+
+    internal long ExpiresAt { get; set; }
+
+    /// <summary>The next open collection whose key has the same hash code.</summary>
+    internal Collection? SameHash { get; set; }
+
+    private int Parts
+    {
+        get
+        {
+            int parts = (Pages.HasAny ? PagesPart : 0) | (Table.Count > 0 ? TablePart : 0) | (_state.Length > 0 ? StatePart : 0);
+            for (int i = 0; i < TreesMax; i++)
+                if (_trees[i]?.Count > 0) parts |= FirstTreePart << i;
+            return parts;
+        }
+    }
+
+    public Tree TreeAt(int index) => _trees[index] ??= new Tree(_keys, Pages);
+
+    internal void Load(ReadOnlySpan<byte> head, long expiresAt)
+    {
+        if (head[0] != Version) throw new InvalidDataException($"a collection has the unknown version {head[0]}");
+        (Existed, ExpiresAt) = (true, expiresAt);
+        int parts = head[1], at = HeaderBytes;
+        if ((parts & PagesPart) != 0) Pages.Load(head, ref at);
+        if ((parts & TablePart) != 0) Table.Load(head, ref at);
+        for (int i = 0; i < TreesMax; i++)
+            if ((parts & (FirstTreePart << i)) != 0) TreeAt(i).Load(head, ref at);
+        _state.Assign(head[at..]);
+    }
+
+    internal void Save()
+    {
+        Pages.Flush();
+        if (IsEmpty)
+        {
+            if (!Existed) return;
+            _keys.Staged.Delete(Key.Span);
+            _keys.Notify(KeyEvent.Generic, "del"u8, Key.Span);
+            return;
+        }
+
+        var head = _keys.Scratch;
+        head.Assign([Version, (byte)Parts]);
+        if (Pages.HasAny) Pages.Save(head);
+        if (Table.Count > 0) Table.Save(head);
+        foreach (var tree in _trees)
+            if (tree?.Count > 0) tree.Save(head);
+        head.Append(_state.Span);
+        _keys.Staged.Put(Key.Span, head.Span, KeyTags.Of(Type, Pages.HasAny), ExpiresAt);
+    }
+
+    internal void Reset()
+    {
+        Existed = HasKey = IsChanged = false;
+        ExpiresAt = 0;
+        SameHash = null;
+        Key.Reset();
+        _state.Reset();
+        Pages.Reset();
+        Table.Reset();
+        foreach (var tree in _trees) tree?.Reset();
+    }
+}

@@ -1,0 +1,144 @@
+using Cluster.Storage.Keys;
+
+namespace Cluster.Commands;
+
+/// <summary>The bytes of one page while a command runs. An empty page is not stored.</summary>
+internal sealed class Page : ByteBuffer
+{
+    public uint Number { get; set; }
+
+    public bool IsDirty { get; set; }
+
+    public bool IsStored { get; set; }
+}
+
+/// <summary>
+/// The pages of one open collection: those that the command has read or changed, and the allocation of their numbers.
+/// A free number is one that no key has. At most half of the numbers below the limit are taken, so a few random tries find one.
+/// </summary>
+internal sealed class PageSet(Keyspace keys, Collection collection)
+{
+    private const int CleanPagesMax = 1024;
+    private const int KeptMax = 16;
+
+    private readonly Stack<Page> _spare = [];
+    private Dictionary<uint, Page> _pages = [];
+    private PageOwner _owner;
+    private uint _limit;
+    private uint _allocated;
+    private uint _freed;
+    private int _dirty;
+
+    /// <summary>The buckets of the hash table; 0 while it lies in the head.</summary>
+    public uint Buckets { get; set; }
+
+    public bool HasAny => _allocated > 0 || Buckets > 0;
+
+    /// <summary>A page that may be absent, and is empty then.</summary>
+    public Page GetOrEmpty(uint number)
+    {
+        keys.Spend();
+        if (_pages.TryGetValue(number, out var page)) return page;
+        page = Add(number);
+        page.IsStored = !_owner.IsNone && keys.Staged.TryRead(new PageKey(_owner, number).Span, page);
+        return page;
+    }
+
+    public Page Get(uint number) => GetOrEmpty(number) is { Length: > 0 } page
+        ? page
+        : throw new InvalidDataException($"page {number} of collection {_owner} is missing");
+
+    /// <summary>Must follow every change of a page, or of a part in the head (null).</summary>
+    public void Changed(Page? page)
+    {
+        collection.IsChanged = true;
+        if (page is null or { IsDirty: true }) return;
+        page.IsDirty = true;
+        _dirty++;
+    }
+
+    /// <summary>A new page, which the caller must fill.</summary>
+    public Page Allocate()
+    {
+        // Numbers that were freed by this command are still in the dictionary.
+        while (_limit < 2L * (_allocated + _freed + 1)) _limit = Math.Max(2, 2 * _limit);
+        if (_limit > PageRange.CountsFlag) throw new CommandLimitException("ERR the collection is too large");
+        uint number;
+        do number = (uint)keys.Random.Next((int)_limit);
+        while (_pages.ContainsKey(number) || (!_owner.IsNone && keys.Staged.Find(new PageKey(_owner, number).Span).Exists));
+        _allocated++;
+        var page = Add(number);
+        Changed(page);
+        return page;
+    }
+
+    /// <summary>Deletes an allocated page without reading it.</summary>
+    public void Free(uint number)
+    {
+        if (!_pages.TryGetValue(number, out var page)) (page = Add(number)).IsStored = true;
+        page.Clear();
+        Changed(page);
+        _allocated--;
+        _freed++;
+    }
+
+    /// <summary>
+    /// Forgets unchanged pages if there are many. Call it only before an operation takes the pages that it will change.
+    /// They are not reused, so spans into them stay valid.
+    /// </summary>
+    public void Trim()
+    {
+        if (_pages.Count < CleanPagesMax + 2 * _dirty) return;
+        foreach (var (number, page) in _pages)
+            if (!page.IsDirty) _pages.Remove(number);
+    }
+
+    public void Load(ReadOnlySpan<byte> head, ref int at)
+    {
+        (_owner, _limit, Buckets) = PageRange.Read(head[at..]);
+        at += PageRange.Bytes;
+        _allocated = (uint)Varint.Read(head, ref at);
+    }
+
+    public void Save(ByteBuffer head)
+    {
+        new PageRange(_owner, _limit, Buckets).Write(head.Reserve(PageRange.Bytes));
+        head.AppendVarint(_allocated);
+    }
+
+    /// <summary>Stages the changed pages.</summary>
+    public void Flush()
+    {
+        if (_dirty == 0) return;
+        if (_owner.IsNone && HasAny) _owner = keys.Staged.NewOwner();
+        foreach (var page in _pages.Values)
+        {
+            if (!page.IsDirty) continue;
+            if (page.Length > 0) keys.Staged.Put(new PageKey(_owner, page.Number).Span, page.Span);
+            else if (page.IsStored) keys.Staged.Delete(new PageKey(_owner, page.Number).Span);
+        }
+    }
+
+    public void Reset()
+    {
+        (_owner, _limit, _allocated, _freed, _dirty, Buckets) = (default, 0, 0, 0, 0, 0);
+        if (_pages.Count == 0) return;
+        foreach (var page in _pages.Values)
+        {
+            if (_spare.Count == KeptMax) break;
+            page.Reset();
+            _spare.Push(page);
+        }
+
+        if (_pages.Capacity > 256) _pages = [];
+        else _pages.Clear();
+    }
+
+    private Page Add(uint number)
+    {
+        var page = _spare.TryPop(out var spare) ? spare : new Page();
+        (page.Number, page.IsDirty, page.IsStored) = (number, false, false);
+        _pages.Add(number, page);
+        return page;
+    }
+}

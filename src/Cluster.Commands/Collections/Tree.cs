@@ -1,0 +1,343 @@
+using System.Buffers.Binary;
+
+namespace Cluster.Commands;
+
+/// <summary>
+/// A sequence of entries in a collection: a B+ tree that counts its elements, so that a rank is found as fast as a key.
+/// Use it either by key, in the order of the keys' bytes, or with <see cref="InsertAt"/> as a list without keys.
+/// A tree of one leaf lies in the head. Small leaves are merged; a branch stays until it is empty.
+/// </summary>
+public sealed class Tree
+{
+    private const int LeafBytesMax = 500;
+
+    private readonly Keyspace _keys;
+    private readonly PageSet _pages;
+    private readonly Page _inline = new();
+
+    /// <summary>The branches from the root to the leaf of the last search. There may be spare ones after them.</summary>
+    private readonly List<Branch> _path = [];
+
+    private Branch? _sibling;
+    private uint _root;
+    private int _height;
+
+    // The place that the last search found.
+    private Page _leaf = null!;
+    private int _offset;
+    private int _index;
+    private long _rank;
+
+    internal Tree(Keyspace keys, PageSet pages) => (_keys, _pages) = (keys, pages);
+
+    public long Count { get; private set; }
+
+    private Branch Parent => _path[_height - 1];
+
+    private int LeafCount => (int)(_height == 0 ? Count : Parent.CountOf(Parent.Index));
+
+    private Entry Found => new(_pages, _leaf.Span, _offset);
+
+    /// <summary>The number of entries whose keys are lower than this one.</summary>
+    public long RankOf(scoped ReadOnlySpan<byte> key, out bool found)
+    {
+        found = SeekKey(key);
+        return _rank;
+    }
+
+    public bool TryFind(scoped ReadOnlySpan<byte> key, out Entry entry)
+    {
+        bool found = SeekKey(key);
+        entry = found ? Found : default;
+        return found;
+    }
+
+    /// <param name="rank">From 0 to below <see cref="Count"/>.</param>
+    public Entry At(long rank)
+    {
+        SeekRank(rank, Count - 1);
+        return Found;
+    }
+
+    /// <summary>Up to <paramref name="count"/> entries from that rank on, upwards or downwards. The tree must not change meanwhile.</summary>
+    public Enumerator Read(long rank, long count = long.MaxValue, bool backwards = false) => new(this, rank, count, backwards);
+
+    public Enumerator GetEnumerator() => Read(0);
+
+    /// <summary>Returns true if the key is new.</summary>
+    public bool Set(scoped ReadOnlySpan<byte> key, scoped ReadOnlySpan<byte> value)
+    {
+        bool found = SeekKey(key);
+        Write(key, value, replaces: found);
+        return !found;
+    }
+
+    /// <summary>Returns false if there is no such key.</summary>
+    public bool Remove(scoped ReadOnlySpan<byte> key)
+    {
+        if (!SeekKey(key)) return false;
+        RemoveFound(1);
+        return true;
+    }
+
+    /// <param name="rank">From 0 to <see cref="Count"/>.</param>
+    public void InsertAt(long rank, scoped ReadOnlySpan<byte> value)
+    {
+        SeekRank(rank, Count);
+        Write(default, value, replaces: false);
+    }
+
+    /// <summary>Replaces the value of an entry.</summary>
+    public void SetAt(long rank, scoped ReadOnlySpan<byte> value)
+    {
+        SeekRank(rank, Count - 1);
+        Write(Found.Key, value, replaces: true);
+    }
+
+    /// <summary>The range must lie within the tree.</summary>
+    public void RemoveRange(long rank, long count)
+    {
+        while (count > 0)
+        {
+            SeekRank(rank, Count - count);
+            int entries = (int)Math.Min(count, LeafCount - _index);
+            RemoveFound(entries);
+            count -= entries;
+        }
+    }
+
+    internal void Load(ReadOnlySpan<byte> head, ref int at)
+    {
+        Count = Varint.Read(head, ref at);
+        _height = head[at++];
+        int length = _height == 0 ? (int)Varint.Read(head, ref at) : sizeof(uint);
+        if (_height == 0) _inline.Assign(head.Slice(at, length));
+        else _root = BinaryPrimitives.ReadUInt32LittleEndian(head[at..]);
+        at += length;
+    }
+
+    internal void Save(ByteBuffer head)
+    {
+        head.AppendVarint(Count);
+        head.Append((byte)_height);
+        if (_height > 0)
+        {
+            BinaryPrimitives.WriteUInt32LittleEndian(head.Reserve(sizeof(uint)), _root);
+            return;
+        }
+
+        head.AppendVarint(_inline.Length);
+        head.Append(_inline.Span);
+    }
+
+    internal void Reset()
+    {
+        (Count, _height, _leaf) = (0, 0, null!);
+        _inline.Reset();
+        _sibling?.Reset();
+        foreach (var branch in _path) branch.Reset();
+    }
+
+    private Branch LoadBranch(int depth, uint number)
+    {
+        if (depth == _path.Count) _path.Add(new Branch(_keys, _pages));
+        _path[depth].Load(number, depth == 0 ? Count : _path[depth - 1].CountOf(_path[depth - 1].Index));
+        return _path[depth];
+    }
+
+    private bool SeekKey(scoped ReadOnlySpan<byte> key)
+    {
+        _pages.Trim();
+        _keys.Spend(2 + key.Length / 128);
+        _rank = 0;
+        uint number = _root;
+        for (int depth = 0; depth < _height; depth++)
+        {
+            var branch = LoadBranch(depth, number);
+            number = branch.SelectKey(key);
+            _rank += branch.Before(branch.Index);
+        }
+
+        _leaf = _height == 0 ? _inline : _pages.Get(number);
+        var bytes = _leaf.Span;
+        for (_offset = _index = 0; _offset < bytes.Length; _index++, _rank++)
+        {
+            var entry = new Entry(_pages, bytes, _offset);
+            int order = entry.Key.SequenceCompareTo(key);
+            if (order >= 0) return order == 0;
+            _offset = entry.End;
+        }
+
+        return false;
+    }
+
+    private void SeekRank(long rank, long rankMax)
+    {
+        ArgumentOutOfRangeException.ThrowIfNegative(rank);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(rank, rankMax);
+        _pages.Trim();
+        _keys.Spend(2);
+        _rank = rank;
+        uint number = _root;
+        for (int depth = 0; depth < _height; depth++) number = LoadBranch(depth, number).SelectRank(ref rank);
+        _leaf = _height == 0 ? _inline : _pages.Get(number);
+        _index = (int)rank;
+        _offset = _index == LeafCount ? _leaf.Length : Entry.Skip(_leaf.Span, 0, _index);
+    }
+
+    private void Write(scoped ReadOnlySpan<byte> key, scoped ReadOnlySpan<byte> value, bool replaces)
+    {
+        if (Count == uint.MaxValue) throw new CommandLimitException("ERR the collection is too large");
+        var encoded = Entry.Encode(_keys, _pages, key, value);
+        if (replaces) Found.FreeValue();
+        EditLeaf(replaces ? Found.End - _offset : 0, encoded, replaces ? 0 : 1);
+        if (_leaf.Length > LeafBytesMax && LeafCount > 1) SplitLeaf();
+    }
+
+    private void EditLeaf(int removed, scoped ReadOnlySpan<byte> inserted, int elements)
+    {
+        _leaf.Splice(_offset, removed, inserted);
+        _pages.Changed(_height == 0 ? null : _leaf);
+        Count += elements;
+        for (int depth = 0; depth < _height && elements != 0; depth++) _path[depth].Add(elements);
+    }
+
+    /// <summary>At either end of the tree the new part is split off alone, so that appending leaves full nodes behind.</summary>
+    private int SplitPoint(int parts) => _rank == 0 ? 1 : _rank == Count - 1 ? parts - 1 : parts / 2;
+
+    private void SplitLeaf()
+    {
+        int entries = LeafCount, kept = SplitPoint(entries);
+        if (_height == 0)
+        {
+            _leaf = _pages.Allocate();
+            _leaf.Append(_inline.Span);
+            _inline.Clear();
+            AddRoot(_leaf.Number);
+        }
+
+        var last = new Entry(_pages, _leaf.Span, Entry.Skip(_leaf.Span, 0, kept - 1));
+        var right = _pages.Allocate();
+        right.Append(_leaf.Span[last.End..]);
+        var first = new Entry(_pages, right.Span, 0).Key;
+        Parent.SplitChild(first[..Math.Min(first.Length, first.CommonPrefixLength(last.Key) + 1)], right.Number, entries - kept);
+        _leaf.Truncate(last.End);
+
+        for (int depth = _height - 1; _path[depth].Children > Branch.ChildrenMax; depth--)
+        {
+            if (depth == 0)
+            {
+                AddRoot(_root);
+                depth++;
+            }
+
+            _sibling ??= new Branch(_keys, _pages);
+            var separator = _path[depth].MoveTo(_sibling, SplitPoint(_path[depth].Children));
+            _path[depth - 1].SplitChild(separator, _sibling.Number, _sibling.Total);
+        }
+    }
+
+    private void AddRoot(uint child)
+    {
+        var root = _path.Count > _height ? _path[^1] : new Branch(_keys, _pages);
+        _path.Remove(root);
+        _path.Insert(0, root);
+        root.Create(child, Count);
+        (_root, _height) = (root.Number, _height + 1);
+    }
+
+    private void RemoveFound(int entries)
+    {
+        int end = _offset;
+        for (int i = 0; i < entries; i++)
+        {
+            var entry = new Entry(_pages, _leaf.Span, end);
+            entry.FreeValue();
+            end = entry.End;
+        }
+
+        EditLeaf(end - _offset, default, -entries);
+        if (_height == 0) return;
+        // A leaf at either end is about to be emptied or filled, as in a queue.
+        bool isAtEnd = _rank == 0 || _rank == Count;
+        if (_leaf.Length == 0) RemoveLeaf();
+        else if (_leaf.Length < LeafBytesMax / 4 && Parent.Children > 1 && !isAtEnd) MergeLeaf();
+        Shrink();
+    }
+
+    private void RemoveLeaf()
+    {
+        _pages.Free(_leaf.Number);
+        // The root has at least two children.
+        int depth = _height - 1;
+        for (; _path[depth].Children == 1; depth--) _path[depth].Free();
+        _path[depth].Remove(_path[depth].Index);
+    }
+
+    private void MergeLeaf()
+    {
+        int second = Math.Max(1, Parent.Index);
+        var (left, right) = (_pages.Get(Parent.PageOf(second - 1)), _pages.Get(Parent.PageOf(second)));
+        if (left.Length + right.Length > LeafBytesMax) return;
+        left.Append(right.Span);
+        _pages.Changed(left);
+        _pages.Free(right.Number);
+        Parent.Remove(second);
+    }
+
+    private void Shrink()
+    {
+        for (var root = _path[0]; root.Children == 1; root = LoadBranch(0, _root))
+        {
+            _root = root.PageOf(0);
+            root.Free();
+            if (--_height > 0) continue;
+            _inline.Assign(_pages.Get(_root).Span);
+            _pages.Free(_root);
+            return;
+        }
+    }
+
+    public ref struct Enumerator
+    {
+        private readonly Tree _tree;
+        private readonly int _step;
+        private ReadOnlySpan<byte> _leaf;
+        private int _index;
+        private long _left;
+
+        internal Enumerator(Tree tree, long rank, long count, bool backwards)
+        {
+            _tree = tree;
+            _step = backwards ? -1 : 1;
+            _left = rank < 0 || rank >= tree.Count ? 0 : Math.Min(count, backwards ? rank + 1 : tree.Count - rank);
+            Rank = rank - _step;
+        }
+
+        public Entry Current { get; private set; }
+
+        /// <summary>The rank of the current entry.</summary>
+        public long Rank { get; private set; }
+
+        public readonly Enumerator GetEnumerator() => this;
+
+        public bool MoveNext()
+        {
+            if (_left <= 0) return false;
+            _left--;
+            Rank += _step;
+            _index += _step;
+            _tree._keys.Spend();
+            int offset = _step > 0 ? Current.End : _index < 0 ? _leaf.Length : Entry.Skip(_leaf, 0, _index);
+            if (offset == _leaf.Length)
+            {
+                _tree.SeekRank(Rank, _tree.Count - 1);
+                _leaf = _tree._leaf.Span;
+                (offset, _index) = (_tree._offset, _tree._index);
+            }
+
+            Current = new Entry(_tree._pages, _leaf, offset);
+            return true;
+        }
+    }
+}

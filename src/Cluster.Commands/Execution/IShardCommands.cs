@@ -1,0 +1,11 @@
+namespace Cluster.Commands;
+
+/// <summary>Runs the commands that a script calls, as part of that script's record.</summary>
+public interface IShardCommands
+{
+    /// <summary>Null if the name is unknown, or if the command does not run on a shard.</summary>
+    CommandInfo? Find(ReadOnlySpan<byte> name);
+
+    /// <summary>Appends the command's reply in that protocol. The caller has checked the arity. A key of another shard is an error.</summary>
+    void Run(CommandInfo command, CommandArguments arguments, int protocol, ReplyBuffer reply);
+}

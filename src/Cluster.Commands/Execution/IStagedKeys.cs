@@ -1,0 +1,45 @@
+using Cluster.Storage.Keys;
+
+namespace Cluster.Commands;
+
+/// <summary>
+/// A shard's keys as one command, transaction or script sees them: with its own writes, which take effect together or not at all.
+/// Any member may throw <see cref="CommandInterruptedException"/> or <see cref="CommandLimitException"/>.
+/// </summary>
+public interface IStagedKeys
+{
+    /// <summary>The time of day in µs since 1970. It stands still within a transaction or script.</summary>
+    long TimeOfDay { get; }
+
+    /// <summary>The same moment in cluster time, by which keys expire.</summary>
+    long ClusterTime { get; }
+
+    Random Random { get; }
+
+    /// <summary>False for a key of another shard and for a reserved one. The declared keys of a command are checked beforehand.</summary>
+    bool Owns(ReadOnlySpan<byte> key);
+
+    /// <summary>Never reads the disk. An expired key does not exist.</summary>
+    StoredKey Find(ReadOnlySpan<byte> key);
+
+    /// <summary>Appends the key's value. Returns false if there is none.</summary>
+    bool TryRead(ReadOnlySpan<byte> key, ByteBuffer to);
+
+    /// <summary>Fills the span from a range of the value, which must exist.</summary>
+    void ReadRange(ReadOnlySpan<byte> key, int offset, Span<byte> to);
+
+    /// <summary>Leaves the pages of a replaced collection alone.</summary>
+    void Put(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, byte tag = 0, long expiresAt = 0);
+
+    /// <summary>Leaves the pages of a collection alone.</summary>
+    void Delete(ReadOnlySpan<byte> key);
+
+    /// <summary>An id that no stored page has.</summary>
+    PageOwner NewOwner();
+
+    /// <summary>Reports another <see cref="Keyspace.StepsPerCheckpoint"/> steps of work, so that a long command can be stopped.</summary>
+    void Checkpoint();
+
+    /// <summary>Stages a keyspace notification.</summary>
+    void Notify(KeyEvent kind, ReadOnlySpan<byte> name, ReadOnlySpan<byte> key);
+}

@@ -1,0 +1,17 @@
+namespace Cluster.Commands;
+
+/// <summary>The classes of keyspace notifications.</summary>
+[Flags]
+public enum KeyEvent
+{
+    None = 0,
+    Generic = 1,
+    String = 2,
+    List = 4,
+    Set = 8,
+    Hash = 16,
+    SortedSet = 32,
+    Expired = 64,
+    Stream = 128,
+    New = 256,
+}

@@ -1,0 +1,43 @@
+namespace Cluster.Commands;
+
+/// <summary>What a key holds. The values are stored in the tags of keys: append only.</summary>
+public enum KeyType : byte
+{
+    String = 0,
+    Hash = 1,
+    List = 2,
+    Set = 3,
+    SortedSet = 4,
+    Stream = 5,
+}
+
+/// <summary>The tag of a stored key: its type in bits 0 to 2, and in bit 3 whether it owns pages. A string has the tag 0.</summary>
+public static class KeyTags
+{
+    private const byte PagesFlag = 8;
+
+    public static byte Of(KeyType type, bool hasPages) => (byte)((byte)type | (hasPages ? PagesFlag : 0));
+
+    public static KeyType TypeOf(byte tag) => (KeyType)(tag & ~PagesFlag);
+
+    public static bool HasPages(byte tag) => (tag & PagesFlag) != 0;
+
+    /// <summary>The reply of TYPE.</summary>
+    public static string NameOf(KeyType type) => type switch
+    {
+        KeyType.String => "string",
+        KeyType.Hash => "hash",
+        KeyType.List => "list",
+        KeyType.Set => "set",
+        KeyType.SortedSet => "zset",
+        _ => "stream",
+    };
+}
+
+/// <summary>What is known of a key without reading its value.</summary>
+/// <param name="Length">The bytes of a string, or of a collection's head.</param>
+/// <param name="ExpiresAt">µs of cluster time; 0 for never.</param>
+public readonly record struct StoredKey(bool Exists, byte Tag, int Length, long ExpiresAt)
+{
+    public KeyType Type => KeyTags.TypeOf(Tag);
+}

@@ -1,0 +1,202 @@
+namespace Cluster.Commands;
+
+/// <summary>
+/// The keys of a shard as data commands use them (docs/design/collections.md). It opens collections, and stages their changes when the
+/// command ends. It is reused from command to command, by one thread at a time.
+/// Invariant: every page belongs to the head of exactly one key, or to a garbage marker.
+/// </summary>
+public sealed class Keyspace
+{
+    /// <summary>A step is about 100 ns of work.</summary>
+    public const int StepsPerCheckpoint = 4096;
+
+    private const int KeptMax = 16;
+
+    private readonly List<Collection> _open = [];
+    private readonly Dictionary<int, Collection> _byName = [];
+    private readonly Stack<Collection> _spare = [];
+    private readonly List<ByteBuffer> _buffers = [];
+    private int _buffersUsed;
+    private long _steps;
+
+    public Keyspace(IStagedKeys staged, IShardCommands commands)
+    {
+        Staged = staged;
+        Commands = commands;
+    }
+
+    public IStagedKeys Staged { get; }
+
+    public IShardCommands Commands { get; }
+
+    public Random Random => Staged.Random;
+
+    /// <summary>The time of day in ms since 1970. It stands still within a transaction or script.</summary>
+    public long NowMillis => Staged.TimeOfDay / 1000;
+
+    /// <summary>For building one entry or head.</summary>
+    internal ByteBuffer Scratch { get; } = new();
+
+    /// <summary>Counts work. Collections and replies count theirs; any other long loop must call this.</summary>
+    public void Spend(long steps = 1)
+    {
+        for (_steps += steps; _steps >= StepsPerCheckpoint; _steps -= StepsPerCheckpoint) Staged.Checkpoint();
+    }
+
+    /// <summary>An empty buffer that is the caller's until the command ends. A script's buffers end with each command that it calls.</summary>
+    public ByteBuffer RentBuffer()
+    {
+        if (_buffersUsed == _buffers.Count) _buffers.Add(new ByteBuffer());
+        return _buffers[_buffersUsed++];
+    }
+
+    /// <summary>Does not see what the current command has done to an open collection.</summary>
+    public StoredKey Find(ReadOnlySpan<byte> key) => Staged.Find(key);
+
+    /// <summary>A copy of a string in a rented buffer; empty if the key does not exist.</summary>
+    public ByteBuffer ReadString(ReadOnlySpan<byte> key)
+    {
+        var buffer = RentBuffer();
+        Staged.TryRead(key, buffer);
+        return buffer;
+    }
+
+    /// <summary>Replaces whatever the key holds.</summary>
+    public void SetString(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long expiresAt = 0)
+    {
+        Release(key);
+        Staged.Put(key, value, tag: 0, expiresAt);
+    }
+
+    /// <summary>
+    /// Returns null if the key has another type. A missing key opens as an empty collection, which exists once it is changed and not
+    /// empty. A key that is opened twice gives the same object. It is valid until the command ends.
+    /// </summary>
+    public Collection? Open(ReadOnlySpan<byte> key, KeyType type)
+    {
+        if (FindOpen(key) is { } open) return open.Type == type ? open : null;
+        var stored = Staged.Find(key);
+        if (stored.Exists && stored.Type != type) return null;
+        var collection = Create(type);
+        Name(collection, key);
+        if (!stored.Exists) return collection;
+        Scratch.Clear();
+        if (Staged.TryRead(key, Scratch)) collection.Load(Scratch.Span, stored.ExpiresAt);
+        return collection;
+    }
+
+    /// <summary>A collection without a key. It is dropped when the command ends, unless it is passed to <see cref="Store"/>.</summary>
+    public Collection Create(KeyType type)
+    {
+        var collection = _spare.TryPop(out var spare) ? spare : new Collection(this);
+        collection.Type = type;
+        _open.Add(collection);
+        return collection;
+    }
+
+    /// <summary>Replaces whatever the key holds by a collection from <see cref="Create"/>. An empty one only deletes the key.</summary>
+    public void Store(ReadOnlySpan<byte> key, Collection collection, long expiresAt = 0)
+    {
+        if (Delete(key) && collection.IsEmpty) Notify(KeyEvent.Generic, "del"u8, key);
+        Name(collection, key);
+        collection.ExpiresAt = expiresAt;
+        collection.IsChanged = true;
+    }
+
+    /// <summary>Returns false if the key does not exist. A collection that is open under it must not be used afterwards.</summary>
+    public bool Delete(ReadOnlySpan<byte> key)
+    {
+        if (!Release(key)) return false;
+        Staged.Delete(key);
+        return true;
+    }
+
+    /// <summary>Moves a key that exists and is not open to another name, with its expiry. The pages stay where they are.</summary>
+    public void Rename(ReadOnlySpan<byte> from, ReadOnlySpan<byte> to)
+    {
+        var stored = Staged.Find(from);
+        var value = ReadString(from);
+        Release(to);
+        Staged.Delete(from);
+        Staged.Put(to, value.Span, stored.Tag, stored.ExpiresAt);
+    }
+
+    /// <summary>Copies a key that exists to another name, with its expiry.</summary>
+    public void Copy(ReadOnlySpan<byte> from, ReadOnlySpan<byte> to)
+    {
+        var stored = Staged.Find(from);
+        var value = ReadString(from);
+        Release(to);
+        if (KeyTags.HasPages(stored.Tag)) PageRange.CopyPages(this, value.Span);
+        Staged.Put(to, value.Span, stored.Tag, stored.ExpiresAt);
+    }
+
+    public void Notify(KeyEvent kind, ReadOnlySpan<byte> name, ReadOnlySpan<byte> key) => Staged.Notify(kind, name, key);
+
+    /// <summary>Stages the changes of the open collections, and closes them.</summary>
+    public void EndCommand()
+    {
+        foreach (var collection in _open)
+            if (collection is { HasKey: true, IsChanged: true }) collection.Save();
+        Abandon();
+    }
+
+    /// <summary>Closes the open collections without staging their changes.</summary>
+    public void Abandon()
+    {
+        foreach (var collection in _open)
+        {
+            if (_spare.Count == KeptMax) break;
+            collection.Reset();
+            _spare.Push(collection);
+        }
+
+        _open.Clear();
+        _byName.Clear();
+        if (_open.Capacity > 1024)
+        {
+            _open.Capacity = 0;
+            _byName.TrimExcess();
+        }
+
+        if (_buffers.Count > KeptMax) _buffers.RemoveRange(KeptMax, _buffers.Count - KeptMax);
+        for (int i = 0; i < Math.Min(_buffersUsed, KeptMax); i++) _buffers[i].Reset();
+        _buffersUsed = 0;
+        Scratch.Reset();
+    }
+
+    /// <summary>Gives up what the key holds, before it is replaced or deleted. Returns false if it does not exist.</summary>
+    private bool Release(ReadOnlySpan<byte> key)
+    {
+        if (FindOpen(key) is { } open) open.HasKey = false;
+        var stored = Staged.Find(key);
+        if (!KeyTags.HasPages(stored.Tag)) return stored.Exists;
+        Scratch.Clear();
+        if (Staged.TryRead(key, Scratch)) PageRange.OfHead(Scratch.Span).Discard(Staged);
+        return true;
+    }
+
+    private void Name(Collection collection, ReadOnlySpan<byte> key)
+    {
+        collection.Key.Assign(key);
+        collection.HasKey = true;
+        int hash = HashOf(key);
+        collection.SameHash = _byName.GetValueOrDefault(hash);
+        _byName[hash] = collection;
+    }
+
+    private Collection? FindOpen(ReadOnlySpan<byte> key)
+    {
+        if (_byName.Count == 0) return null;
+        var open = _byName.GetValueOrDefault(HashOf(key));
+        while (open is not null && !(open.HasKey && key.SequenceEqual(open.Key.Span))) open = open.SameHash;
+        return open;
+    }
+
+    private static int HashOf(ReadOnlySpan<byte> key)
+    {
+        var hash = default(HashCode);
+        hash.AddBytes(key);
+        return hash.ToHashCode();
+    }
+}

@@ -1,0 +1,57 @@
+using System.Buffers.Binary;
+using System.Diagnostics.CodeAnalysis;
+using System.Runtime.CompilerServices;
+
+namespace Cluster.Storage.Keys;
+
+/// <summary>
+/// The key of one page of a value that is stored in parts (docs/formats/collection.md). Pages are stored, merged, replicated, archived
+/// and flushed like any key. They are not counted or scanned, and do not expire.
+/// </summary>
+[InlineArray(Bytes)]
+public struct PageKey
+{
+    public const int Bytes = 24;
+
+    /// <summary>The page that says that all pages of its owner are garbage.</summary>
+    private const uint MarkerNumber = uint.MaxValue;
+
+    private const int PrefixBytes = 8;
+
+    /// <summary>A zero byte and seven random ones, little-endian.</summary>
+    private const ulong Prefix = 0x9bd1_f46a_c38e_b700;
+
+    private byte _first;
+
+    public PageKey(PageOwner owner, uint number)
+    {
+        Span<byte> bytes = this;
+        BinaryPrimitives.WriteUInt64LittleEndian(bytes, Prefix);
+        owner.Write(bytes[PrefixBytes..]);
+        BinaryPrimitives.WriteUInt32LittleEndian(bytes[(PrefixBytes + PageOwner.Bytes)..], number);
+    }
+
+    [UnscopedRef]
+    public readonly ReadOnlySpan<byte> Span => this;
+
+    public static PageKey MarkerOf(PageOwner owner) => new(owner, MarkerNumber);
+
+    public static bool Is(ReadOnlySpan<byte> key) => key.Length == Bytes && BinaryPrimitives.ReadUInt64LittleEndian(key) == Prefix;
+
+    /// <summary>No client chooses these keys, so the hash needs no secret. It can be inverted, so no two pages collide.</summary>
+    internal static KeyHash Hash(ReadOnlySpan<byte> key)
+    {
+        var lsn = BinaryPrimitives.ReadUInt64LittleEndian(key[PrefixBytes..]);
+        var numbers = BinaryPrimitives.ReadUInt64LittleEndian(key[(PrefixBytes + 8)..]);
+        var low = Mix(Mix(lsn) ^ numbers);
+        var kind = numbers >> 32 == MarkerNumber ? KeyHash.MarkerBit : KeyHash.PageBit;
+        return new KeyHash(low, ((lsn | (low & (0xffUL << 56))) & ~KeyHash.HiddenBits) | kind);
+    }
+
+    private static ulong Mix(ulong bits)
+    {
+        bits = (bits ^ (bits >> 30)) * 0xbf58476d1ce4e5b9;
+        bits = (bits ^ (bits >> 27)) * 0x94d049bb133111eb;
+        return bits ^ (bits >> 31);
+    }
+}

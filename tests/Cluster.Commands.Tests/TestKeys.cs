@@ -1,0 +1,92 @@
+using System.Text;
+using Cluster.Storage.Keys;
+
+namespace Cluster.Commands.Tests;
+
+/// <summary>Keys that only ever are staged, for tests of what commands mean. Text is Latin-1, so that it maps to any bytes.</summary>
+internal sealed class TestKeys : IStagedKeys, IShardCommands
+{
+    private static readonly CommandIndex<DataCommand> Index = new(DataCommands.All);
+
+    private readonly Dictionary<string, (byte[] Value, byte Tag, long ExpiresAt)> _keys = [];
+    private uint _owners;
+
+    public TestKeys(int seed = 1)
+    {
+        Random = new Random(seed);
+        Keyspace = new Keyspace(this, this);
+    }
+
+    public Keyspace Keyspace { get; }
+
+    public int Protocol { get; set; } = 2;
+
+    public long TimeOfDay { get; set; } = 1_700_000_000_000_000;
+
+    public long ClusterTime => TimeOfDay;
+
+    public Random Random { get; }
+
+    /// <summary>Keys and pages.</summary>
+    public int Count => _keys.Count;
+
+    /// <summary>Bytes of all keys and values that were written.</summary>
+    public long WrittenBytes { get; private set; }
+
+    /// <summary>Notifications, as `name key`.</summary>
+    public List<string> Events { get; } = [];
+
+    public static byte[] Bytes(string text) => Encoding.Latin1.GetBytes(text);
+
+    public static string Text(ReadOnlySpan<byte> bytes) => Encoding.Latin1.GetString(bytes);
+
+    /// <summary>Runs a command whose arguments are separated by spaces. Returns its RESP reply, with a space for each line end.</summary>
+    public string Run(string command) => Run(command.Split(' '));
+
+    public string Run(params string[] command)
+    {
+        var list = new ArgumentList();
+        foreach (string argument in command) list.Add(Bytes(argument));
+        var found = Index.Find(list.Arguments[0]);
+        Assert.True(found?.Accepts(command.Length), $"{command[0]} is unknown, or takes other arguments");
+        var reply = new ReplyBuffer(Keyspace);
+        CommandCall.Run(found!, list.Arguments, Keyspace, Protocol, reply);
+        return Text(reply.Span).Replace("\r\n", " ", StringComparison.Ordinal).TrimEnd();
+    }
+
+    CommandInfo? IShardCommands.Find(ReadOnlySpan<byte> name) => Index.Find(name);
+
+    void IShardCommands.Run(CommandInfo command, CommandArguments arguments, int protocol, ReplyBuffer reply) =>
+        CommandCall.Run((DataCommand)command, arguments, Keyspace, protocol, reply);
+
+    public bool Owns(ReadOnlySpan<byte> key) => true;
+
+    public StoredKey Find(ReadOnlySpan<byte> key) =>
+        _keys.TryGetValue(Text(key), out var found) ? new StoredKey(true, found.Tag, found.Value.Length, found.ExpiresAt) : default;
+
+    public bool TryRead(ReadOnlySpan<byte> key, ByteBuffer to)
+    {
+        if (!_keys.TryGetValue(Text(key), out var found)) return false;
+        to.Append(found.Value);
+        return true;
+    }
+
+    public void ReadRange(ReadOnlySpan<byte> key, int offset, Span<byte> to) => _keys[Text(key)].Value.AsSpan(offset, to.Length).CopyTo(to);
+
+    public void Put(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, byte tag = 0, long expiresAt = 0)
+    {
+        _keys[Text(key)] = (value.ToArray(), tag, expiresAt);
+        WrittenBytes += key.Length + value.Length;
+    }
+
+    public void Delete(ReadOnlySpan<byte> key) => Assert.True(_keys.Remove(Text(key)), "only a stored key is deleted");
+
+    public PageOwner NewOwner() => new(1, _owners++);
+
+    public void Checkpoint()
+    {
+        // Nothing interrupts these commands.
+    }
+
+    public void Notify(KeyEvent kind, ReadOnlySpan<byte> name, ReadOnlySpan<byte> key) => Events.Add($"{Text(name)} {Text(key)}");
+}

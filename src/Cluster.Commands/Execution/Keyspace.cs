@@ -34,6 +34,9 @@ public sealed class Keyspace
     /// <summary>The time of day in ms since 1970. It stands still within a transaction or script.</summary>
     public long NowMillis => Staged.TimeOfDay / 1000;
 
+    /// <summary>Null unless the running command may block. In a transaction or script none may.</summary>
+    public WaitRequest? Wait { get; set; }
+
     /// <summary>For building one entry or head.</summary>
     internal ByteBuffer Scratch { get; } = new();
 

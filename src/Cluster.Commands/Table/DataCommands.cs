@@ -6,5 +6,6 @@ public static class DataCommands
     public static readonly DataCommand[] All =
     [
         .. CommandInfo.InGroup(CommandGroup.Hash, HashCommands.All),
+        .. CommandInfo.InGroup(CommandGroup.List, ListCommands.All),
     ];
 }

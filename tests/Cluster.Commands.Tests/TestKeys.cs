@@ -6,7 +6,7 @@ namespace Cluster.Commands.Tests;
 /// <summary>Keys that only ever are staged, for tests of what commands mean. Text is Latin-1, so that it maps to any bytes.</summary>
 internal sealed class TestKeys : IStagedKeys, IShardCommands
 {
-    private static readonly CommandIndex<DataCommand> Index = new(DataCommands.All);
+    private static readonly CommandIndex<DataCommand> Index = new([.. DataCommands.All, .. DataCommands.Unlisted]);
 
     private readonly Dictionary<string, (byte[] Value, byte Tag, long ExpiresAt)> _keys = [];
     private uint _owners;
@@ -80,6 +80,26 @@ internal sealed class TestKeys : IStagedKeys, IShardCommands
     }
 
     public void Delete(ReadOnlySpan<byte> key) => Assert.True(_keys.Remove(Text(key)), "only a stored key is deleted");
+
+    public int Shards { get; set; } = 1;
+
+    public long CountKeys() => _keys.Keys.Count(key => !PageKey.Is(Bytes(key)));
+
+    public ulong RandomCursor() => 0;
+
+    /// <summary>Returns all keys at once.</summary>
+    public ulong ScanKeys(ulong cursor, int count, KeyType? type, ByteBuffer names, bool deletesExpired = false)
+    {
+        names.Clear();
+        foreach (var (key, stored) in _keys)
+        {
+            if (PageKey.Is(Bytes(key)) || (type is not null && type != KeyTags.TypeOf(stored.Tag))) continue;
+            names.AppendVarint(key.Length);
+            names.Append(Bytes(key));
+        }
+
+        return 0;
+    }
 
     public PageOwner NewOwner() => new(1, _owners++);
 

@@ -34,6 +34,20 @@ public interface IStagedKeys
     /// <summary>Leaves the pages of a collection alone.</summary>
     void Delete(ReadOnlySpan<byte> key);
 
+    /// <summary>The shards of the cluster.</summary>
+    int Shards { get; }
+
+    /// <summary>The keys of this shard, expired ones included.</summary>
+    long CountKeys();
+
+    /// <summary>
+    /// Replaces <paramref name="names"/> by about that many keys from a cursor of SCAN on, each after its length as a varint.
+    /// Returns the next cursor; 0 is the beginning and the end. Expired keys are left out.
+    /// </summary>
+    ulong ScanKeys(ulong cursor, int count, KeyType? type, ByteBuffer names, bool deletesExpired = false);
+
+    ulong RandomCursor();
+
     /// <summary>An id that no stored page has.</summary>
     PageOwner NewOwner();
 

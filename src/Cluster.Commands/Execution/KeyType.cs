@@ -1,3 +1,5 @@
+using System.Text;
+
 namespace Cluster.Commands;
 
 /// <summary>What a key holds. The values are stored in the tags of keys: append only.</summary>
@@ -16,11 +18,15 @@ public static class KeyTags
 {
     private const byte PagesFlag = 8;
 
+    private static readonly byte[][] Names = [.. Enum.GetValues<KeyType>().Select(type => Encoding.ASCII.GetBytes(NameOf(type)))];
+
     public static byte Of(KeyType type, bool hasPages) => (byte)((byte)type | (hasPages ? PagesFlag : 0));
 
     public static KeyType TypeOf(byte tag) => (KeyType)(tag & ~PagesFlag);
 
     public static bool HasPages(byte tag) => (tag & PagesFlag) != 0;
+
+    public static ReadOnlySpan<byte> NameBytesOf(KeyType type) => Names[(int)type];
 
     /// <summary>The reply of TYPE.</summary>
     public static string NameOf(KeyType type) => type switch

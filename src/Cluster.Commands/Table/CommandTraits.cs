@@ -13,7 +13,7 @@ public enum CommandTraits
     /// <summary>Allowed while the node is still loading.</summary>
     Loading = 16,
 
-    /// <summary>Refused between MULTI and EXEC: it concerns the connection itself, or every shard.</summary>
+    /// <summary>Refused between MULTI and EXEC: it concerns the connection itself, or the cluster.</summary>
     NoMulti = 32,
 
     /// <summary>Takes effect at once between MULTI and EXEC.</summary>
@@ -30,6 +30,9 @@ public enum CommandTraits
 
     /// <summary>In the ACL category `dangerous`.</summary>
     Dangerous = 1024,
+
+    /// <summary>Concerns every shard. A transaction can hold it only if there is just one.</summary>
+    AllShards = 1 << 16,
 
     FastRead = ReadOnly | Fast,
     FastWrite = Write | Fast,

@@ -5,7 +5,12 @@ public static class DataCommands
 {
     public static readonly DataCommand[] All =
     [
+        .. CommandInfo.InGroup(CommandGroup.Generic, GenericCommands.All),
+        .. CommandInfo.InGroup(CommandGroup.Generic, ObjectCommands.All),
         .. CommandInfo.InGroup(CommandGroup.Hash, HashCommands.All),
         .. CommandInfo.InGroup(CommandGroup.List, ListCommands.All),
     ];
+
+    /// <summary>Those that a connection handles itself, but a shard runs for a script or a transaction.</summary>
+    public static readonly DataCommand[] Unlisted = [.. WholeShardCommands.All, ObjectCommands.MemoryUsage];
 }

@@ -28,7 +28,8 @@ internal sealed partial class RespConnection
             try
             {
                 if (_sink.IsClosed) DropUnread(round);
-                else if (_lane.HasChainEnded || round.ReplyBytes > ReplySink.SliceBytes) await StreamAsync(round).ConfigureAwait(false);
+                else if (_lane.HasChainEnded || round.ReplyBytes > ReplySink.SliceBytes || round.ListsKeys)
+                    await StreamAsync(round).ConfigureAwait(false);
                 else round.Write(_sink.Buffer);
             }
             catch (Exception e)

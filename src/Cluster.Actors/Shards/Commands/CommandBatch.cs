@@ -130,9 +130,9 @@ public sealed partial class CommandBatch
     }
 
     /// <summary>Appends a scan of about <paramref name="count"/> keys. An empty pattern matches all.</summary>
-    public int AddScan(ScanCursor from, int count, ReadOnlySpan<byte> pattern)
+    public int AddScan(ScanCursor from, int count, ReadOnlySpan<byte> pattern, KeyType? type = null)
     {
-        ref var command = ref NewCommand(CommandKind.Scan, CommandFlags.None);
+        ref var command = ref NewCommand(CommandKind.Scan, (CommandFlags)(1 + (int?)type ?? 0));
         command.ValueLength = ScanReader.ArgumentBytes + pattern.Length;
         var arguments = _arguments.Reserve(ScanReader.ArgumentBytes);
         System.Buffers.Binary.BinaryPrimitives.WriteUInt32LittleEndian(arguments, from.Position);

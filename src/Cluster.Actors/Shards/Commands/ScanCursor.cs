@@ -9,7 +9,7 @@ namespace Cluster.Actors.Shards;
 /// <param name="Scope">0 for a scan of all shards. Any other value has a meaning for the client's node only.</param>
 public readonly record struct ScanCursor(uint Position, int Epoch, int Shard, int Scope = 0)
 {
-    public const ulong ValueMax = (1UL << 53) - 1;
+    public const ulong ValueMax = KeyScan.CursorMax;
     public const uint PositionStep = 1 << 12;
     public const int EpochMask = (1 << (PositionShift - EpochShift)) - 1;
     public const int ScopeMax = (1 << (EpochShift - ScopeShift)) - 1;

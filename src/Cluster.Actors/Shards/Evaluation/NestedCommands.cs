@@ -5,7 +5,7 @@ namespace Cluster.Actors.Shards;
 /// <summary>Runs the commands that a script calls, within its staged evaluation.</summary>
 internal sealed class NestedCommands(CommandEvaluator evaluator) : IShardCommands, ICommandSink
 {
-    private static readonly CommandIndex<CommandInfo> Index = new([.. KeyCommand.All, .. DataCommands.All]);
+    private static readonly CommandIndex<CommandInfo> Index = new([.. KeyCommand.All, .. DataCommands.All, .. DataCommands.Unlisted]);
 
     private readonly List<int> _keys = [];
     private ReplyBuffer _reply = null!;

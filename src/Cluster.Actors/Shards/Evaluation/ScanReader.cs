@@ -7,6 +7,7 @@ namespace Cluster.Actors.Shards;
 /// <summary>
 /// Carries out one <see cref="CommandKind.Scan"/>. Its evaluation fixes the keys; a worker reads their names.
 /// Command value: `u32 position, i32 epoch, i32 count, pattern`; an empty pattern matches all.
+/// Its flags are 0, or 1 + the <see cref="KeyType"/> that the keys must have.
 /// Reply: a bulk of `u32 position (0: the shard is done), i32 epoch`, then per key `i32 length, key`. Little-endian.
 /// </summary>
 internal static class ScanReader
@@ -41,7 +42,8 @@ internal static class ScanReader
         var tooCostly = steps == BatchStepsMax ? ShardErrors.PatternTooCostly : ShardErrors.ScansBusy;
         var reply = new PooledBytes();
         reply.Reserve(8);
-        if (AppendNames(scan, batch.Value(scan.Command)[ArgumentBytes..], reply, ref steps, mustEnd) is { } next)
+        KeyType? type = batch[scan.Command].Flags is not 0 and var flags ? (KeyType)(flags - 1) : null;
+        if (AppendNames(scan, batch.Value(scan.Command)[ArgumentBytes..], type, reply, ref steps, mustEnd) is { } next)
         {
             var header = reply.Range(0, 8);
             BinaryPrimitives.WriteUInt32LittleEndian(header, next);
@@ -56,10 +58,11 @@ internal static class ScanReader
         reply.Reset();
     }
 
-    private static int EpochOf(ShardStore store) => (int)(store.ScanEpoch & ScanCursor.EpochMask);
+    public static int EpochOf(ShardStore store) => (int)(store.ScanEpoch & ScanCursor.EpochMask);
 
     /// <summary>Returns the position to resume from, or null if it made no progress.</summary>
-    private static uint? AppendNames(in ColdValue scan, ReadOnlySpan<byte> pattern, PooledBytes reply, ref long steps, Func<bool> mustEnd)
+    private static uint? AppendNames(
+        in ColdValue scan, ReadOnlySpan<byte> pattern, KeyType? type, PooledBytes reply, ref long steps, Func<bool> mustEnd)
     {
         var page = scan.Page!;
         var keys = page.InOrder();
@@ -72,6 +75,7 @@ internal static class ScanReader
             bool beginsStep = stepBegin > previous;
             previous = position;
             if (steps < 0 || mustEnd() || (beginsStep && reply.Length >= ReplyBytesAim)) return resumeAt;
+            if (type is not null && type != KeyTags.TypeOf(location.Tag)) continue;
             var outcome = page.ReadKey(location, name, out int length, scan.Now);
             if (outcome == ValueReadOutcome.Copied && length > name.Length)
             {

@@ -21,7 +21,7 @@ internal enum KeyView
 /// The keys as one transaction, script or data command sees them: its staged writes over the store. On the actor it interrupts the
 /// command when a value is not in memory, or when the command has used up its steps.
 /// </summary>
-internal sealed class StagedKeys : IStagedKeys
+internal sealed partial class StagedKeys : IStagedKeys
 {
     /// <summary>The bytes that one evaluation may read on the actor. It blocks the shard meanwhile.</summary>
     private const long ReadBytesMax = 1L << 30;

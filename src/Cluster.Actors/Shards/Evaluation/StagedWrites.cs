@@ -61,6 +61,8 @@ internal sealed class StagedWrites(ShardStore store)
         return true;
     }
 
+    public ReadOnlySpan<byte> KeyOf(in KeyOperation operation) => _bytes.Slice(operation.KeyOffset, operation.KeyLength);
+
     public ReadOnlySpan<byte> ValueOf(ValueLocation location)
     {
         ref readonly var operation = ref Operations[(int)location.Offset];

@@ -46,6 +46,13 @@ internal sealed partial class CommandRouter : ICommandSink
         _round.ArgumentBytes += batch.ArgumentBytes - before;
     }
 
+    /// <summary>While a transaction is collected, sends a command on all keys to the only shard. Returns false at other times.</summary>
+    public bool TryCollect(DataCommand command, CommandArguments arguments)
+    {
+        if (_collecting) Call(command, arguments);
+        return _collecting;
+    }
+
     public void Single(CommandKind kind, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value = default, CommandFlags flags = CommandFlags.None)
     {
         if (!TryBatchFor(key, !Command.Writes(kind), out int batch)) return;
@@ -109,6 +116,9 @@ internal sealed partial class CommandRouter : ICommandSink
         for (int i = 1; i < arguments.Count; i += 2) batch.AddPair(arguments[i], arguments[i + 1]);
         _round.ArgumentBytes += batch.ArgumentBytes - before;
     }
+
+    private bool IsOneShardEnough(CommandSpec spec) => (spec.Traits & CommandTraits.AllShards) == 0
+        || (Backend!.Router.Shards == 1 && services.Topology.Current.Level >= FeatureLevels.Collections);
 
     private bool AreOfOneShard(List<int> keys, CommandArguments arguments)
     {

@@ -106,7 +106,7 @@ internal sealed partial class CommandRouter(RespServices services, ClientSession
     /// <summary>False if the command is answered with an error.</summary>
     private bool TryQueue(ClientTransaction transaction, CommandSpec spec, CommandArguments arguments)
     {
-        if ((spec.Traits & CommandTraits.NoMulti) != 0) Fail("ERR Command not allowed inside a transaction"u8);
+        if ((spec.Traits & CommandTraits.NoMulti) != 0 || !IsOneShardEnough(spec)) Fail("ERR Command not allowed inside a transaction"u8);
         else if (KeysOf(spec, arguments) is [var key, ..] && RedirectedQueued(transaction, arguments[key])) return false;
         else if (!transaction.TryQueue(spec, arguments)) Fail("ERR the transaction is too large"u8);
         else

@@ -1,12 +1,16 @@
 using Cluster.Actors.Shards;
+using Cluster.Actors.Topology;
 
 namespace Cluster.Node.Resp;
 
 /// <summary>Commands that go to every shard (C2). The round combines the replies.</summary>
 internal static class ShardWideCommands
 {
+    private static readonly TimeSpan KeysTimeMax = TimeSpan.FromMinutes(1);
+
     public static void Size(CommandRouter router, CommandArguments arguments)
     {
+        if (router.TryCollect(WholeShardCommands.Size, arguments)) return;
         PerShard(router, CommandKind.Count, read: true, onlyLed: router.Session.CountsPerNode);
         router.Round.EndSum();
     }
@@ -14,7 +18,8 @@ internal static class ShardWideCommands
     /// <summary>FLUSHALL [ASYNC | SYNC] writes one record per shard whatever its size, so both modes are the same.</summary>
     public static void FlushAll(CommandRouter router, CommandArguments arguments)
     {
-        if (arguments.Count > 2 || (arguments.Count == 2 && !arguments.Is(1, "ASYNC"u8) && !arguments.Is(1, "SYNC"u8)))
+        if (router.TryCollect(WholeShardCommands.FlushAll, arguments)) return;
+        if (!WholeShardCommands.IsValidFlush(arguments))
         {
             router.Fail("ERR syntax error"u8);
             return;
@@ -22,6 +27,30 @@ internal static class ShardWideCommands
 
         PerShard(router, CommandKind.FlushAll, read: false, onlyLed: false);
         router.Round.EndAllOk();
+    }
+
+    /// <summary>A client that asks every node, as for DBSIZE, gets the keys of the shards that this one leads.</summary>
+    public static void Keys(CommandRouter router, CommandArguments arguments)
+    {
+        if (router.TryCollect(WholeShardCommands.Keys, arguments)) return;
+        var shards = Enumerable.Range(0, router.Backend!.Router.Shards);
+        router.Round.AddKeys(arguments[1], [.. router.Session.CountsPerNode ? shards.Where(router.Leads) : shards], KeysTimeMax);
+    }
+
+    public static void RandomKey(CommandRouter router, CommandArguments arguments)
+    {
+        if (router.TryCollect(WholeShardCommands.RandomKey, arguments) || !router.TryLevel(FeatureLevels.Collections)) return;
+        var round = router.Round;
+        round.BeginParts();
+        for (int shard = 0; shard < router.Backend!.Router.Shards; shard++)
+        {
+            int batch = router.BatchFor(shard, read: true);
+            round.ArgumentBytes += 2 * RespLimits.KeyOverheadBytes;
+            round.AddPart(batch, round.Batch(batch).Add(CommandKind.Count));
+            round.AddPart(batch, round.Batch(batch).AddCall(arguments, writes: false, round.Protocol));
+        }
+
+        round.EndRandomKey();
     }
 
     private static void PerShard(CommandRouter router, CommandKind kind, bool read, bool onlyLed)

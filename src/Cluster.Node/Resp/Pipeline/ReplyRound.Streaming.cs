@@ -20,6 +20,7 @@ internal sealed partial class ReplyRound
             if (plan.Kind == PlanKind.Local) await sink.WriteAsync(_local.WrittenMemory.Slice(plan.From, plan.Count)).ConfigureAwait(false);
             else if (plan.Kind == PlanKind.Single) await StreamOneAsync(sink, PartOf(plan, 0)).ConfigureAwait(false);
             else if (plan.Kind == PlanKind.Array) await StreamArrayAsync(sink, plan).ConfigureAwait(false);
+            else if (plan.Kind == PlanKind.Keys) await StreamKeysAsync(sink, _listing!).ConfigureAwait(false);
             else
             {
                 for (int i = 0; i < PartsOf(plan); i++) await ResumeAsync(sink, PartOf(plan, i)).ConfigureAwait(false);

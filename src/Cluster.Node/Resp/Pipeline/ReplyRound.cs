@@ -25,6 +25,8 @@ internal sealed partial class ReplyRound(ConnectionLane lane) : IBatchOwner
         Watches,
         Nested,
         Scan,
+        Keys,
+        RandomKey,
     }
 
     /// <summary>
@@ -261,6 +263,7 @@ internal sealed partial class ReplyRound(ConnectionLane lane) : IBatchOwner
         _plans.Clear();
         _parts.Clear();
         _scans.Clear();
+        _listing = null;
         if (_parts.Capacity > KeptEntriesMax) _parts.Capacity = _batches.Capacity = _shards.Capacity = 0;
         if (_plans.Capacity > KeptEntriesMax) _plans.Capacity = 0;
         Charge(-HeldBytes);
@@ -293,6 +296,12 @@ internal sealed partial class ReplyRound(ConnectionLane lane) : IBatchOwner
                 text.Append(text.Length > 0 ? "," : "")
                     .Append(System.Text.Encoding.ASCII.GetString(_batches[part.Batch].ReplyBytes(part.Index)));
             output.Bulk(text.ToString());
+            return;
+        }
+
+        if (plan.Kind == PlanKind.RandomKey)
+        {
+            WriteRandomKey(ref output, parts);
             return;
         }
 

@@ -7,5 +7,5 @@ public readonly record struct ScannedKey(uint Position, ValueLocation Location)
     /// <summary>The position after all keys.</summary>
     internal const long EndPosition = 1L << 32;
 
-    internal static uint PositionOf(in KeyHash hash) => (uint)(KeyDirectory.Reverse(hash.Low) >> 32);
+    public static uint PositionOf(in KeyHash hash) => (uint)(KeyDirectory.Reverse(hash.Low) >> 32);
 }

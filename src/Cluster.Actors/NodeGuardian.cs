@@ -116,6 +116,7 @@ public sealed class NodeGuardian : ReceiveActor, IWithTimers
         var shards = message.Shards;
         _node.Shards = shards;
         _node.ShowClocks(content);
+        _peers.Broker = shards.Router.Broker;
         var gate = Context.ActorOf(
             PeerGate.Props(
                 new PeerSettings

@@ -49,6 +49,11 @@ internal sealed class LinkPort(IActorRef link, long waitingBytesMax) : IThreadPo
         }
 
         (message is SnapshotAnswer ? _snapshots : IsUrgent(message) ? _urgent : _bulk).Enqueue((shard, message, bytes));
+        Wake();
+    }
+
+    public void Wake()
+    {
         if (Interlocked.Exchange(ref _woken, 1) == 0) ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
     }
 

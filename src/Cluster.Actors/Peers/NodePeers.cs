@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Akka.Actor;
 using Cluster.Actors.Peers.Parking;
+using Cluster.Actors.PubSub;
 using Cluster.Actors.Shards;
 
 namespace Cluster.Actors.Peers;
@@ -19,6 +20,9 @@ public sealed class NodePeers(TimeProvider time, LinkDirectory links) : IShardPe
     public IShardParking Parking => Parked;
 
     public LinkDirectory Links { get; } = links;
+
+    /// <summary>Set before the first link starts.</summary>
+    public Broker Broker { get; set; } = new();
 
     internal TimeProvider Time { get; } = time;
 

@@ -36,6 +36,9 @@ public enum PeerItemKind : byte
     /// <summary>Link-level: the sender's clocks.</summary>
     ClockReading = 21,
 
+    /// <summary>Link-level: a piece of the stream between the nodes' brokers, and an acknowledgement.</summary>
+    BrokerStream = 22,
+
     /// <summary>A piece of an item that is too large for one frame: u8 kind, i32 bytes of the whole, i32 offset, bytes.</summary>
     Part = 255,
 }

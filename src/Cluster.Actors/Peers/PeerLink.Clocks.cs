@@ -21,6 +21,7 @@ public sealed partial class PeerLink
     {
         _exchangesReadings = levels?.Highest >= FeatureLevels.ClockRecords && _settings.Levels.Highest >= FeatureLevels.ClockRecords;
         _readingDueAt = 0;
+        _hasBroker = levels?.Highest >= FeatureLevels.Collections && _settings.Levels.Highest >= FeatureLevels.Collections;
     }
 
     private bool IsAskedForReading => _exchangesReadings && _readingDueAt == 0;

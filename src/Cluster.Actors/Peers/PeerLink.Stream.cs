@@ -82,6 +82,7 @@ public sealed partial class PeerLink
             return;
         }
 
+        AppendBrokerItems();
         while (true)
         {
             if (UrgentWindowIsOpen && _port.TryTakeUrgent(out int shard, out var message))
@@ -228,6 +229,7 @@ public sealed partial class PeerLink
         if (_broken)
         {
             _closed = _broken = false;
+            ReachBroker();
             Context.System.EventStream.Publish(new PeerUp(_address.Node, _remoteProcess));
         }
 
@@ -275,6 +277,12 @@ public sealed partial class PeerLink
         if (kind == PeerItemKind.ClockReading)
         {
             OnReading(body);
+            return;
+        }
+
+        if (kind == PeerItemKind.BrokerStream)
+        {
+            _peerBroker.Receive(body);
             return;
         }
 

@@ -84,6 +84,7 @@ public sealed partial class PeerLink : ReceiveActor, IWithTimers
         _peers.Open(_address.Node, _port);
         _status.Attach(_port);
         OpenPair();
+        _peerBroker = _peers.Broker.AddPeer(_port.Wake);
         Context.System.EventStream.Subscribe(Self, typeof(DisassociatedEvent));
         Timers.StartPeriodicTimer("heartbeat", HeartbeatTick.Instance, _settings.HeartbeatInterval);
         SayHello();
@@ -95,6 +96,7 @@ public sealed partial class PeerLink : ReceiveActor, IWithTimers
         // In this order: a shard that parked after the check would never be woken.
         _pair.Close();
         CheckParked(patienceMicros: -1);
+        _peerBroker.Close();
         _status.Attach(null);
         if (_remote is not null)
         {
@@ -143,6 +145,7 @@ public sealed partial class PeerLink : ReceiveActor, IWithTimers
         _closed = _broken = false;
         Timers.Cancel("hello");
         OpenStream();
+        ReachBroker();
         _log.Info("linked with {0} ({1})", _address.Name, _address.Remote);
         Context.System.EventStream.Publish(new PeerUp(_address.Node, process));
         SendFrame();
@@ -158,6 +161,7 @@ public sealed partial class PeerLink : ReceiveActor, IWithTimers
             DropSeals();
             _status.NoteLost();
             DropUnsent();
+            _peerBroker.Lost();
             Context.System.EventStream.Publish(new PeerLost(_address.Node, reason));
         }
 
@@ -169,6 +173,7 @@ public sealed partial class PeerLink : ReceiveActor, IWithTimers
     {
         if (_remote is null || _closed || !end.RemoteAddress.Equals(_address.Remote)) return;
         _closed = _broken = true;
+        _peerBroker.Lost();
         Context.System.EventStream.Publish(new PeerBroken(_address.Node, Closed: true));
         // If only the connection broke, sending reopens it.
         SendFrame();
@@ -177,10 +182,12 @@ public sealed partial class PeerLink : ReceiveActor, IWithTimers
     private void OnHeartbeatTick()
     {
         CheckParked(PatienceMicros);
+        _peerBroker.Tick();
         if (_remote is null) return;
         if (!_broken && Environment.TickCount64 - _heardAt > _settings.HeartbeatInterval.TotalMilliseconds * 3)
         {
             _broken = true;
+            _peerBroker.Lost();
             Context.System.EventStream.Publish(new PeerBroken(_address.Node, Closed: false));
         }
 

@@ -74,6 +74,9 @@ public ref struct RespOutput
     /// <summary>An array in RESP2.</summary>
     public void SetHeader(long count) => Number(Protocol == 3 ? (byte)'~' : (byte)'*', count);
 
+    /// <summary>What the server sends unasked; an array in RESP2.</summary>
+    public void PushHeader(int count) => Number(Protocol == 3 ? (byte)'>' : (byte)'*', count);
+
     /// <summary>A map of that many pairs; in RESP2 an array of twice as many elements.</summary>
     public void MapHeader(long pairs)
     {

@@ -1,4 +1,5 @@
 using Cluster.Actors.Peers.Security;
+using Cluster.Actors.PubSub;
 using Cluster.Node.Resp;
 
 namespace Cluster.Node.Configuration;
@@ -41,7 +42,16 @@ internal static class ClientSettings
         return new ClientLimits(reader.Integer("cluster.resp.max-clients", 1, 1_000_000), memory, stall)
         {
             IdleTimeout = Timeout(reader, "cluster.resp.idle-timeout", TimeSpan.FromDays(365)),
+            PushBytesMax = reader.Size("cluster.resp.max-push-buffer", 64 << 10, 1L << 40),
         };
+    }
+
+    public static NotificationFlags Notifications(SettingsReader reader)
+    {
+        const string key = "cluster.resp.notify-keyspace-events";
+        return NotificationFlags.TryParse(reader.Text(key), out var flags)
+            ? flags
+            : throw reader.Wrong(key, $"letters of {NotificationFlags.Allowed}");
     }
 
     private static TimeSpan Timeout(SettingsReader reader, string key, TimeSpan max)

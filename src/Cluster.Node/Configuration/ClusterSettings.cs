@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Cluster.Actors.Peers.Security;
+using Cluster.Actors.PubSub;
 using Cluster.Actors.Shards.Core;
 using Cluster.Node.Resp;
 using Cluster.Node.SqliteCluster;
@@ -108,6 +109,8 @@ public sealed record ClusterSettings
     public required SharedSecrets RespPassword { get; init; }
 
     public required ClientLimits ClientLimits { get; init; }
+
+    public required NotificationFlags Notifications { get; init; }
 
     public required bool RespTls { get; init; }
 

@@ -141,6 +141,7 @@ public static class SettingsLoader
             Resp = new Endpoint(reader.Text("cluster.resp.host"), reader.Port("cluster.resp.port")),
             RespPassword = ClientSettings.Passwords(reader),
             ClientLimits = ClientSettings.Limits(reader),
+            Notifications = ClientSettings.Notifications(reader),
             RespTls = reader.Switch("cluster.resp.tls"),
             RespAnnounced = new Endpoint(reader.Text("cluster.resp.announce-host"), reader.Port("cluster.resp.announce-port")),
             Http = new Endpoint(reader.Text("cluster.http.host"), reader.Port("cluster.http.port")),

@@ -70,6 +70,7 @@ internal sealed class HostedShards : NodeShards
             : null;
         Directory = new ShardDirectory(shards);
         Router = new ShardRouter(shards, _shardSettings, time);
+        Router.Broker.SetDefaultNotifications(settings.Notifications);
         _ticker = new ShardTicker(time, _shardSettings.TickInterval, storage.Environment.Space);
         _vacated = [.. storage.State.Shards.Where(shard =>
             storage.State.Find(shard) is { Incarnation: <= 0 } && !storage.Environment.Files.FolderExists(FolderOf(shard)))];

@@ -8,4 +8,7 @@ public sealed record ClientLimits(int ConnectionsMax, long MemoryBytesMax, TimeS
 
     /// <summary>Zero disables it.</summary>
     public TimeSpan IdleTimeout { get; init; }
+
+    /// <summary>The unread messages, invalidations and lines of MONITOR that one connection may have.</summary>
+    public long PushBytesMax { get; init; } = 32 << 20;
 }

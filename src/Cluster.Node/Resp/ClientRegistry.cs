@@ -15,6 +15,8 @@ public sealed class ClientRegistry
 
     internal IEnumerable<ClientSession> All => _sessions.Values;
 
+    internal ClientSession? Find(long id) => _sessions.GetValueOrDefault(id);
+
     internal void Add(ClientSession session) => _sessions[session.Id] = session;
 
     internal void Remove(ClientSession session)

@@ -39,6 +39,11 @@ internal sealed class ClientSession(long id, EndPoint? remote, EndPoint? local)
     /// <summary>Null until the connection runs.</summary>
     public RespConnection? Connection { get; set; }
 
+    /// <summary>Null while CLIENT TRACKING is off.</summary>
+    public Tracker? Tracker { get; set; }
+
+    public bool IsMonitor { get; set; }
+
     public KeyScope Scope { get; set; }
 
     /// <summary>It has sent a command to a shard.</summary>

@@ -14,7 +14,10 @@ internal sealed partial class RespConnection
     {
         while (!_readerDone || _head < Volatile.Read(ref _tail))
         {
-            if (!IsHeadComplete)
+            // In this order, so that a push precedes the reply to any command that began after it.
+            bool isComplete = IsHeadComplete;
+            if (Volatile.Read(ref _pushes) is { } pushes) await SendPushesAsync(pushes, flushes: !isComplete).ConfigureAwait(false);
+            if (!isComplete)
             {
                 await _lane.Completed.WaitAsync().ConfigureAwait(false);
                 continue;
@@ -42,6 +45,7 @@ internal sealed partial class RespConnection
 
             // Deferred commands may have been dropped with their replies. Later ones must not run without them.
             if (_sink.IsClosed && _lane.HasChainEnded) Abandon();
+            if (_sink.Unconfirmed is not null) await _sink.ConfirmAsync().ConfigureAwait(false);
             Volatile.Write(ref _head, _head + 1);
             if (IsHeadComplete && !_sink.IsFull) continue;
             await _sink.FlushAsync().ConfigureAwait(false);
@@ -72,6 +76,7 @@ internal sealed partial class RespConnection
     {
         round.KeepWatchTokens();
         if (round.HasUnserved()) Abandon();
+        else if (!_lane.HasChainEnded) round.RunRemainingLate();
         round.Drop();
     }
 

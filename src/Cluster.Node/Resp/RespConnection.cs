@@ -72,6 +72,7 @@ internal sealed partial class RespConnection(RespServices services, ClientSessio
             _readerDone = true;
             _lane.Completed.Set();
             await writing.ConfigureAwait(false); // I2
+            EndPushes();
             services.Guard.Remove(this);
         }
 
@@ -180,7 +181,12 @@ internal sealed partial class RespConnection(RespServices services, ClientSessio
                 break;
             }
 
-            if (arguments.Count > 0) _commands.Execute(arguments);
+            if (arguments.Count > 0)
+            {
+                Volatile.Write(ref _roundsBegun, _tail + 1);
+                _commands.Execute(arguments);
+            }
+
             _received.Consume(_parser.Consumed);
             _parser.Next();
             _hasParsedCommand = false;

@@ -102,12 +102,18 @@ public sealed class RespServices(Guid nodeId, string nodeName, string version, R
         Metrics.ResetStatistics();
     }
 
-    /// <summary>Creates a connection's state with this node's defaults. They apply even to commands forwarded to other nodes.</summary>
-    internal ClientSession NewSession(EndPoint? remote, EndPoint? local) => new(Interlocked.Increment(ref _lastClientId), remote, local)
-        {
-            IsKnown = !Passwords.AreNeeded,
-            Policy = DefaultPolicy,
-            MaxStaleness = MaxStaleness,
-            Scope = KeyScope,
-        };
+    internal TrackingTable Tracking { get; } = new();
+
+    internal Monitors Monitors { get; } = new();
+
+    internal ClientSession NewSession(EndPoint? remote, EndPoint? local) =>
+        ApplyDefaults(new ClientSession(Interlocked.Increment(ref _lastClientId), remote, local));
+
+    /// <summary>Gives a connection this node's defaults. They apply even to commands forwarded to other nodes.</summary>
+    internal ClientSession ApplyDefaults(ClientSession session)
+    {
+        session.IsKnown = !Passwords.AreNeeded;
+        (session.Policy, session.MaxStaleness, session.Scope) = (DefaultPolicy, MaxStaleness, KeyScope);
+        return session;
+    }
 }

@@ -35,6 +35,7 @@ public class ReferenceConfTests
             ["SlotLimits"] = "slots.max-bytes"
         };
         renamed["HttpAllowedHosts"] = "http.allowed-hosts";
+        renamed["Notifications"] = "resp.notify-keyspace-events";
         renamed["Sqlite"] = "sqlite.databases";
         renamed["ClientLimits"] = "resp.max-clients";
         var keys = KeyPaths.Of(SettingsLoader.Reference).ToHashSet();

@@ -130,7 +130,7 @@ internal sealed class RespClient : IAsyncDisposable
             case '$' or '=' when header != "-1":
                 text.Append(await TakeAsync(int.Parse(header) + 2));
                 break;
-            case '*' or '~':
+            case '*' or '~' or '>':
                 for (int i = int.Parse(header); i > 0; i--) await ReplyAsync(text);
                 break;
             case '%':

@@ -48,7 +48,7 @@ internal sealed partial class CommandEvaluator
     public LongCommand BeginLong(CommandBatch batch, int index, IShardMailbox mailbox)
     {
         Invariant.Check(_store.LastPendingLsn.IsNone, "C19: a worker sees every appended key");
-        var own = new CommandEvaluator(_store, _clock, _defaultPolicy) { Shards = Shards, _policy = _policy };
+        var own = new CommandEvaluator(_store, _clock, _defaultPolicy) { Shards = Shards, Events = Events, _policy = _policy };
         own.Open(KeyView.Frozen, batch, _clock.Now);
         return new LongCommand(own, batch, index, _store.KeysVersion, mailbox);
     }
@@ -183,6 +183,7 @@ internal sealed partial class CommandEvaluator
         }
 
         _reply.Clear();
+        BeginCommandEvents();
         CommandCall.Run(command, arguments, _staged.Keyspace, (batch[index].Flags & CommandFlags.Resp3) != 0 ? 3 : 2, _reply);
         var reply = _reply.Span;
         if (reply.Length > _replyBytesMax) throw ReplyBuffer.TooLarge();
@@ -196,11 +197,17 @@ internal sealed partial class CommandEvaluator
     private ReplyDependency AppendStaged(CommandBatch batch, int index, CommandEvaluator from, in ReplyDependency dependency)
     {
         var writes = from._staged.Writes;
-        if (writes.Operations.IsEmpty) return dependency;
+        if (writes.Operations.IsEmpty)
+        {
+            KeepMessages(from._staged.Events);
+            return dependency;
+        }
+
         var session = from._hasCalled ? WriteWithLongReplies(batch, index, writes) : Write(batch, index);
         var result = _store.AppendKeys(_term, _store.Stamp(_clock), session, writes.Bytes, writes.Operations);
         if (!Appended(batch, index, result)) return ReplyDependency.None;
-        NoteChanges(writes.Bytes, writes.Operations, result.Lsn);
+        NoteChanges(batch, writes.Bytes, writes.Operations, result.Lsn);
+        Events?.Add(result.Lsn, from._staged.Events);
         return dependency.And(ReplyDependency.BlindWrite(result.Lsn, _policy));
     }
 
@@ -214,8 +221,9 @@ internal sealed partial class CommandEvaluator
         else batch.SetError(index, "ERR the transaction reads too many bytes that are not in memory"u8);
     }
 
-    private void NoteChanges(ReadOnlySpan<byte> source, ReadOnlySpan<KeyOperation> operations, Lsn lsn)
+    private void NoteChanges(CommandBatch batch, ReadOnlySpan<byte> source, ReadOnlySpan<KeyOperation> operations, Lsn lsn)
     {
+        Events?.Changed(lsn, batch.Stamp.Id, source, operations);
         if (_watched.IsEmpty) return;
         foreach (ref readonly var operation in operations)
             _watched.Changed(_store.HashOf(source.Slice(operation.KeyOffset, operation.KeyLength)), lsn);

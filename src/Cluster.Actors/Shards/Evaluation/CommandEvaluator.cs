@@ -184,6 +184,7 @@ internal sealed partial class CommandEvaluator
                 var result = _store.AppendFlushKeys(_term, _store.Stamp(_clock), Write(batch, index));
                 if (!Appended(batch, index, result)) return ReplyDependency.None;
                 _watched.AllChanged(result.Lsn);
+                Events?.AllChanged(result.Lsn);
                 return ReplyDependency.BlindWrite(result.Lsn, _policy);
             }
 
@@ -278,6 +279,7 @@ internal sealed partial class CommandEvaluator
             _operations[count++] =
                 new KeyOperation(KeyOperationKind.Put, key, pairs.Key.Length, key + pairs.Key.Length, pairs.Value.Length);
             offset = key + pairs.Key.Length + pairs.Value.Length;
+            NotifyPut(CommandKind.SetMany, pairs.Key, setsExpiry: false);
         }
 
         if (count == 0)
@@ -295,8 +297,9 @@ internal sealed partial class CommandEvaluator
 
         batch.SetOk(index);
         var result = _store.AppendKeys(_term, _store.Stamp(_clock), Write(batch, index), batch.Value(index), _operations.AsSpan(0, count));
+        KeepEvents(result);
         if (!Appended(batch, index, result)) return ReplyDependency.None;
-        NoteChanges(batch.Value(index), _operations.AsSpan(0, count), result.Lsn);
+        NoteChanges(batch, batch.Value(index), _operations.AsSpan(0, count), result.Lsn);
         return ReplyDependency.BlindWrite(result.Lsn, _policy);
     }
 
@@ -323,6 +326,7 @@ internal sealed partial class CommandEvaluator
     private AppendResult Put(CommandBatch batch, int index, ReadOnlySpan<byte> value, long expiresAt, byte tag = 0)
     {
         var key = batch.Key(index);
+        NotifyPut(batch[index].Kind, key, setsExpiry: (batch[index].Flags & CommandFlags.Expires) != 0);
         if (_staged.IsOpen)
         {
             if (tag == 0) StageString(key, value, expiresAt);
@@ -331,7 +335,7 @@ internal sealed partial class CommandEvaluator
         }
 
         var result = _store.AppendPut(_term, _store.Stamp(_clock), Write(batch, index), key, value, expiresAt, tag);
-        if (!_watched.IsEmpty) _watched.Changed(_store.HashOf(key), result.Lsn);
+        NoteChange(batch, key, result);
         return result;
     }
 
@@ -339,6 +343,7 @@ internal sealed partial class CommandEvaluator
     private AppendResult Remove(CommandBatch batch, int index)
     {
         var key = batch.Key(index);
+        Notify(KeyEvent.Generic, "del"u8, key);
         if (_staged.IsOpen)
         {
             _staged.Release(key);
@@ -347,7 +352,7 @@ internal sealed partial class CommandEvaluator
         }
 
         var result = _store.AppendDelete(_term, _store.Stamp(_clock), Write(batch, index), key);
-        if (!_watched.IsEmpty) _watched.Changed(_store.HashOf(key), result.Lsn);
+        NoteChange(batch, key, result);
         return result;
     }
 
@@ -372,6 +377,7 @@ internal sealed partial class CommandEvaluator
         }
 
         if (!_watched.IsEmpty) _watched.Changed(_store.HashOf(key), result.Lsn);
+        Events?.Expired(result.Lsn, key);
         HasExpired = true;
         lookup = new KeyLookup(false, result.Lsn, default);
         return true;

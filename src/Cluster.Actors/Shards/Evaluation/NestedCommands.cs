@@ -5,7 +5,8 @@ namespace Cluster.Actors.Shards;
 /// <summary>Runs the commands that a script calls, within its staged evaluation.</summary>
 internal sealed class NestedCommands(CommandEvaluator evaluator) : IShardCommands, ICommandSink
 {
-    private static readonly CommandIndex<CommandInfo> Index = new([.. KeyCommand.All, .. DataCommands.All, .. DataCommands.Unlisted]);
+    private static readonly CommandIndex<CommandInfo> Index =
+        new([.. KeyCommand.All, .. DataCommands.All, .. DataCommands.Unlisted, .. ScriptMessages.All]);
 
     private readonly List<int> _keys = [];
     private ReplyBuffer _reply = null!;
@@ -26,6 +27,7 @@ internal sealed class NestedCommands(CommandEvaluator evaluator) : IShardCommand
             return;
         }
 
+        evaluator.BeginCommandEvents();
         if (command is DataCommand data) CommandCall.Run(data, arguments, Keyspace, protocol, reply);
         else ((KeyCommand)command).Handler(this, arguments);
     }

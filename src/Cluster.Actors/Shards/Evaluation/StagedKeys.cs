@@ -1,3 +1,4 @@
+using Cluster.Actors.PubSub;
 using Cluster.Storage;
 using Cluster.Storage.Keys;
 using Cluster.Storage.Time;
@@ -44,6 +45,8 @@ internal sealed partial class StagedKeys : IStagedKeys
 
     public StagedWrites Writes { get; }
 
+    public StagedEvents Events { get; } = new();
+
     public Keyspace Keyspace { get; }
 
     public int Shard { get; private set; }
@@ -81,6 +84,7 @@ internal sealed partial class StagedKeys : IStagedKeys
         (IsOpen, _fetched) = (false, null);
         Keyspace.Abandon();
         Writes.Clear();
+        Events.Clear();
     }
 
     /// <summary>An expired key is deleted along with the other writes (S11).</summary>
@@ -155,6 +159,7 @@ internal sealed partial class StagedKeys : IStagedKeys
     public void Put(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, byte tag = 0, long expiresAt = 0)
     {
         Keyspace.Spend(4 + value.Length / 1024);
+        if (Events.Wants(KeyEvent.New) && !Command.IsReserved(key) && !Lookup(key).Found) Events.NotifyCreated(key);
         Writes.Put(key, value, expiresAt, tag);
     }
 
@@ -174,6 +179,8 @@ internal sealed partial class StagedKeys : IStagedKeys
 
     public void Notify(KeyEvent kind, ReadOnlySpan<byte> name, ReadOnlySpan<byte> key)
     {
+        Events.Notify(kind, name, key);
+        if (IsOpen) Events.CheckSize();
     }
 
     private KeyLookup LookupExpiredToo(ReadOnlySpan<byte> key)

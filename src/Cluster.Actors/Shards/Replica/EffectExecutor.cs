@@ -70,6 +70,7 @@ internal sealed class EffectExecutor(
         meta?.Release();
         meta?.LeadershipLost();
         parts.Slots.EndLeadership();
+        parts.Events.EndLeadership();
         context.Journal.Info(
             $"no longer leads (term {_leadership.Term.Value}): {Leadership.Describe(loss)}; {parts.Waiting.Count} batches were waiting");
         parts.Intake.EndLeadership();
@@ -195,6 +196,7 @@ internal sealed class EffectExecutor(
     private void CommitAdvanced(Lsn commit, long now)
     {
         _store.AdvanceCommit(commit);
+        parts.Events.CommitAdvanced(commit);
         parts.Waiting.CommitAdvanced(commit);
         parts.Executor.CommitAdvanced();
         meta?.CommitAdvanced(commit);
@@ -240,6 +242,7 @@ internal sealed class EffectExecutor(
         parts.Slots.BeginLeading(now);
         parts.Placement.Review(now);
         parts.Freshness.BeginLeading();
+        parts.Events.BeginLeading();
         parts.Sweep.Begin();
         parts.Pages.Begin();
         proxy.Receiver.BeginLeading(term.Value);

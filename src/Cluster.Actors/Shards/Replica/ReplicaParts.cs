@@ -1,3 +1,4 @@
+using Cluster.Actors.PubSub;
 using Cluster.Actors.Shards.Core;
 
 namespace Cluster.Actors.Shards;
@@ -10,9 +11,11 @@ internal sealed class ReplicaParts
         Action<long> executeEffects)
     {
         var (shard, store, options, mailbox, journal) = (context.Shard, context.Store, local.Options, context.Mailbox, context.Journal);
+        Events = new ShardEvents(shard, services.Router.Broker);
         var evaluator = new CommandEvaluator(store, services.Hybrid, services.Settings.CommitPolicy)
         {
             Limiter = new ReplyLimiter(store, services.ReplyMemory),
+            Events = Events,
             Shards = services.Router.Shards,
             StepsMax = services.Settings.ActorStepsMax,
         };
@@ -35,7 +38,7 @@ internal sealed class ReplicaParts
         Slots = new ReplicaSlots(context, services.SlotPolicies, options.WalKeepBytes, Waiting, Parking);
         Retention = new LogRetention(context, Registry, options.WalKeepBytes);
 
-        Sweep = new ExpirySweep(store, services.Hybrid, evaluator.Watched, services.Workers, mailbox);
+        Sweep = new ExpirySweep(store, services.Hybrid, evaluator.Watched, Events, services.Workers, mailbox);
         Pages = new PageSweep(context);
         Repair = new ExpiryRepair(store, services.Hybrid, evaluator.Watched, services.Workers, mailbox, journal);
         Clock = new ShardClock(store, services.Hybrid, services.Clocks, Repair);
@@ -55,6 +58,8 @@ internal sealed class ReplicaParts
     }
 
     public ReplicaRegistry Registry { get; }
+
+    public ShardEvents Events { get; }
 
     public WaitingBatches Waiting { get; }
 

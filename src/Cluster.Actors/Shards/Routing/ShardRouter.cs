@@ -1,3 +1,5 @@
+using Cluster.Actors.PubSub;
+
 namespace Cluster.Actors.Shards;
 
 /// <summary>
@@ -18,6 +20,9 @@ public sealed class ShardRouter
     }
 
     public int Shards => _queues.Length;
+
+    /// <summary>Carries what clients and shards publish.</summary>
+    public Broker Broker { get; } = new();
 
     /// <summary>One for all shards: their replies share the node's memory and links.</summary>
     internal ReplyMemory ReplyMemory { get; }

@@ -32,6 +32,9 @@ public sealed class ConnectionSession
 
     internal DispatchOrder Dispatches { get; } = new();
 
+    /// <summary>Whether the id is that of its session towards the shard. Any thread.</summary>
+    public bool Is(int shard, Guid id) => Find(shard)?.Id == id;
+
     /// <summary>The next write towards a shard. Allocates at the first one only.</summary>
     internal SessionStamp Next(int shard, HybridClock clock)
     {

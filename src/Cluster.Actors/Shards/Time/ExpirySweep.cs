@@ -1,3 +1,4 @@
+using Cluster.Actors.PubSub;
 using Cluster.Storage;
 using Cluster.Storage.Keys;
 using Cluster.Storage.Time;
@@ -8,7 +9,8 @@ namespace Cluster.Actors.Shards;
 /// Active expiry on the leader (S11): appends deletes for expired keys, a bounded number per round. Key names that are not in memory are
 /// read by a worker, one read at a time.
 /// </summary>
-internal sealed class ExpirySweep(ShardStore store, HybridClock clock, WatchedKeys watched, IBlockingWorkers workers, IShardMailbox mailbox)
+internal sealed class ExpirySweep(
+    ShardStore store, HybridClock clock, WatchedKeys watched, ShardEvents events, IBlockingWorkers workers, IShardMailbox mailbox)
 {
     /// <summary>Pause between rounds that find everything done.</summary>
     private const long PauseMicros = 100_000;
@@ -81,6 +83,7 @@ internal sealed class ExpirySweep(ShardStore store, HybridClock clock, WatchedKe
         if (!lookup.IsExpired(time) || (hasPages && lookup.Location != headPlace)) return;
         var result = store.AppendExpiry(term, store.Stamp(clock), key, hasPages ? head : null);
         if (!watched.IsEmpty) watched.Changed(store.HashOf(key), result.Lsn);
+        if (result.Appended) events.Expired(result.Lsn, key);
     }
 }
 

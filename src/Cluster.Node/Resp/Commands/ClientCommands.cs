@@ -12,7 +12,7 @@ internal static class ClientCommands
     {
         if (arguments.Is(1, "SETNAME"u8) && arguments.Count == 3) SetName(router, arguments);
         else if (arguments.Is(1, "SETINFO"u8) && arguments.Count == 4) SetInfo(router, arguments);
-        else Answer(router, arguments);
+        else if (!TrackingCommands.TryAnswer(router, arguments)) Answer(router, arguments);
     }
 
     /// <summary>False if the command is answered with an error.</summary>

@@ -62,12 +62,14 @@ internal sealed partial class CommandRouter(RespServices services, ClientSession
         else if (!session.IsKnown && (spec.Traits & CommandTraits.NoAuth) == 0) Fail("NOAUTH Authentication required."u8);
         else if (!spec.Accepts(arguments.Count)) FailArity(spec);
         else if (NamesReservedKey(spec, arguments)) Fail("ERR the key begins with the reserved prefix of system keys"u8);
+        else if (IsRefusedToSubscriber(spec)) FailInSubscriberMode(spec);
         else if (Backend is null && (spec.Traits & CommandTraits.Loading) == 0) FailLoading(spec);
         else if (open is null || (spec.Traits & CommandTraits.EndsQueueing) != 0)
         {
             Count(spec);
             if (session.NextWrite.IsPresent && (spec.Traits & CommandTraits.Write) != 0) ExecuteNamed(spec, arguments);
             else spec.Handler(this, arguments);
+            Observe(spec, arguments);
             // A named write is never deferred, so it would pass a deferred read before it.
             if (session.NextWrite.IsPresent && _round.Batches > 0) _round.SealUntilAnswered();
             return;
@@ -91,7 +93,10 @@ internal sealed partial class CommandRouter(RespServices services, ClientSession
         try
         {
             for (int i = 0; i < transaction.Count && commands.LocalLength <= ClientTransaction.BytesMax; i++)
+            {
                 transaction.SpecOf(i).Handler(this, transaction.ArgumentsOf(i));
+                Observe(transaction.SpecOf(i), transaction.ArgumentsOf(i));
+            }
         }
         finally
         {
@@ -169,7 +174,8 @@ internal sealed partial class CommandRouter(RespServices services, ClientSession
         _hasWrites |= !read;
         if (!read) session.Writes(shard, Backend!.Router.Shards);
         if (!read && IsNamed) return NamedBatch(shard);
-        bool readOnly = read && session.ReadOnly && ShowsBookmark(shard);
+        // A replica could return a value whose invalidation has already been sent.
+        bool readOnly = read && session.ReadOnly && session.Tracker is null && ShowsBookmark(shard);
         ref int batch = ref _batchOf[Entry(shard, readOnly)];
         if (batch != None && _round.Batch(batch).Count < BatchCommandsMax) return batch;
         batch = _round.NewBatch(shard, readOnly, session.Policy);

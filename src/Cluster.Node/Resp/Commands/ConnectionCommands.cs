@@ -7,7 +7,8 @@ internal static class ConnectionCommands
 {
     public static void Ping(CommandRouter router, CommandArguments arguments)
     {
-        if (arguments.Count == 1) router.Local("+PONG\r\n"u8);
+        if (arguments.Count <= 2 && router.IsInSubscriberMode) SubscriptionCommands.Pong(router, arguments);
+        else if (arguments.Count == 1) router.Local("+PONG\r\n"u8);
         else if (arguments.Count == 2) Echo(router, arguments);
         else router.Fail("ERR wrong number of arguments for 'ping' command");
     }

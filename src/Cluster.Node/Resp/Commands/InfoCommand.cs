@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using System.Text;
+using Cluster.Actors.PubSub;
 using Cluster.Actors.Shards;
 
 namespace Cluster.Node.Resp;
@@ -141,6 +142,18 @@ internal static class InfoCommand
 
     private static string Megabytes(long bytes) => string.Create(CultureInfo.InvariantCulture, $"{bytes / (double)(1 << 20):F2}M");
 
+    private static void Pushes(RespServices services, Action<string, object> line)
+    {
+        var broker = services.Backend?.Router.Broker;
+        line("pubsub_channels", broker?.CountTopics(TopicKind.Channel) ?? 0);
+        line("pubsub_patterns", broker?.CountTopics(TopicKind.Pattern) ?? 0);
+        line("pubsubshard_channels", broker?.CountTopics(TopicKind.ShardChannel) ?? 0);
+        var tracking = services.Tracking.Counts;
+        line("tracking_total_keys", tracking.Keys);
+        line("tracking_total_items", tracking.Items);
+        line("tracking_total_prefixes", tracking.Prefixes);
+    }
+
     private static void CommandStats(CommandCounts counts, Action<string, object> line)
     {
         foreach (var spec in CommandTable.All)
@@ -188,6 +201,7 @@ internal static class InfoCommand
                 break;
             case "clients":
                 Line("connected_clients", services.Clients.Count);
+                Line("tracking_clients", services.Tracking.Counts.Clients);
                 Line("maxclients", services.Guard.Limits.ConnectionsMax);
                 Line("blocked_clients", 0); // no command blocks
                 break;
@@ -205,6 +219,7 @@ internal static class InfoCommand
                 foreach (var (name, value) in services.Metrics.Statistics()) Line(name, value);
                 Line("evicted_keys", 0);
                 Line("total_forks", 0);
+                Pushes(services, Line);
                 break;
             case "replication":
                 Line("role", "master");

@@ -5,7 +5,12 @@ internal static class Subcommands
 {
     public static string[] Of(string command) => command switch
     {
-        "client" => ["getname", "help", "id", "info", "list", "no-evict", "no-touch", "setinfo", "setname"],
+        "client" =>
+        [
+            "caching", "getname", "getredir", "help", "id", "info", "list", "no-evict", "no-touch", "setinfo", "setname", "tracking",
+            "trackinginfo",
+        ],
+        "pubsub" => ["channels", "help", "numpat", "numsub", "shardchannels", "shardnumsub"],
         "command" => ["count", "docs", "getkeys", "help", "info", "list"],
         "config" => ["get", "help", "resetstat", "rewrite", "set"],
         "cluster" =>

@@ -14,14 +14,16 @@ internal static class ConfigCommand
 
     public static void Config(CommandRouter router, CommandArguments arguments)
     {
+        if (arguments.Is(1, "SET"u8) && arguments.Count >= 4)
+        {
+            if (Set(router.Services, arguments) is { } error) router.Fail(error);
+            else PushSettings.Confirm(router, arguments);
+            return;
+        }
+
         int from = router.Round.LocalLength;
         var output = router.Round.BeginLocal();
         if (arguments.Is(1, "GET"u8) && arguments.Count >= 3) Get(ref output, router.Services, arguments);
-        else if (arguments.Is(1, "SET"u8) && arguments.Count >= 4)
-        {
-            if (Set(router.Services, arguments) is { } error) output.Error(error);
-            else output.Ok();
-        }
         else if (arguments.Is(1, "RESETSTAT"u8) && arguments.Count == 2)
         {
             router.Services.ResetStatistics();

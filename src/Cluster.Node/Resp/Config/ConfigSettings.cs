@@ -2,7 +2,7 @@ using static Cluster.Node.Resp.ConfigSetting;
 
 namespace Cluster.Node.Resp;
 
-/// <summary>The table of CONFIG GET and CONFIG SET. A change holds for one node, until it stops.</summary>
+/// <summary>The table of CONFIG GET and CONFIG SET. A change holds for one node until it stops; see PushSettings for the exception.</summary>
 internal static class ConfigSettings
 {
     private const string AlwaysLogged = "every write is logged and replicated; cluster.fsync and CLUSTER POLICY set its durability";
@@ -25,6 +25,7 @@ internal static class ConfigSettings
         Immutable("cluster-enabled", services => services.Identity == Identity.Cluster ? "yes" : "no"),
         Immutable("databases", _ => "1"),
         .. LimitSettings.All,
+        .. PushSettings.All,
         .. IgnoredSettings.All,
     ];
 

@@ -27,11 +27,12 @@ internal sealed partial class ReplyRound(ConnectionLane lane) : IBatchOwner
         Scan,
         Keys,
         RandomKey,
+        Late,
     }
 
     /// <summary>
     /// Local: a range of the local bytes. Single and OkAsInteger: batch and index. Scan: a part and a step. Nested: a part (or -1) and a
-    /// nested round. Else a range of the parts.
+    /// nested round. Late: a late command. Else a range of the parts.
     /// </summary>
     private readonly record struct Plan(PlanKind Kind, int From, int Count);
 
@@ -236,6 +237,9 @@ internal sealed partial class ReplyRound(ConnectionLane lane) : IBatchOwner
             case PlanKind.Scan:
                 WriteScan(ref output, plan);
                 break;
+            case PlanKind.Late:
+                RunLate(ref output, plan);
+                break;
             case PlanKind.Nested:
                 BeginNested(ref output, plan)?.WriteAll(ref output);
                 break;
@@ -268,6 +272,7 @@ internal sealed partial class ReplyRound(ConnectionLane lane) : IBatchOwner
         if (_plans.Capacity > KeptEntriesMax) _plans.Capacity = 0;
         Charge(-HeldBytes);
         DropNested();
+        DropLate();
         if (_local.Capacity > LocalKeepBytesMax) _local = new ArrayBufferWriter<byte>(256);
         else _local.ResetWrittenCount();
     }

@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.IO.Pipelines;
+using Cluster.Actors.PubSub;
 
 namespace Cluster.Node.Resp;
 
@@ -24,6 +25,16 @@ internal sealed class ReplySink(PipeWriter output, RespMetrics metrics)
 
     public int Flushes => Volatile.Read(ref _flushes);
 
+    /// <summary>The buffered replies may leave only when the other nodes have what this broker sent them.</summary>
+    public Broker? Unconfirmed { get; set; }
+
+    public Task ConfirmAsync()
+    {
+        var confirmed = Unconfirmed!.ConfirmAsync();
+        Unconfirmed = null;
+        return confirmed;
+    }
+
     /// <summary>Any thread.</summary>
     public void Close()
     {
@@ -42,6 +53,7 @@ internal sealed class ReplySink(PipeWriter output, RespMetrics metrics)
 
     public async ValueTask FlushAsync()
     {
+        if (Unconfirmed is not null) await ConfirmAsync().ConfigureAwait(false);
         if (_isClosed) return;
         metrics.Sent(output.UnflushedBytes);
         _flushes++;

@@ -1,0 +1,108 @@
+using System.Buffers.Binary;
+
+namespace Cluster.Actors.PubSub;
+
+// What shard leaders report after a commit: keyspace notifications, and changed keys for the nodes whose clients cache them.
+public sealed partial class Broker
+{
+    /// <summary>i32 shard, 16 writer.</summary>
+    internal const int ChangeFieldBytes = 20;
+
+    /// <summary>i64 version, i32 flags.</summary>
+    private const int FlagFieldBytes = 12;
+
+    private readonly ByteBuffer _channel = new();
+    private volatile int _flags;
+    private volatile bool _isTracked;
+
+    /// <summary>0 while the flags are this node's own setting.</summary>
+    private long _flagsVersion;
+
+    public NotificationFlags Notifications => new(_flags);
+
+    /// <summary>Some node needs to learn of changed keys.</summary>
+    internal bool IsTracked => _isTracked;
+
+    internal IKeyListener? KeyListener { get; private set; }
+
+    /// <summary>The flags that hold until any node calls <see cref="SetNotifications"/>.</summary>
+    public void SetDefaultNotifications(NotificationFlags flags)
+    {
+        lock (Lock)
+            if (_flagsVersion == 0) _flags = flags.Bits;
+    }
+
+    /// <summary>Sets the flags on all nodes. The latest call wins.</summary>
+    public void SetNotifications(NotificationFlags flags, DateTimeOffset now)
+    {
+        lock (Lock) Adopt(Math.Max(_flagsVersion + 1, now.ToUnixTimeMilliseconds()), flags);
+    }
+
+    /// <summary>Other nodes report their changes once <see cref="ConfirmAsync"/> has completed. Null ends the reports.</summary>
+    public void Listen(IKeyListener? listener)
+    {
+        lock (Lock)
+        {
+            KeyListener = listener;
+            NoteTracking();
+            foreach (var peer in _peers) peer.Send(EntryKind.Tracking, [listener is null ? (byte)0 : (byte)1]);
+        }
+    }
+
+    internal void Adopt(long version, NotificationFlags flags)
+    {
+        if ((version, flags.Bits).CompareTo((_flagsVersion, _flags)) <= 0) return;
+        (_flagsVersion, _flags) = (version, flags.Bits);
+        var fields = FlagFields(stackalloc byte[FlagFieldBytes]);
+        foreach (var peer in _peers) peer.Send(EntryKind.NotificationFlags, fields);
+    }
+
+    internal void NoteTracking() => _isTracked = KeyListener is not null || _peers.Exists(static peer => peer.IsTracking);
+
+    internal void Notify(ReadOnlySpan<byte> name, ReadOnlySpan<byte> key)
+    {
+        lock (Lock)
+        {
+            if (Notifications.HasKeyspace) Publish(TopicKind.Channel, Join("__keyspace@0__:"u8, key), name, out _);
+            if (Notifications.HasKeyevent) Publish(TopicKind.Channel, Join("__keyevent@0__:"u8, name), key, out _);
+        }
+    }
+
+    /// <param name="keys">The bytes of a <see cref="KeyList"/>.</param>
+    internal void KeysChanged(int shard, Guid writer, ReadOnlySpan<byte> keys)
+    {
+        Span<byte> fields = stackalloc byte[ChangeFieldBytes];
+        BinaryPrimitives.WriteInt32LittleEndian(fields, shard);
+        writer.TryWriteBytes(fields[sizeof(int)..]);
+        lock (Lock)
+        {
+            KeyListener?.Changed(shard, writer, new KeyList(keys));
+            foreach (var peer in _peers)
+                if (peer.IsTracking) peer.Send(EntryKind.KeysChanged, fields, keys);
+        }
+    }
+
+    internal void AllKeysChanged()
+    {
+        lock (Lock)
+        {
+            KeyListener?.AllChanged();
+            foreach (var peer in _peers)
+                if (peer.IsTracking) peer.Send(EntryKind.AllKeysChanged);
+        }
+    }
+
+    private Span<byte> Join(ReadOnlySpan<byte> prefix, ReadOnlySpan<byte> name)
+    {
+        _channel.Assign(prefix);
+        _channel.Append(name);
+        return _channel.Span;
+    }
+
+    private Span<byte> FlagFields(Span<byte> to)
+    {
+        BinaryPrimitives.WriteInt64LittleEndian(to, _flagsVersion);
+        BinaryPrimitives.WriteInt32LittleEndian(to[sizeof(long)..], _flags);
+        return to;
+    }
+}

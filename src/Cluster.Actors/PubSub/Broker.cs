@@ -1,0 +1,176 @@
+using System.Buffers.Binary;
+
+namespace Cluster.Actors.PubSub;
+
+/// <summary>
+/// A node's part of publish/subscribe (docs/design/publish-subscribe.md). It knows its own subscribers, and how many each other node has
+/// for each topic. A message goes directly to the nodes that have any. Thread-safe: nothing waits while the lock is held.
+/// </summary>
+public sealed partial class Broker
+{
+    public const int ChannelBytesMax = 64 << 10;
+
+    /// <summary>u8 topic kind, i32 number.</summary>
+    internal const int TopicFieldBytes = 5;
+
+    private readonly TopicTable<HashSet<ISubscriber>> _subscribers = new();
+    private readonly List<PeerBroker> _peers = [];
+
+    internal Lock Lock { get; } = new();
+
+    /// <summary>Other nodes know of it once <see cref="ConfirmAsync"/> has completed.</summary>
+    public void Subscribe(ISubscriber subscriber, TopicKind kind, ReadOnlySpan<byte> name)
+    {
+        lock (Lock)
+        {
+            var table = _subscribers[kind];
+            if (!table.TryGetValue(name, out var subscribers)) table[name] = subscribers = [];
+            if (subscribers.Add(subscriber)) Announce(kind, name, subscribers.Count);
+        }
+    }
+
+    /// <summary>Nothing is delivered for this subscription after the call.</summary>
+    public void Unsubscribe(ISubscriber subscriber, TopicKind kind, ReadOnlySpan<byte> name)
+    {
+        lock (Lock)
+        {
+            if (!_subscribers[kind].TryGetValue(name, out var subscribers) || !subscribers.Remove(subscriber)) return;
+            if (subscribers.Count == 0) _subscribers[kind].Remove(name);
+            Announce(kind, name, subscribers.Count);
+        }
+    }
+
+    /// <summary>Returns the number of receivers on all reachable nodes.</summary>
+    /// <param name="isCongested">A link has fallen behind. A publisher that can wait should call <see cref="ConfirmAsync"/>.</param>
+    public long Publish(TopicKind kind, ReadOnlySpan<byte> channel, ReadOnlySpan<byte> payload, out bool isCongested)
+    {
+        var fields = TopicFields(stackalloc byte[TopicFieldBytes], kind, channel.Length);
+        isCongested = false;
+        lock (Lock)
+        {
+            long receivers = DeliverLocally(kind, channel, payload);
+            foreach (var peer in _peers)
+            {
+                long count = peer.IsReachable ? peer.CountReceivers(kind, channel) : 0;
+                if (count == 0 && peer.AreSubscribersKnown) continue;
+                peer.Send(EntryKind.Message, fields, channel, payload);
+                receivers += count;
+                isCongested |= peer.IsCongested;
+            }
+
+            return receivers;
+        }
+    }
+
+    /// <summary>What <see cref="Publish"/> would return now.</summary>
+    public long CountReceivers(TopicKind kind, ReadOnlySpan<byte> channel)
+    {
+        lock (Lock)
+        {
+            long count = CountSubscribers(kind, channel, onAllNodes: false);
+            foreach (var peer in _peers) count += peer.IsReachable ? peer.CountReceivers(kind, channel) : 0;
+            if (kind != TopicKind.Channel) return count;
+            foreach (var (pattern, subscribers) in _subscribers.All(TopicKind.Pattern))
+                if (GlobPattern.Matches(pattern, channel)) count += subscribers.Count;
+            return count;
+        }
+    }
+
+    /// <summary>Completes when every reachable node has handled all that was sent to it before the call.</summary>
+    public Task ConfirmAsync()
+    {
+        lock (Lock) return _peers.Count == 0 ? Task.CompletedTask : Task.WhenAll(_peers.Select(peer => peer.Confirmation()).OfType<Task>());
+    }
+
+    public long CountSubscribers(TopicKind kind, ReadOnlySpan<byte> name, bool onAllNodes)
+    {
+        lock (Lock)
+        {
+            long count = _subscribers[kind].TryGetValue(name, out var subscribers) ? subscribers.Count : 0;
+            foreach (var peer in _peers)
+                if (onAllNodes && peer.IsReachable && peer.Subscribers[kind].TryGetValue(name, out int remote)) count += remote;
+            return count;
+        }
+    }
+
+    /// <summary>The number of topics with subscribers on this node.</summary>
+    public int CountTopics(TopicKind kind)
+    {
+        lock (Lock) return _subscribers.All(kind).Count;
+    }
+
+    /// <summary>The topics that have subscribers.</summary>
+    public HashSet<byte[]> Topics(TopicKind kind, bool onAllNodes)
+    {
+        var names = new List<byte[]>();
+        lock (Lock)
+        {
+            names.AddRange(_subscribers.All(kind).Keys);
+            foreach (var peer in _peers)
+                if (onAllNodes && peer.IsReachable) names.AddRange(peer.Subscribers.All(kind).Keys);
+        }
+
+        return new HashSet<byte[]>(names, NameComparer.Instance);
+    }
+
+    /// <param name="wakeLink">Makes the link call <see cref="PeerBroker.TryWrite"/> soon. It runs under the lock.</param>
+    internal PeerBroker AddPeer(Action wakeLink)
+    {
+        var peer = new PeerBroker(this, wakeLink);
+        lock (Lock)
+        {
+            peer.Restart();
+            _peers.Add(peer);
+        }
+
+        return peer;
+    }
+
+    internal void Remove(PeerBroker peer)
+    {
+        _peers.Remove(peer);
+        NoteTracking();
+    }
+
+    internal long DeliverLocally(TopicKind kind, ReadOnlySpan<byte> channel, ReadOnlySpan<byte> payload)
+    {
+        var message = new Message(channel, payload);
+        long receivers = _subscribers[kind].TryGetValue(channel, out var direct) ? Deliver(direct, kind, channel, ref message) : 0;
+        if (kind != TopicKind.Channel) return receivers;
+        foreach (var (pattern, subscribers) in _subscribers.All(TopicKind.Pattern))
+            if (GlobPattern.Matches(pattern, channel)) receivers += Deliver(subscribers, TopicKind.Pattern, pattern, ref message);
+        return receivers;
+    }
+
+    /// <summary>Begins a stream with everything that a peer must know of this node.</summary>
+    internal void WriteState(OutgoingStream to)
+    {
+        Span<byte> fields = stackalloc byte[FlagFieldBytes];
+        if (_flagsVersion > 0) to.Append(EntryKind.NotificationFlags, FlagFields(fields));
+        if (KeyListener is not null) to.Append(EntryKind.Tracking, [1]);
+        foreach (var kind in Enum.GetValues<TopicKind>())
+        {
+            foreach (var (name, subscribers) in _subscribers.All(kind))
+                to.Append(EntryKind.Subscribers, TopicFields(fields, kind, subscribers.Count), name);
+        }
+    }
+
+    private static int Deliver(HashSet<ISubscriber> subscribers, TopicKind kind, ReadOnlySpan<byte> topic, ref Message message)
+    {
+        foreach (var subscriber in subscribers) subscriber.Deliver(kind, topic, ref message);
+        return subscribers.Count;
+    }
+
+    private void Announce(TopicKind kind, ReadOnlySpan<byte> name, int subscribers)
+    {
+        var fields = TopicFields(stackalloc byte[TopicFieldBytes], kind, subscribers);
+        foreach (var peer in _peers) peer.Send(EntryKind.Subscribers, fields, name);
+    }
+
+    private static Span<byte> TopicFields(Span<byte> to, TopicKind kind, int number)
+    {
+        to[0] = (byte)kind;
+        BinaryPrimitives.WriteInt32LittleEndian(to[1..], number);
+        return to[..TopicFieldBytes];
+    }
+}

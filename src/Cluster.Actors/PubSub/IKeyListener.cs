@@ -1,0 +1,12 @@
+namespace Cluster.Actors.PubSub;
+
+/// <summary>Learns of committed changes in all shards. Called on any thread, under the broker's lock, so it must not wait.</summary>
+public interface IKeyListener
+{
+    /// <summary>One record has changed these keys.</summary>
+    /// <param name="writer">The session of the writing connection towards the shard; empty for an expiry.</param>
+    void Changed(int shard, Guid writer, KeyList keys);
+
+    /// <summary>Any key may have changed: a shard was flushed, or changes may have been missed.</summary>
+    void AllChanged();
+}

@@ -1,0 +1,116 @@
+using System.Buffers.Binary;
+using Cluster.Actors.Shards;
+using Cluster.Storage;
+using Cluster.Storage.Keys;
+
+namespace Cluster.Actors.PubSub;
+
+/// <summary>
+/// Keeps the events of a leader's records until they are committed, and then hands them to the broker in the order of the log. That
+/// happens before the replies are released. Owned by the shard's actor.
+/// </summary>
+internal sealed class ShardEvents(int shard, Broker broker)
+{
+    private readonly Queue<(Lsn Lsn, int Bytes)> _records = new();
+    private readonly ByteBuffer _keys = new();
+    private readonly ByteBuffer _bytes = new();
+    private int _start;
+
+    public Broker Broker => broker;
+
+    public void Add(Lsn lsn, StagedEvents events)
+    {
+        if (events.Bytes.IsEmpty) return;
+        _bytes.Append(events.Bytes);
+        _records.Enqueue((lsn, events.Bytes.Length));
+    }
+
+    public void Expired(Lsn lsn, ReadOnlySpan<byte> key)
+    {
+        if (broker.Notifications.Includes(KeyEvent.Expired)) Add(lsn, EventKind.Notification, "expired"u8, key);
+        Changed(lsn, Guid.Empty, key);
+    }
+
+    public void Changed(Lsn lsn, Guid writer, ReadOnlySpan<byte> key)
+    {
+        if (!broker.IsTracked) return;
+        AddKey(key);
+        EndKeys(lsn, writer);
+    }
+
+    public void Changed(Lsn lsn, Guid writer, ReadOnlySpan<byte> source, ReadOnlySpan<KeyOperation> operations)
+    {
+        if (!broker.IsTracked) return;
+        foreach (ref readonly var operation in operations) AddKey(source.Slice(operation.KeyOffset, operation.KeyLength));
+        EndKeys(lsn, writer);
+    }
+
+    public void AllChanged(Lsn lsn)
+    {
+        if (broker.IsTracked) Add(lsn, EventKind.AllKeysChanged, default, default);
+    }
+
+    /// <summary>A new leader commits records whose events were lost with the old one.</summary>
+    public void BeginLeading()
+    {
+        if (shard != ShardId.Meta) broker.AllKeysChanged();
+    }
+
+    public void EndLeadership()
+    {
+        _records.Clear();
+        _bytes.Reset();
+        _start = 0;
+    }
+
+    public void CommitAdvanced(Lsn commit)
+    {
+        if (_records.Count == 0) return;
+        while (_records.TryPeek(out var record) && record.Lsn <= commit)
+        {
+            _records.Dequeue();
+            Send(_bytes.Span.Slice(_start, record.Bytes));
+            _start += record.Bytes;
+        }
+
+        if (_start < _bytes.Length / 2) return;
+        if (_records.Count == 0) _bytes.Reset();
+        else _bytes.Splice(0, _start, default);
+        _start = 0;
+    }
+
+    private void AddKey(ReadOnlySpan<byte> key)
+    {
+        if (!Command.IsReserved(key)) KeyList.Append(_keys, key);
+    }
+
+    private void EndKeys(Lsn lsn, Guid writer)
+    {
+        Span<byte> session = stackalloc byte[16];
+        writer.TryWriteBytes(session);
+        if (_keys.Length > 0) Add(lsn, EventKind.KeysChanged, session, _keys.Span);
+        _keys.Reset();
+    }
+
+    private void Add(Lsn lsn, EventKind kind, ReadOnlySpan<byte> first, ReadOnlySpan<byte> second)
+    {
+        int before = _bytes.Length;
+        StagedEvents.Append(_bytes, kind, first, second);
+        _records.Enqueue((lsn, _bytes.Length - before));
+    }
+
+    private void Send(ReadOnlySpan<byte> events)
+    {
+        while (!events.IsEmpty)
+        {
+            var kind = (EventKind)events[0];
+            var first = events.Slice(StagedEvents.HeaderBytes, BinaryPrimitives.ReadInt32LittleEndian(events[1..]));
+            var second = events.Slice(StagedEvents.HeaderBytes + first.Length, BinaryPrimitives.ReadInt32LittleEndian(events[5..]));
+            events = events[(StagedEvents.HeaderBytes + first.Length + second.Length)..];
+            if (kind == EventKind.Notification) broker.Notify(first, second);
+            else if (kind == EventKind.KeysChanged) broker.KeysChanged(shard, new Guid(first), second);
+            else if (kind == EventKind.AllKeysChanged) broker.AllKeysChanged();
+            else broker.Publish(kind == EventKind.Message ? TopicKind.Channel : TopicKind.ShardChannel, first, second, out _);
+        }
+    }
+}

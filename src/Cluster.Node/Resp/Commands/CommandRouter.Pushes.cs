@@ -1,0 +1,44 @@
+namespace Cluster.Node.Resp;
+
+// What subscriptions, client-side caching and MONITOR add to the routing of commands.
+internal sealed partial class CommandRouter
+{
+    /// <summary>A change of subscriptions is unanswered. It decides how later commands are treated, so only other changes may follow.</summary>
+    private bool _changesSubscriptions;
+
+    /// <summary>In RESP2 a subscriber cannot tell replies from messages, so it may send only a few commands.</summary>
+    public bool IsInSubscriberMode => session.Protocol == 2 && session.Connection is { IsSubscribed: true };
+
+    /// <summary>Adds a command that runs when its reply is due.</summary>
+    public void Late(LateHandler handler, CommandArguments arguments) =>
+        _round.AddLate(handler, new LateCall(arguments, session, Backend!.Router.Broker, _collecting));
+
+    public void ChangeSubscriptions(LateHandler handler, CommandArguments arguments)
+    {
+        _changesSubscriptions = true;
+        Late(handler, arguments);
+    }
+
+    private bool MustWaitForSubscriptions(CommandArguments arguments) => _changesSubscriptions && !SubscriptionCommands.IsOne(arguments[0]);
+
+    private bool IsRefusedToSubscriber(CommandSpec spec) =>
+        IsInSubscriberMode && spec.Name is not ("ping" or "quit" or "reset") && !SubscriptionCommands.IsOne(spec.NameBytes);
+
+    private void FailInSubscriberMode(CommandSpec spec) =>
+        Fail($"ERR Can't execute '{spec.Name}': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context");
+
+    /// <summary>Called after a command's handler, before its round is submitted.</summary>
+    private void Observe(CommandSpec spec, CommandArguments arguments)
+    {
+        if (services.Monitors.HasAny) services.Monitors.Show(session, spec, arguments);
+        if (session.Tracker is { } tracker) Track(tracker, spec, arguments);
+    }
+
+    /// <summary>What a script reads is known only to its shard, so all its declared keys count.</summary>
+    private void Track(Tracker tracker, CommandSpec spec, CommandArguments arguments)
+    {
+        if (tracker.TracksReads && ((spec.Traits & CommandTraits.ReadOnly) != 0 || spec.Group == CommandGroup.Scripting))
+            foreach (int key in KeysOf(spec, arguments)) services.Tracking.Remember(tracker, arguments[key]);
+        if (Transaction is not { IsOpen: true } && spec.Name != "client") tracker.IsReversed = false;
+    }
+}

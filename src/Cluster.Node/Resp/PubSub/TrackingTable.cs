@@ -1,0 +1,182 @@
+using System.Runtime.InteropServices;
+using Cluster.Actors.PubSub;
+
+namespace Cluster.Node.Resp;
+
+internal readonly record struct TrackingCounts(int Clients, int Keys, long Items, int Prefixes);
+
+/// <summary>
+/// Which clients of this node may have cached which keys. A key is entered before its read is submitted, and removed with its first
+/// invalidation. Thread-safe. The broker calls it under its own lock, so it calls the broker only outside <see cref="_lock"/>.
+/// </summary>
+internal sealed class TrackingTable : IKeyListener
+{
+    public const int DefaultKeysMax = 1_000_000;
+
+    /// <summary>Bounds the table when names are long or many clients read each key.</summary>
+    private const long BytesMax = 256L << 20;
+
+    private const int KeyBytes = 80;
+    private const int ItemBytes = 24;
+
+    private readonly Lock _lock = new();
+    private readonly Lock _switching = new();
+    private readonly HashSet<Tracker> _trackers = [];
+    private readonly Dictionary<byte[], HashSet<Tracker>> _prefixes = new(NameComparer.Instance);
+    private Dictionary<byte[], Readers> _keys = new(NameComparer.Instance);
+    private Broker? _broker;
+    private int _keysMax = DefaultKeysMax;
+    private long _nameBytes;
+    private long _items;
+
+    /// <summary>Most keys have one reader, which needs no set.</summary>
+    private record struct Readers(Tracker First, HashSet<Tracker>? Others);
+
+    /// <summary>Above it keys are invalidated to make room. 0 means no limit.</summary>
+    public int KeysMax
+    {
+        get => _keysMax;
+        set
+        {
+            lock (_lock)
+            {
+                _keysMax = value;
+                MakeRoom();
+            }
+        }
+    }
+
+    public TrackingCounts Counts
+    {
+        get
+        {
+            lock (_lock) return new TrackingCounts(_trackers.Count, _keys.Count, _items, _prefixes.Count);
+        }
+    }
+
+    public void Start(Tracker tracker, IEnumerable<byte[]> prefixes, Broker broker)
+    {
+        lock (_switching)
+        {
+            lock (_lock)
+            {
+                _trackers.Add(tracker);
+                foreach (byte[] prefix in prefixes)
+                    if ((CollectionsMarshal.GetValueRefOrAddDefault(_prefixes, prefix, out _) ??= []).Add(tracker)) tracker.Prefixes.Add(prefix);
+            }
+
+            if (_broker is null) (_broker = broker).Listen(this);
+        }
+    }
+
+    public void Stop(Tracker tracker)
+    {
+        lock (_switching)
+        {
+            lock (_lock)
+            {
+                tracker.Session = null;
+                _trackers.Remove(tracker);
+                foreach (byte[] prefix in tracker.Prefixes)
+                    if (_prefixes[prefix].Remove(tracker) && _prefixes[prefix].Count == 0) _prefixes.Remove(prefix);
+                if (_trackers.Count > 0) return;
+                Clear();
+            }
+
+            _broker?.Listen(null);
+            _broker = null;
+        }
+    }
+
+    public void Remember(Tracker tracker, ReadOnlySpan<byte> key)
+    {
+        lock (_lock)
+        {
+            tracker.HasKeys = true;
+            var keys = _keys.GetAlternateLookup<ReadOnlySpan<byte>>();
+            ref var readers = ref CollectionsMarshal.GetValueRefOrAddDefault(keys, key, out bool exists);
+            if (!exists)
+            {
+                readers.First = tracker;
+                _nameBytes += key.Length;
+            }
+            else if (readers.First == tracker || !(readers.Others ??= []).Add(tracker)) return;
+
+            _items++;
+            MakeRoom();
+        }
+    }
+
+    public void Changed(int shard, Guid writer, KeyList keys)
+    {
+        lock (_lock)
+        {
+            foreach (var key in keys) Invalidate(key, shard, writer);
+            foreach (var (prefix, trackers) in _prefixes) Broadcast(prefix, trackers, shard, writer, keys);
+        }
+    }
+
+    /// <summary>A failover reports this once per shard. Clients that have read nothing in between hear of it once.</summary>
+    public void AllChanged()
+    {
+        lock (_lock)
+        {
+            Clear();
+            foreach (var tracker in _trackers)
+            {
+                if (tracker.HasKeys || tracker.Mode == TrackingMode.Broadcast) tracker.InvalidateAll();
+                tracker.HasKeys = false;
+            }
+        }
+    }
+
+    private static void Broadcast(byte[] prefix, HashSet<Tracker> trackers, int shard, Guid writer, KeyList keys)
+    {
+        int count = 0;
+        long bytes = 0;
+        foreach (var key in keys)
+            if (key.StartsWith(prefix)) (count, bytes) = (count + 1, bytes + key.Length);
+        if (count == 0) return;
+        foreach (var tracker in trackers)
+            if (!tracker.Ignores(shard, writer)) tracker.Invalidate(keys, prefix, count, bytes);
+    }
+
+    private void Invalidate(ReadOnlySpan<byte> key, int shard, Guid writer)
+    {
+        if (!_keys.GetAlternateLookup<ReadOnlySpan<byte>>().Remove(key, out byte[]? name, out var readers)) return;
+        _nameBytes -= key.Length;
+        Tell(readers.First, name, shard, writer);
+        if (readers.Others is null) return;
+        foreach (var tracker in readers.Others) Tell(tracker, name, shard, writer);
+    }
+
+    private void Tell(Tracker tracker, byte[] key, int shard, Guid writer)
+    {
+        // A client that is not told keeps its entry. It may have read the key again since its write.
+        if (tracker.Ignores(shard, writer) && _keys.TryAdd(key, new Readers(tracker, null)))
+        {
+            _nameBytes += key.Length;
+            return;
+        }
+
+        _items--;
+        tracker.Invalidate(key);
+    }
+
+    /// <summary>Evicts a run of keys from a random place. Finding that place takes long, so it evicts more than is needed now.</summary>
+    private void MakeRoom()
+    {
+        while ((_keysMax > 0 && _keys.Count > _keysMax) || _nameBytes + (long)_keys.Count * KeyBytes + _items * ItemBytes > BytesMax)
+        {
+            int count = Math.Max(_keysMax > 0 ? _keys.Count - _keysMax : 0, 1 + _keys.Count / 256);
+            foreach (byte[] key in _keys.Keys.Skip(Random.Shared.Next(_keys.Count - count + 1)).Take(count).ToArray())
+                Invalidate(key, shard: 0, writer: Guid.Empty);
+        }
+    }
+
+    private void Clear()
+    {
+        if (_keys.Count > 0) _keys = new Dictionary<byte[], Readers>(NameComparer.Instance);
+        _nameBytes = _items = 0;
+    }
+}

@@ -1,0 +1,81 @@
+using Cluster.Actors.PubSub;
+
+namespace Cluster.Node.Resp;
+
+// Subscriptions, and the pushes that the writer sends between replies.
+internal sealed partial class RespConnection
+{
+    private PushQueue? _pushes;
+    private long _roundsBegun;
+    private volatile bool _hasEnded;
+
+    /// <summary>Any thread.</summary>
+    public PushQueue Pushes =>
+        Volatile.Read(ref _pushes) ?? Interlocked.CompareExchange(ref _pushes, new PushQueue(this, _lane, services), null) ?? _pushes;
+
+    /// <summary>The submitted rounds, and the one that the reader is filling.</summary>
+    public long RoundsBegun => Volatile.Read(ref _roundsBegun);
+
+    /// <summary>Null before the first command about subscriptions.</summary>
+    public Subscriber? Subscriber { get; private set; }
+
+    public bool IsSubscribed => Subscriber is { HasAny: true };
+
+    public bool HasEnded => _hasEnded;
+
+    public Subscriber SubscriberAt(Broker broker) => Subscriber ??= new Subscriber(broker, session, _lane);
+
+    /// <summary>For a late command: no reply is sent, and its round does not end, until the other nodes have caught up.</summary>
+    public void AwaitPeers(Broker broker) => _sink.Unconfirmed = broker;
+
+    /// <summary>For a late command: writes the waiting pushes before its reply.</summary>
+    public void WritePushes(ref RespOutput output)
+    {
+        while (Pushes.TryTake(_head + 1, out var segment))
+        {
+            output.Raw(segment.Bytes.AsSpan(0, segment.Length));
+            Pushes.Release(segment);
+        }
+    }
+
+    public void DropPushes()
+    {
+        while (Pushes.TryTake(_head + 1, out var segment)) Pushes.Release(segment);
+    }
+
+    /// <summary>Any thread. Closes the connection without a last reply, which could fall into the middle of a push.</summary>
+    public void Drop(string reason)
+    {
+        Abandon();
+        Evict(reason);
+    }
+
+    /// <summary>Stops all that causes pushes. No late command may be in flight.</summary>
+    public void StopPushes()
+    {
+        Subscriber?.RemoveAll();
+        TrackingCommands.Stop(services, session);
+        if (session.IsMonitor) services.Monitors.Remove(Pushes);
+        session.IsMonitor = false;
+    }
+
+    private async ValueTask SendPushesAsync(PushQueue pushes, bool flushes)
+    {
+        bool hasWritten = false;
+        while (pushes.TryTake(_head, out var segment))
+        {
+            await _sink.WriteAsync(segment.Bytes.AsMemory(0, segment.Length)).ConfigureAwait(false);
+            pushes.Release(segment);
+            hasWritten = true;
+        }
+
+        if (hasWritten && flushes) await _sink.FlushAsync().ConfigureAwait(false);
+    }
+
+    private void EndPushes()
+    {
+        _hasEnded = true;
+        StopPushes();
+        Pushes.Close();
+    }
+}

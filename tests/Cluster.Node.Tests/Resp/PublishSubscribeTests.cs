@@ -1,0 +1,110 @@
+using Cluster.Node.Resp;
+using Xunit;
+
+namespace Cluster.Node.Tests.Resp;
+
+public sealed class PublishSubscribeTests : NodeClients
+{
+    [Fact]
+    public async Task Channels_patterns_and_shard_channels_get_their_own_messages()
+    {
+        var subscriber = await ConnectAsync();
+        Assert.Equal(
+            ["subscribe news :1", "psubscribe n* :2", "ssubscribe news :1"],
+            await RunAsync(subscriber, "SUBSCRIBE news", "PSUBSCRIBE n*", "SSUBSCRIBE news"));
+        Assert.Equal([":2", ":1", ":0"], await RunAsync(Main, "PUBLISH news a", "SPUBLISH news b", "PUBLISH other c"));
+        Assert.Equal(["message news a", "pmessage n* news a", "smessage news b"], await WordsAsync(subscriber, 3));
+        Assert.Equal(
+            ["news :1 other :0", ":1", "news", ""],
+            await RunAsync(Main, "PUBSUB NUMSUB news other", "PUBSUB NUMPAT", "PUBSUB SHARDCHANNELS", "PUBSUB CHANNELS x*"));
+    }
+
+    [Fact]
+    public async Task A_subscriber_of_RESP2_may_send_other_commands_only_after_its_last_subscription()
+    {
+        string[] replies = await RunAsync(Main, "SUBSCRIBE a", "GET k", "PING x", "UNSUBSCRIBE", "GET k", "UNSUBSCRIBE");
+        Assert.StartsWith("-ERR Can't execute 'get': only (P|S)SUBSCRIBE".Replace('|', ' '), replies[1]);
+        Assert.Equal(["pong x", "unsubscribe a :0", "$-1", "unsubscribe $-1 :0"], replies[2..]);
+    }
+
+    [Fact]
+    public async Task In_RESP3_a_message_is_a_push_that_follows_the_reply_in_progress()
+    {
+        await RunAsync(Main, "HELLO 3", "SUBSCRIBE a");
+        Assert.Equal("+OK :1", (await RunAsync(Main, "MULTI", "SET k v", "PUBLISH a m", "EXEC"))[^1]);
+        Assert.Equal(">3|$7|message|$1|a|$1|m", await Main.ReplyAsync());
+    }
+
+    [Fact]
+    public async Task A_message_is_not_sent_before_the_write_that_precedes_it_is_committed()
+    {
+        var subscriber = await ConnectAsync("SUBSCRIBE done");
+        var reader = await ConnectAsync("READONLY");
+        for (int i = 0; i < 20; i++)
+        {
+            await Main.SendAsync($"SET k {i}\r\nPUBLISH done {i}\r\n");
+            Assert.Equal([$"message done {i}"], await WordsAsync(subscriber));
+            Assert.Equal([$"{i}"], await RunAsync(reader, "GET k"));
+        }
+    }
+
+    [Fact]
+    public async Task An_aborted_transaction_publishes_nothing()
+    {
+        var subscriber = await ConnectAsync("SUBSCRIBE a");
+        Assert.Equal("*-1", (await RunAsync(Main, "WATCH k", "SET k 1", "MULTI", "PUBLISH a lost", "EXEC"))[^1]);
+        await RunAsync(Main, "MULTI", "PUBLISH a lost", "DISCARD", "PUBLISH a kept");
+        Assert.Equal(["message a kept"], await WordsAsync(subscriber));
+    }
+
+    [Fact]
+    public async Task A_client_that_leaves_without_reading_still_publishes()
+    {
+        var subscriber = await ConnectAsync("SUBSCRIBE a");
+        var publisher = await ConnectAsync();
+        publisher.CloseInput();
+        await publisher.SendAsync("PUBLISH a 1\r\n");
+        Assert.Equal(["message a 1"], await WordsAsync(subscriber));
+        await publisher.SendAsync("MULTI\r\nSET k v\r\nPUBLISH a 2\r\nEXEC\r\n");
+        Assert.Equal(["message a 2"], await WordsAsync(subscriber));
+    }
+
+    [Fact]
+    public async Task A_slow_subscriber_loses_its_connection_and_the_others_lose_nothing()
+    {
+        Main.Services.Guard.Limits = ClientLimits.None with { PushBytesMax = 1 << 20 };
+        var slow = await ConnectAsync("SUBSCRIBE a");
+        var quick = await ConnectAsync("SUBSCRIBE a");
+        for (int i = 0; i < 100; i++)
+        {
+            string payload = i + new string('x', i % 2 == 0 ? 5_000 : 50_000);
+            await Main.CallAsync("PUBLISH", "a", payload);
+            Assert.Equal([$"message a {payload}"], await WordsAsync(quick));
+        }
+
+        await slow.Ended;
+        Assert.Equal([":1"], await RunAsync(Main, "PUBLISH a last"));
+    }
+
+    [Fact]
+    public async Task Reset_returns_a_connection_to_its_first_state()
+    {
+        await RunAsync(Main, "HELLO 3", "SUBSCRIBE a", "CLIENT TRACKING ON", "MULTI", "SET k v");
+        Assert.Equal(["+RESET", "$-1", ":0", ":-1"], await RunAsync(Main, "RESET", "GET k", "PUBLISH a m", "CLIENT GETREDIR"));
+    }
+
+    [Fact]
+    public async Task Monitor_shows_escaped_commands_without_passwords()
+    {
+        var monitor = await ConnectAsync("MONITOR");
+        await RunAsync(Main, "AUTH default secret", "CONFIG GET save", "HELLO 2 AUTH default secret SETNAME n", "SET k \"a\\n\\xff\"");
+        string[] lines = await WordsAsync(monitor, 3);
+        Assert.Matches(@"^\+\d+\.\d{6} \[0 \?\] ", lines[0]);
+        Assert.Equal(
+        [
+            "'AUTH' '(redacted)' '(redacted)'",
+            "'HELLO' '2' 'AUTH' '(redacted)' '(redacted)' 'SETNAME' 'n'",
+            @"'SET' 'k' 'a\n\xff'",
+        ], lines.Select(line => line[(line.IndexOf(']') + 2)..].Replace('"', '\'')));
+    }
+}

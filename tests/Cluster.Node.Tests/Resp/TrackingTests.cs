@@ -1,0 +1,81 @@
+using Xunit;
+
+namespace Cluster.Node.Tests.Resp;
+
+public sealed class TrackingTests : NodeClients
+{
+    [Fact]
+    public async Task A_key_is_invalidated_once_for_each_read()
+    {
+        var cache = await ConnectAsync("HELLO 3", "CLIENT TRACKING ON", "GET k", "HGET h f");
+        await RunAsync(Main, "SET k 1", "SET k 2", "SET other 1", "HSET h f 1");
+        await cache.SendAsync("PING\r\n");
+        Assert.Equal(["invalidate k", "invalidate h", "+PONG"], await WordsAsync(cache, 3));
+    }
+
+    [Fact]
+    public async Task The_last_value_that_a_client_reads_during_writes_is_current_or_invalidated()
+    {
+        var cache = await ConnectAsync("HELLO 3", "CLIENT TRACKING ON");
+        for (int i = 0; i < 100; i++)
+        {
+            var write = RunAsync(Main, $"SET k {i}");
+            await cache.SendAsync("GET k\r\n");
+            await write;
+            await cache.SendAsync("PING\r\n");
+            string? cached = null;
+            while ((await WordsAsync(cache))[0] is var reply and not "+PONG") cached = reply == "invalidate k" ? null : reply;
+            Assert.Contains(cached, new[] { null, $"{i}" });
+        }
+    }
+
+    [Theory]
+    [InlineData("OPTIN", "YES", "invalidate a")]
+    [InlineData("OPTOUT", "NO", "invalidate b")]
+    public async Task Caching_decides_for_the_next_command_only(string mode, string answer, string push)
+    {
+        var cache = await ConnectAsync("HELLO 3", $"CLIENT TRACKING ON {mode}", $"CLIENT CACHING {answer}", "GET a", "GET b");
+        await RunAsync(Main, "MSET a 1 b 1");
+        await cache.SendAsync("PING\r\n");
+        Assert.Equal([push, "+PONG"], await WordsAsync(cache, 2));
+    }
+
+    [Fact]
+    public async Task Broadcasts_go_by_prefix_to_a_subscriber_of_RESP2_without_the_clients_own_writes()
+    {
+        var listener = await ConnectAsync();
+        string id = (await RunAsync(listener, "CLIENT ID", "SUBSCRIBE __redis__:invalidate"))[0][1..];
+        await ConnectAsync($"CLIENT TRACKING ON BCAST PREFIX a: REDIRECT {id} NOLOOP", "SET a:own 1");
+        await RunAsync(Main, "MSET a:1 1 b:1 1 a:2 1", "FLUSHALL");
+        Assert.Equal(["message __redis__:invalidate a:1 a:2", "message __redis__:invalidate $-1"], await WordsAsync(listener, 2));
+    }
+
+    [Fact]
+    public async Task A_key_read_after_an_own_write_stays_tracked_with_NOLOOP()
+    {
+        var cache = await ConnectAsync("HELLO 3", "CLIENT TRACKING ON NOLOOP", "SET k 1", "GET k");
+        await RunAsync(Main, "SET k 2");
+        Assert.Equal(["invalidate k"], await WordsAsync(cache));
+    }
+
+    [Fact]
+    public async Task A_client_learns_that_its_redirect_has_gone()
+    {
+        var listener = await ConnectAsync();
+        string id = (await RunAsync(listener, "CLIENT ID"))[0][1..];
+        var cache = await ConnectAsync("HELLO 3", $"CLIENT TRACKING ON REDIRECT {id}", "GET k");
+        await RunAsync(listener, "QUIT");
+        await listener.Ended;
+        await RunAsync(Main, "SET k 1");
+        Assert.Equal([$"tracking-redir-broken :{id}"], await WordsAsync(cache));
+        Assert.Equal([$"flags on broken_redirect redirect :{id} prefixes"], await RunAsync(cache, "CLIENT TRACKINGINFO"));
+    }
+
+    [Fact]
+    public async Task A_full_table_invalidates_keys_to_make_room()
+    {
+        var cache = await ConnectAsync("HELLO 3", "CONFIG SET tracking-table-max-keys 2", "CLIENT TRACKING ON", "MGET a b c");
+        Assert.Matches("^invalidate [abc]$", (await WordsAsync(cache))[0]);
+        Assert.Equal(2, Main.Services.Tracking.Counts.Keys);
+    }
+}

@@ -27,7 +27,8 @@ public sealed class HashTable
 
     public long Count { get; private set; }
 
-    private bool IsInline => _pages.Buckets == 0;
+    /// <summary>Its entries lie in the head.</summary>
+    public bool IsInline => _pages.Buckets == 0;
 
     public bool Contains(scoped ReadOnlySpan<byte> key) => TryFind(key, out _);
 
@@ -42,6 +43,15 @@ public sealed class HashTable
         else Count++;
         Replace(bucket, offset, found ? old.End - offset : 0, encoded);
         return !found;
+    }
+
+    /// <summary>Returns false, and changes nothing, if the key exists.</summary>
+    public bool Add(scoped ReadOnlySpan<byte> key, scoped ReadOnlySpan<byte> value)
+    {
+        if (Locate(key, out var bucket, out int offset, out _)) return false;
+        Count++;
+        Replace(bucket, offset, 0, Entry.Encode(_keys, _pages, key, value));
+        return true;
     }
 
     /// <summary>Returns false if there is no such key.</summary>

@@ -7,7 +7,9 @@ public static class DataCommands
     [
         .. CommandInfo.InGroup(CommandGroup.Generic, GenericCommands.All),
         .. CommandInfo.InGroup(CommandGroup.Generic, ObjectCommands.All),
+        .. CommandInfo.InGroup<DataCommand>(CommandGroup.String, [FloatIncrement.Command]),
         .. CommandInfo.InGroup(CommandGroup.Hash, HashCommands.All),
+        .. CommandInfo.InGroup(CommandGroup.Set, SetCommands.All),
         .. CommandInfo.InGroup(CommandGroup.List, ListCommands.All),
     ];
 

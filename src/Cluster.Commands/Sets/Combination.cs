@@ -1,0 +1,126 @@
+namespace Cluster.Commands;
+
+internal enum SetOperation
+{
+    Union,
+    Intersection,
+    Difference,
+}
+
+/// <summary>How the scores of a member in several operands make one.</summary>
+internal enum Aggregate
+{
+    Sum,
+    Min,
+    Max,
+}
+
+/// <summary>The union, intersection or difference of sets and sorted sets. A member of a plain set has the score 1.</summary>
+internal sealed class Combination(Keyspace keys, SetOperation operation, KeyType resultType, int operands)
+{
+    private readonly Operand[] _operands = new Operand[operands];
+
+    public Aggregate Aggregate { get; set; }
+
+    /// <summary>Opens the operands, which begin at that argument. Only a sorted result may have sorted operands.</summary>
+    public bool TryOpen(ref CommandCall call, int first)
+    {
+        for (int i = 0; i < _operands.Length; i++)
+        {
+            keys.Spend(4);
+            if ((keys.Open(call[first + i], resultType) ?? keys.Open(call[first + i], KeyType.Set)) is not { } collection)
+                return call.Fail(CommandCall.WrongType);
+            _operands[i] = new Operand(collection, i, Weight: 1);
+        }
+
+        return true;
+    }
+
+    public void SetWeight(int operand, double weight) => _operands[operand] = _operands[operand] with { Weight = weight };
+
+    /// <summary>The size of the intersection, or the limit if that is lower.</summary>
+    public long CountCommon(long limit)
+    {
+        SortBySize();
+        long count = 0;
+        foreach (var entry in _operands[0].Table)
+            if (IsInAll(entry, out _) && ++count == limit) break;
+        return count;
+    }
+
+    /// <summary>A collection without a key. Only its table is filled, so a sorted one needs <see cref="SortedSet.BuildOrder"/>.</summary>
+    public Collection Evaluate()
+    {
+        var result = keys.Create(resultType);
+        if (operation != SetOperation.Difference) SortBySize();
+        if (operation == SetOperation.Union)
+        {
+            foreach (var operand in _operands) Unite(result.Table, operand);
+            return result;
+        }
+
+        foreach (var entry in _operands[0].Table)
+        {
+            bool isKept = operation == SetOperation.Intersection ? IsInAll(entry, out double score) : IsOnlyInFirst(entry, out score);
+            if (isKept) Put(result.Table, entry.Key, score);
+        }
+
+        return result;
+    }
+
+    private static double ZeroIfNaN(double score) => double.IsNaN(score) ? 0 : score;
+
+    /// <summary>An intersection then visits the fewest members. Sums are rounded in the order that Redis has.</summary>
+    private void SortBySize() => _operands.AsSpan().Sort((a, b) => (a.Table.Count, a.Position).CompareTo((b.Table.Count, b.Position)));
+
+    private void Unite(HashTable result, Operand operand)
+    {
+        foreach (var entry in operand.Table)
+        {
+            double score = ZeroIfNaN(operand.ScoreOf(entry));
+            if (resultType == KeyType.SortedSet && result.TryFind(entry.Key, out var earlier))
+                score = Merge(SortedSet.ScoreOf(earlier), score);
+            Put(result, entry.Key, score);
+        }
+    }
+
+    private bool IsInAll(Entry first, out double score)
+    {
+        score = ZeroIfNaN(_operands[0].ScoreOf(first));
+        foreach (var operand in _operands.AsSpan(1))
+        {
+            if (!operand.Table.TryFind(first.Key, out var entry)) return false;
+            score = Merge(score, operand.ScoreOf(entry));
+        }
+
+        return true;
+    }
+
+    private bool IsOnlyInFirst(Entry first, out double score)
+    {
+        score = _operands[0].ScoreOf(first);
+        foreach (var operand in _operands.AsSpan(1))
+            if (operand.Table.Contains(first.Key)) return false;
+        return true;
+    }
+
+    private double Merge(double score, double next) => Aggregate switch
+    {
+        Aggregate.Min => next < score ? next : score,
+        Aggregate.Max => next > score ? next : score,
+        _ => ZeroIfNaN(score + next),
+    };
+
+    private void Put(HashTable result, ReadOnlySpan<byte> member, double score)
+    {
+        if (resultType == KeyType.Set) result.Add(member, default);
+        else SortedSet.PutScore(result, member, score);
+    }
+
+    private readonly record struct Operand(Collection Collection, int Position, double Weight)
+    {
+        public HashTable Table => Collection.Table;
+
+        public double ScoreOf(Entry entry) => Collection.Type == KeyType.Set ? Weight : Weight * SortedSet.ScoreOf(entry);
+    }
+}

@@ -1,3 +1,5 @@
+using Cluster.Commands.Scripting;
+
 namespace Cluster.Commands;
 
 /// <summary>
@@ -18,6 +20,7 @@ public sealed class Keyspace
     private readonly List<ByteBuffer> _buffers = [];
     private int _buffersUsed;
     private long _steps;
+    private volatile ScriptKind _runningScript;
 
     public Keyspace(IStagedKeys staged, IShardCommands commands)
     {
@@ -28,6 +31,11 @@ public sealed class Keyspace
     public IStagedKeys Staged { get; }
 
     public IShardCommands Commands { get; }
+
+    public ScriptHost Scripts { get => field ??= new ScriptHost(); set; }
+
+    /// <summary>The shard's actor reads it while a worker runs the command.</summary>
+    public ScriptKind RunningScript { get => _runningScript; internal set => _runningScript = value; }
 
     public Random Random => Staged.Random;
 

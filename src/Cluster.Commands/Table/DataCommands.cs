@@ -11,6 +11,7 @@ public static class DataCommands
         .. CommandInfo.InGroup(CommandGroup.Hash, HashCommands.All),
         .. CommandInfo.InGroup(CommandGroup.Set, SetCommands.All),
         .. CommandInfo.InGroup(CommandGroup.List, ListCommands.All),
+        .. CommandInfo.InGroup(CommandGroup.Scripting, Scripting.ScriptCommands.All),
     ];
 
     /// <summary>Those that a connection handles itself, but a shard runs for a script or a transaction.</summary>

@@ -8,6 +8,7 @@ using Cluster.Actors.Shards.Core;
 using Cluster.Actors.Slots;
 using Cluster.Actors.Slots.Changes;
 using Cluster.Actors.Topology;
+using Cluster.Commands.Scripting;
 
 namespace Cluster.Node.Resp;
 
@@ -77,6 +78,9 @@ public sealed class RespServices(Guid nodeId, string nodeName, string version, R
     public SessionIssuer Sessions { get; init; } = new();
 
     public DateTimeOffset StartedAt { get; } = TimeProvider.System.GetUtcNow();
+
+    /// <summary>The scripts that clients have sent through this node.</summary>
+    internal ScriptCache<NodeScript> Scripts { get; } = new(countMax: 4096, bytesMax: 32 << 20);
 
     public ClientRegistry Clients { get; } = new();
 

@@ -38,6 +38,8 @@ internal sealed partial class CommandEvaluator
     /// <summary>An unexpected failure of a data command that is not logged yet.</summary>
     public Exception? Fault { get; private set; }
 
+    public Keyspace Keyspace => _staged.Keyspace;
+
     public void LogFault(IShardJournal journal)
     {
         if (Fault is not null) journal.Error(Fault, "a command has failed and changed nothing; its key may be damaged: run `cluster verify`");
@@ -49,6 +51,7 @@ internal sealed partial class CommandEvaluator
     {
         Invariant.Check(_store.LastPendingLsn.IsNone, "C19: a worker sees every appended key");
         var own = new CommandEvaluator(_store, _clock, _defaultPolicy) { Shards = Shards, Events = Events, _policy = _policy };
+        own.Keyspace.Scripts = Keyspace.Scripts;
         own.Open(KeyView.Frozen, batch, _clock.Now);
         return new LongCommand(own, batch, index, _store.KeysVersion, mailbox);
     }
@@ -203,7 +206,9 @@ internal sealed partial class CommandEvaluator
             return dependency;
         }
 
-        var session = from._hasCalled ? WriteWithLongReplies(batch, index, writes) : Write(batch, index);
+        // A page for the replies must not share a record with the system keys of stored scripts.
+        bool isSystem = SystemKeys.Contains(writes.Bytes.Slice(writes.Operations[0].KeyOffset, writes.Operations[0].KeyLength));
+        var session = from._hasCalled && !isSystem ? WriteWithLongReplies(batch, index, writes) : Write(batch, index);
         var result = _store.AppendKeys(_term, _store.Stamp(_clock), session, writes.Bytes, writes.Operations);
         if (!Appended(batch, index, result)) return ReplyDependency.None;
         NoteChanges(batch, writes.Bytes, writes.Operations, result.Lsn);

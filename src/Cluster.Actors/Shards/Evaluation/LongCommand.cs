@@ -1,3 +1,4 @@
+using Cluster.Commands.Scripting;
 using Cluster.Storage;
 
 namespace Cluster.Actors.Shards;
@@ -9,6 +10,7 @@ namespace Cluster.Actors.Shards;
 internal sealed class LongCommand : IBlockingWork, IShardEvent
 {
     private readonly IShardMailbox _mailbox;
+    private ScriptKind _killing;
 
     public LongCommand(CommandEvaluator evaluator, CommandBatch batch, int index, long keysVersion, IShardMailbox mailbox)
     {
@@ -27,6 +29,21 @@ internal sealed class LongCommand : IBlockingWork, IShardEvent
     public long KeysVersion { get; }
 
     public Exception? Failure { get; private set; }
+
+    /// <summary>The kind of script that a request to kill has ended. Valid once it has run.</summary>
+    public ScriptKind Killed => StandIn.IsRefused(0) ? _killing : ScriptKind.None;
+
+    /// <summary>Stops a running script if the batch has the matching SCRIPT KILL or FUNCTION KILL.</summary>
+    public void KillIfAsked(CommandBatch batch)
+    {
+        var running = Evaluator.Keyspace.RunningScript;
+        for (int i = 0; running != ScriptKind.None && i < batch.Count; i++)
+        {
+            if (batch[i].Kind != CommandKind.Call || ScriptCommands.KindToKill(batch.CallArguments(i)) != running) continue;
+            _killing = running;
+            Evaluator.Stop("ERR Script killed by user with SCRIPT KILL...");
+        }
+    }
 
     public void Run()
     {

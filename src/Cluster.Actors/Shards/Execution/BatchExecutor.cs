@@ -45,6 +45,7 @@ internal sealed class BatchExecutor(
 
     public void Execute(CommandBatch batch)
     {
+        _long?.KillIfAsked(batch);
         if (_held.Count > 0 && _held.IsHeld(batch.Owner!.Lane))
         {
             if (TryHold(batch) is { } behind) Prefetch(behind);
@@ -105,6 +106,7 @@ internal sealed class BatchExecutor(
         }
 
         if (command.Failure is { } failure) context.Journal.Error(failure, "a long command has failed and changed nothing");
+        if (command.Killed != default) evaluator.Keyspace.Scripts.Killed = command.Killed;
         var held = _alone!;
         (_alone, _long) = (null, null);
         if (_leadership.CanFinishAccepted) Resume(held, command);
@@ -176,8 +178,18 @@ internal sealed class BatchExecutor(
         Commands += next - from;
         _evaluating = null;
         evaluator.LogFault(context.Journal);
+        LogScriptLines();
         if (batch.ArgumentsAt is not null) largeRecords.Note(batch, from, next);
         return next;
+    }
+
+    private void LogScriptLines()
+    {
+        while (evaluator.Keyspace.Scripts.TryTakeLogLine(out var line))
+        {
+            if (line.IsWarning) context.Journal.Warning("script: " + line.Text);
+            else context.Journal.Info("script: " + line.Text);
+        }
     }
 
     /// <summary>Every command has its reply, or a value on disk that is its reply.</summary>

@@ -38,7 +38,7 @@ internal sealed partial class CommandRouter : ICommandSink
         }
 
         int index;
-        if (keys.Count == 0) index = BatchFor(_collecting ? Math.Max(0, _collectedShard) : 0, !command.IsWrite);
+        if (keys.Count == 0) index = BatchFor(KeylessShard(), !command.IsWrite);
         else if (!TryBatchFor(arguments[keys[0]], !command.IsWrite, out index)) return;
         var batch = _round.Batch(index);
         int before = batch.ArgumentBytes;

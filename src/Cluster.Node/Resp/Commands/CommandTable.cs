@@ -80,7 +80,8 @@ internal static class CommandTable
             new(WholeShardCommands.RandomKey, ShardWideCommands.RandomKey),
         ]),
         .. KeyCommand.All.Select(command => new CommandSpec(command, command.Handler.Invoke)),
-        .. DataCommands.All.Select(command => new CommandSpec(command, (router, arguments) => router.Call(command, arguments))),
+        .. DataCommands.All.Select(command =>
+            new CommandSpec(command, ScriptRouting.HandlerOf(command) ?? ((router, arguments) => router.Call(command, arguments)))),
     ]);
 
     private static readonly CommandIndex<CommandSpec> Index = new(All);

@@ -13,6 +13,8 @@ internal static class Subcommands
         "pubsub" => ["channels", "help", "numpat", "numsub", "shardchannels", "shardnumsub"],
         "command" => ["count", "docs", "getkeys", "help", "info", "list"],
         "config" => ["get", "help", "resetstat", "rewrite", "set"],
+        "script" => ["debug", "exists", "flush", "help", "kill", "load"],
+        "function" => ["delete", "dump", "flush", "help", "kill", "list", "load", "restore", "stats"],
         "cluster" =>
         [
             "addvoter", "archive", "bookmark", "drain", "forget", "help", "info", "keyslot", "level", "maxstaleness", "myid", "nodes",

@@ -20,6 +20,8 @@ internal sealed partial class ReplyRound(ConnectionLane lane) : IBatchOwner
         Sum,
         Array,
         AllOk,
+        AllSame,
+        AnySuccess,
         Joined,
         OkAsInteger,
         Watches,
@@ -233,6 +235,9 @@ internal sealed partial class ReplyRound(ConnectionLane lane) : IBatchOwner
                 break;
             case PlanKind.Watches:
                 WriteWatches(ref output, plan);
+                break;
+            case PlanKind.AllSame or PlanKind.AnySuccess:
+                WriteSame(ref output, plan);
                 break;
             case PlanKind.Scan:
                 WriteScan(ref output, plan);

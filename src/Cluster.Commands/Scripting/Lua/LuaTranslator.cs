@@ -1,0 +1,152 @@
+using System.Globalization;
+using System.Text;
+
+namespace Cluster.Commands.Scripting;
+
+/// <summary>
+/// Turns Lua 5.1 source into Lua 5.4 source with the same meaning and the same line numbers (docs/decisions/0003-lua.md).
+/// It parses the grammar of 5.1, so newer syntax is an error, and collects edits to the text.
+/// The result is a chunk that takes the helpers for `..` and `%` and returns the script as a function.
+/// </summary>
+internal sealed partial class LuaTranslator
+{
+    public const int SourceBytesMax = 1 << 20;
+
+    private const string ToText = "text__";
+    private const string Modulo = "modulo__";
+    private const int DepthMax = 190;
+
+    private readonly string _source;
+    private readonly LuaLexer _lexer;
+    private readonly List<Edit> _edits = [];
+    private Token _token;
+    private Token? _ahead;
+    private int _previousEnd;
+    private int _depth;
+
+    private LuaTranslator(string source, string chunk)
+    {
+        _source = source;
+        _lexer = new LuaLexer(source, chunk);
+    }
+
+    /// <summary>The order of the edits at one position.</summary>
+    private enum EditKind
+    {
+        CloseCall,
+        OpenCall,
+        Replace,
+    }
+
+    private ReadOnlySpan<char> Symbol => _token.Kind == TokenKind.Symbol ? _lexer.TextOf(_token) : default;
+
+    /// <exception cref="LuaException">The source has a syntax error.</exception>
+    public static byte[] Translate(ReadOnlySpan<byte> source, string chunk)
+    {
+        if (source.Length > SourceBytesMax) throw new LuaException($"{chunk}: the source is larger than {SourceBytesMax >> 20} MiB");
+        var translator = new LuaTranslator(Encoding.Latin1.GetString(source), chunk);
+        translator.Advance();
+        translator.Block();
+        if (translator._token.Kind != TokenKind.End) throw translator.Error("'<eof>' expected");
+        return Encoding.Latin1.GetBytes(translator.ApplyEdits());
+    }
+
+    private string ApplyEdits()
+    {
+        // Of two calls that open at one position, the outer one was added later.
+        _edits.Sort((a, b) => (a.Start, (int)a.Kind, b.Order).CompareTo((b.Start, (int)b.Kind, a.Order)));
+        var text = new StringBuilder($"local {ToText}, {Modulo} = ... return function(...) ");
+        int copied = 0;
+        foreach (var edit in _edits)
+        {
+            text.Append(_source, copied, edit.Start - copied).Append(edit.Text);
+            copied = edit.End;
+        }
+
+        return text.Append(_source.AsSpan(copied)).Append("\nend").ToString();
+    }
+
+    private void Replace(int start, int end, string text) => _edits.Add(new Edit(start, end, EditKind.Replace, _edits.Count, text));
+
+    private void WrapInCall(string opening, int start, int end)
+    {
+        _edits.Add(new Edit(start, start, EditKind.OpenCall, _edits.Count, opening));
+        _edits.Add(new Edit(end, end, EditKind.CloseCall, _edits.Count, ")"));
+    }
+
+    /// <summary>Lua 5.4 would make an integer of it, which wraps around and cannot be divided by zero.</summary>
+    private void NumberLiteral()
+    {
+        double value = _lexer.NumberOf(_token);
+        Replace(_token.Start, _token.End, double.IsFinite(value) ? value.ToString("E16", CultureInfo.InvariantCulture) : "1e999");
+        Advance();
+    }
+
+    /// <summary>In Lua 5.1 an unknown escape, such as `\x` or `\.`, is the character itself.</summary>
+    private void StringLiteral()
+    {
+        for (int at = _token.Start; _token.Kind == TokenKind.QuotedString && at < _token.End; at++)
+            if (_source[at] == '\\' && !"abfnrtv\\\"'\n\r0123456789".Contains(_source[++at])) Replace(at - 1, at, "");
+        Advance();
+    }
+
+    /// <summary>Names that mean something to Lua 5.4 or to the translation get another spelling.</summary>
+    private void Variable()
+    {
+        var name = _lexer.TextOf(_token);
+        if (name is "goto" or "_ENV" or ToText or Modulo) Replace(_token.Start, _token.End, $"{name}_5_1");
+        Name();
+    }
+
+    /// <param name="start">Where the field's dot is, if it has one.</param>
+    private void FieldName(int start)
+    {
+        if (_lexer.TextOf(_token) is "goto")
+        {
+            if (start < _token.Start) Replace(start, start + 1, "");
+            Replace(_token.Start, _token.End, "['goto']");
+        }
+
+        Name();
+    }
+
+    private void Name()
+    {
+        if (_token.Kind != TokenKind.Name) throw Error("'<name>' expected");
+        Advance();
+    }
+
+    private void Advance()
+    {
+        _previousEnd = _token.End;
+        _token = _ahead ?? _lexer.Next();
+        _ahead = null;
+    }
+
+    private bool Accept(string symbol)
+    {
+        if (!Symbol.SequenceEqual(symbol)) return false;
+        Advance();
+        return true;
+    }
+
+    private void Expect(string symbol)
+    {
+        if (!Accept(symbol)) throw Error($"'{symbol}' expected");
+    }
+
+    private void ExpectClosing(string symbol, Token opening)
+    {
+        if (opening.Line == _token.Line) Expect(symbol);
+        else if (!Accept(symbol)) throw Error($"'{symbol}' expected (to close '{_lexer.TextOf(opening)}' at line {opening.Line})");
+    }
+
+    private void Descend()
+    {
+        if (++_depth > DepthMax) throw Error("chunk has too many syntax levels");
+    }
+
+    private LuaException Error(string message) => _lexer.Error(message, _token);
+
+    private readonly record struct Edit(int Start, int End, EditKind Kind, int Order, string Text);
+}

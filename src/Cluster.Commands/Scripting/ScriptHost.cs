@@ -1,0 +1,73 @@
+using System.Collections.Concurrent;
+
+namespace Cluster.Commands.Scripting;
+
+public enum ScriptKind
+{
+    None,
+    Script,
+    Function,
+}
+
+/// <summary>A line that a script has written with redis.log.</summary>
+public readonly record struct ScriptLogLine(bool IsWarning, string Text);
+
+/// <summary>
+/// What one replica keeps for scripts between commands. Its actor and its worker share it, so a script that moves to the worker is not
+/// compiled again. A worker that the shard has given up may still hold the engine; the actor then gets a new one.
+/// </summary>
+public sealed class ScriptHost
+{
+    /// <summary>Further lines are dropped until the shard has taken these.</summary>
+    public const int LogLinesMax = 64;
+
+    /// <summary>An idle engine that holds more, after a collection of its garbage, is dropped.</summary>
+    private const long IdleBytesMax = 64 << 20;
+
+    private const long GarbageBytesMax = 16 << 20;
+
+    private readonly ConcurrentQueue<ScriptLogLine> _log = [];
+    private ScriptEngine? _idle;
+    private long _bytesAfterCollection;
+
+    /// <summary>A request to kill has stopped a script of this kind, and has not been answered yet. For the actor only.</summary>
+    public ScriptKind Killed { get; set; }
+
+    public bool TryTakeLogLine(out ScriptLogLine line) => _log.TryDequeue(out line);
+
+    /// <summary>The caller has the engine to itself until it disposes of the lease.</summary>
+    internal Lease Rent(Keyspace keys)
+    {
+        var engine = Interlocked.Exchange(ref _idle, null) ?? new ScriptEngine();
+        engine.BeginRun(keys);
+        return new Lease(this, engine);
+    }
+
+    /// <summary>For a run that has come to its end. An interrupted one would write its lines twice.</summary>
+    internal void Log(List<ScriptLogLine> lines)
+    {
+        foreach (var line in lines)
+            if (_log.Count < LogLinesMax) _log.Enqueue(line);
+    }
+
+    private void Return(ScriptEngine engine)
+    {
+        engine.EndRun();
+
+        // Lua collects only while it allocates, so the garbage of one large run could stay for a long time.
+        if (engine.MemoryBytes > 2 * _bytesAfterCollection + GarbageBytesMax || engine.MemoryBytes > IdleBytesMax)
+        {
+            engine.CollectGarbage();
+            _bytesAfterCollection = engine.MemoryBytes;
+        }
+
+        if (engine.MemoryBytes > IdleBytesMax || Interlocked.CompareExchange(ref _idle, engine, null) is not null) engine.Dispose();
+    }
+
+    internal readonly struct Lease(ScriptHost host, ScriptEngine engine) : IDisposable
+    {
+        public ScriptEngine Engine => engine;
+
+        public void Dispose() => host.Return(engine);
+    }
+}

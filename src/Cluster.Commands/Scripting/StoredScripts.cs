@@ -1,0 +1,66 @@
+namespace Cluster.Commands.Scripting;
+
+/// <summary>The sources that a shard keeps for EVALSHA, replicated like its keys. When they are too many, the oldest are deleted.</summary>
+internal sealed class StoredScripts
+{
+    public const int CountMax = 4096;
+    public const int BytesMax = 32 << 20;
+
+    private static readonly byte[] StateKey = ScriptKeys.Of("sc/state");
+
+    private readonly Keyspace _keys;
+    private long _first;
+    private long _next;
+    private long _bytes;
+
+    private StoredScripts(Keyspace keys)
+    {
+        _keys = keys;
+        if (ScriptKeys.Read(keys, StateKey) is not { } state) return;
+        int at = 0;
+        (_first, _next, _bytes) = (Varint.Read(state, ref at), Varint.Read(state, ref at), Varint.Read(state, ref at));
+    }
+
+    public static bool Contains(Keyspace keys, ReadOnlySpan<byte> hash) =>
+        keys.Find(SourceKey(hash, stackalloc byte[ScriptKeys.LengthMax])).Exists;
+
+    public static byte[]? Read(Keyspace keys, ReadOnlySpan<byte> hash) =>
+        ScriptKeys.Read(keys, SourceKey(hash, stackalloc byte[ScriptKeys.LengthMax]));
+
+    public static void Add(Keyspace keys, ReadOnlySpan<byte> hash, ReadOnlySpan<byte> source)
+    {
+        if (Contains(keys, hash)) return;
+        var stored = new StoredScripts(keys);
+        while (stored._next - stored._first >= CountMax || stored._bytes + source.Length > BytesMax) stored.RemoveOldest();
+        keys.Staged.Put(SourceKey(hash, stackalloc byte[ScriptKeys.LengthMax]), source);
+        keys.Staged.Put(OrderKey(stored._next), hash);
+
+        var state = keys.RentBuffer();
+        state.AppendVarint(stored._first);
+        state.AppendVarint(stored._next + 1);
+        state.AppendVarint(stored._bytes + source.Length);
+        keys.Staged.Put(StateKey, state.Span);
+    }
+
+    public static void Clear(Keyspace keys)
+    {
+        var stored = new StoredScripts(keys);
+        if (stored._next == 0) return;
+        while (stored._first < stored._next) stored.RemoveOldest();
+        keys.Staged.Delete(StateKey);
+    }
+
+    private static ReadOnlySpan<byte> SourceKey(scoped ReadOnlySpan<byte> hash, Span<byte> to) => ScriptKeys.Of("sc/source/"u8, hash, to);
+
+    private static byte[] OrderKey(long number) => ScriptKeys.Of($"sc/order/{number}");
+
+    private void RemoveOldest()
+    {
+        byte[] order = OrderKey(_first++);
+        byte[] hash = ScriptKeys.Read(_keys, order) ?? throw new InvalidDataException("a stored script is missing from their order");
+        var source = SourceKey(hash, stackalloc byte[ScriptKeys.LengthMax]);
+        _bytes -= _keys.Find(source).Length;
+        _keys.Staged.Delete(source);
+        _keys.Staged.Delete(order);
+    }
+}

@@ -1,0 +1,21 @@
+using System.Runtime.InteropServices;
+using Cluster.Actors.Shards;
+
+namespace Cluster.Node.Resp;
+
+// A data command that went to every shard, where each success has the same reply.
+internal sealed partial class ReplyRound
+{
+    /// <param name="needsAll">Whether it fails if any part fails. Otherwise one success is the reply.</param>
+    public void EndSame(bool needsAll) => EndParts(needsAll ? PlanKind.AllSame : PlanKind.AnySuccess);
+
+    private void WriteSame(ref RespOutput output, Plan plan)
+    {
+        var parts = CollectionsMarshal.AsSpan(_parts).Slice(plan.From, plan.Count);
+        if (plan.Kind == PlanKind.AllSame && WriteFailure(ref output, parts, plan.Kind)) return;
+        var chosen = parts[0];
+        foreach (var part in parts)
+            if (_batches[part.Batch].ReplyTo(part.Index).Kind != ReplyKind.Error) chosen = part;
+        WriteOne(ref output, _batches[chosen.Batch], chosen.Index);
+    }
+}

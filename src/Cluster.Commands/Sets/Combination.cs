@@ -20,6 +20,9 @@ internal sealed class Combination(Keyspace keys, SetOperation operation, KeyType
 {
     private readonly Operand[] _operands = new Operand[operands];
 
+    /// <summary>The number of operands.</summary>
+    public int Count => _operands.Length;
+
     public Aggregate Aggregate { get; set; }
 
     /// <summary>Opens the operands, which begin at that argument. Only a sorted result may have sorted operands.</summary>
@@ -79,7 +82,7 @@ internal sealed class Combination(Keyspace keys, SetOperation operation, KeyType
         {
             double score = ZeroIfNaN(operand.ScoreOf(entry));
             if (resultType == KeyType.SortedSet && result.TryFind(entry.Key, out var earlier))
-                score = Merge(SortedSet.ScoreOf(earlier), score);
+                score = Merge(SortedSet.SignedScoreOf(earlier), score);
             Put(result, entry.Key, score);
         }
     }

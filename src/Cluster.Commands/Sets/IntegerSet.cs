@@ -2,7 +2,7 @@ using System.Runtime.InteropServices;
 
 namespace Cluster.Commands;
 
-/// <summary>Redis keeps a small set of integers in ascending order, and applications come to rely on it. Here it is sorted when read.</summary>
+/// <summary>Redis keeps a small set of integers in ascending order, and applications rely on it. Here it is sorted when read.</summary>
 public static class IntegerSet
 {
     private const int CountMax = 512;

@@ -1,6 +1,6 @@
 namespace Cluster.Commands;
 
-/// <summary>HRANDFIELD, SRANDMEMBER and ZRANDMEMBER. A positive count asks for distinct entries, and a negative one allows repeats.</summary>
+/// <summary>HRANDFIELD, SRANDMEMBER and ZRANDMEMBER. Entries are distinct, unless the count is negative.</summary>
 internal static class RandomEntries
 {
     /// <summary>The reply for an empty member.</summary>

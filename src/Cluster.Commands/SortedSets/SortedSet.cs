@@ -4,7 +4,7 @@ namespace Cluster.Commands;
 
 /// <summary>
 /// An open sorted set. The table of its collection maps each member to its score. The tree has a key per member: the score in bytes that
-/// sort like the numbers, and then the member. Invariant: both hold the same elements. A score of -0 is stored as 0.
+/// sort like the numbers, and then the member. Invariant: both hold the same elements. A score of -0 reads as 0.
 /// </summary>
 public readonly struct SortedSet(Keyspace keys, Collection collection)
 {
@@ -51,14 +51,17 @@ public readonly struct SortedSet(Keyspace keys, Collection collection)
         return collection.Table.Remove(member);
     }
 
-    /// <summary>Up to <paramref name="count"/> elements from that rank on, upwards or downwards. The set must not change meanwhile.</summary>
+    /// <summary>Up to that many elements from a rank on, upwards or downwards. The set must not change meanwhile.</summary>
     public Enumerator Read(long rank, long count, bool backwards = false) => new(collection.Tree.Read(rank, count, backwards));
 
     /// <summary>All elements, by score and then by member.</summary>
     public Enumerator GetEnumerator() => Read(0, Count);
 
     /// <summary>The score in an entry of the table.</summary>
-    internal static double ScoreOf(Entry entry) => BinaryPrimitives.ReadDoubleLittleEndian(entry.Value);
+    internal static double ScoreOf(Entry entry) => WithoutNegativeZero(SignedScoreOf(entry));
+
+    /// <summary>Keeps -0, which Redis shows in the result of a union or intersection.</summary>
+    internal static double SignedScoreOf(Entry entry) => BinaryPrimitives.ReadDoubleLittleEndian(entry.Value);
 
     /// <summary>Leaves the tree alone.</summary>
     internal static void PutScore(HashTable table, scoped ReadOnlySpan<byte> member, double score)
@@ -83,7 +86,7 @@ public readonly struct SortedSet(Keyspace keys, Collection collection)
     {
         if (old is { } replaced) collection.Tree.Remove(KeyOf(replaced, member));
         collection.Tree.Set(KeyOf(score, member), default);
-        PutScore(collection.Table, member, WithoutNegativeZero(score));
+        PutScore(collection.Table, member, score);
     }
 
     /// <summary>Changes of the table leave the tree's pages alone, so the members need no copies.</summary>
@@ -105,7 +108,7 @@ public readonly struct SortedSet(Keyspace keys, Collection collection)
         return collection.Tree.RankOf(key, out _);
     }
 
-    internal static double WithoutNegativeZero(double score) => score == 0 ? 0 : score;
+    private static double WithoutNegativeZero(double score) => score == 0 ? 0 : score;
 
     private static ulong Sortable(double score)
     {

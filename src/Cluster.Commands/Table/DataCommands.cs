@@ -10,6 +10,11 @@ public static class DataCommands
         .. CommandInfo.InGroup<DataCommand>(CommandGroup.String, [FloatIncrement.Command]),
         .. CommandInfo.InGroup(CommandGroup.Hash, HashCommands.All),
         .. CommandInfo.InGroup(CommandGroup.Set, SetCommands.All),
+        .. CommandInfo.InGroup(CommandGroup.SortedSet, SortedSetCommands.All),
+        .. CommandInfo.InGroup(CommandGroup.SortedSet, SortedRangeCommands.All),
+        .. CommandInfo.InGroup(CommandGroup.SortedSet, SortedPopCommands.All),
+        .. CommandInfo.InGroup(CommandGroup.SortedSet, SortedCombinationCommands.All),
+        .. CommandInfo.InGroup(CommandGroup.Geo, GeoCommands.All),
         .. CommandInfo.InGroup(CommandGroup.List, ListCommands.All),
         .. CommandInfo.InGroup(CommandGroup.Scripting, Scripting.ScriptCommands.All),
     ];

@@ -7,7 +7,6 @@ public static class DataCommands
     [
         .. CommandInfo.InGroup(CommandGroup.Generic, GenericCommands.All),
         .. CommandInfo.InGroup(CommandGroup.Generic, ObjectCommands.All),
-        .. CommandInfo.InGroup<DataCommand>(CommandGroup.String, [FloatIncrement.Command]),
         .. CommandInfo.InGroup(CommandGroup.Hash, HashCommands.All),
         .. CommandInfo.InGroup(CommandGroup.Set, SetCommands.All),
         .. CommandInfo.InGroup(CommandGroup.SortedSet, SortedSetCommands.All),
@@ -17,6 +16,10 @@ public static class DataCommands
         .. CommandInfo.InGroup(CommandGroup.Geo, GeoCommands.All),
         .. CommandInfo.InGroup(CommandGroup.List, ListCommands.All),
         .. CommandInfo.InGroup(CommandGroup.Scripting, Scripting.ScriptCommands.All),
+        .. CommandInfo.InGroup(CommandGroup.Stream, StreamCommands.All),
+        .. CommandInfo.InGroup(CommandGroup.String, StringCommands.All),
+        .. CommandInfo.InGroup(CommandGroup.Bitmap, BitCommands.All),
+        .. CommandInfo.InGroup(CommandGroup.HyperLogLog, HyperLogLogCommands.All),
     ];
 
     /// <summary>Those that a connection handles itself, but a shard runs for a script or a transaction.</summary>

@@ -1,0 +1,89 @@
+namespace Cluster.Commands;
+
+/// <summary>The options of XADD. XTRIM takes those of them that trim.</summary>
+internal struct AddOptions
+{
+    private const long ApproximateLimit = 100 * StoredStream.BlockEntries;
+
+    private long? _maxLength;
+    private StreamId? _minId;
+    private long? _limit;
+    private bool _isApproximate;
+
+    public bool NeedsStream { get; private set; }
+
+    /// <summary>The argument after the options.</summary>
+    public int IdIndex { get; private set; }
+
+    /// <summary>Null for `*`.</summary>
+    public StreamId? Id { get; private set; }
+
+    /// <summary>The ID has the form `millis-*`.</summary>
+    public bool ChoosesSequence { get; private set; }
+
+    private readonly bool Trims => _maxLength is not null || _minId is not null;
+
+    public bool TryParse(ref CommandCall call, bool isAdd)
+    {
+        int i = 2;
+        for (; i < call.Count && !(isAdd && call.Is(i, "*"u8)); i++)
+        {
+            if (call.HasOption(i, "MAXLEN"u8) || call.HasOption(i, "MINID"u8))
+            {
+                if (!TryThreshold(ref call, ref i)) return false;
+            }
+            else if (call.HasOption(i, "LIMIT"u8))
+            {
+                if (!call.TryInteger(++i, out long limit)) return false;
+                if (limit < 0) return call.Fail("ERR The LIMIT argument must be >= 0."u8);
+                _limit = limit;
+            }
+            else if (!isAdd) return call.FailSyntax();
+            else if (call.Is(i, "NOMKSTREAM"u8)) NeedsStream = true;
+            else if (TryNewId(call[i])) break;
+            else return call.Fail(StreamArguments.InvalidId);
+        }
+
+        IdIndex = i;
+        if (_limit > 0 && !Trims) return call.Fail("ERR syntax error, LIMIT cannot be used without specifying a trimming strategy"u8);
+        if (!isAdd && !Trims) return call.Fail("ERR syntax error, XTRIM must be called with a trimming strategy"u8);
+        return _limit is null || _isApproximate || call.Fail("ERR syntax error, LIMIT cannot be used without the special ~ option"u8);
+    }
+
+    /// <summary>Returns the number of removed entries.</summary>
+    public readonly long Trim(ref StoredStream stream, ReadOnlySpan<byte> key)
+    {
+        long count = _minId is { } minId ? stream.CountBelow(minId) : Math.Max(0, stream.Length - _maxLength ?? 0);
+        if (_isApproximate) count = stream.InWholeBlocks(_limit == 0 ? count : Math.Min(count, _limit ?? ApproximateLimit));
+        if (count == 0) return 0;
+        stream.RemoveOldest(count);
+        stream.Keys.Notify(KeyEvent.Stream, "xtrim"u8, key);
+        return count;
+    }
+
+    private bool TryThreshold(ref CommandCall call, scoped ref int i)
+    {
+        if (Trims) return call.Fail("ERR syntax error, MAXLEN and MINID options at the same time are not compatible"u8);
+        bool byId = call.Is(i++, "MINID"u8);
+        _isApproximate = call.HasOption(i, "~"u8);
+        if (_isApproximate || call.HasOption(i, "="u8)) i++;
+        if (byId)
+        {
+            if (!call.TryId(i, out var id)) return false;
+            _minId = id;
+            return true;
+        }
+
+        if (!call.TryInteger(i, out long length)) return false;
+        _maxLength = length;
+        return length >= 0 || call.Fail("ERR The MAXLEN argument must be >= 0."u8);
+    }
+
+    private bool TryNewId(ReadOnlySpan<byte> text)
+    {
+        ChoosesSequence = text.EndsWith("-*"u8) && text.Count((byte)'-') == 1;
+        if (!StreamId.TryParse(ChoosesSequence ? text[..^2] : text, out var id)) return false;
+        Id = id;
+        return true;
+    }
+}

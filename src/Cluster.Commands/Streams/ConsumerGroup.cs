@@ -1,0 +1,224 @@
+namespace Cluster.Commands;
+
+/// <summary>A reader in a group. Its times are ms since 1970.</summary>
+/// <param name="SeenAt">When it last tried to read or claim.</param>
+/// <param name="ActiveAt">When it last got an entry to acknowledge, or <see cref="Never"/>.</param>
+internal readonly record struct Consumer(ulong Number, long SeenAt, long ActiveAt)
+{
+    public const long Never = -1;
+
+    public static Consumer Of(Entry entry)
+    {
+        var value = new PackedReader(entry.Value);
+        return new Consumer(value.Number(), (long)value.Number(), (long)value.Number() - 1);
+    }
+
+    public PackedNumbers Pack() => new(Number, (ulong)SeenAt, (ulong)(ActiveAt + 1));
+}
+
+/// <summary>An entry that was delivered to a consumer and is not yet acknowledged.</summary>
+internal readonly record struct PendingEntry(ulong Consumer, long DeliveredAt, long Deliveries)
+{
+    public static PendingEntry Of(Entry entry)
+    {
+        var value = new PackedReader(entry.Value);
+        return new PendingEntry(value.Number(), (long)value.Number(), (long)value.Number());
+    }
+
+    public long IdleAt(long now) => Math.Max(0, now - DeliveredAt);
+
+    public PackedNumbers Pack() => new(Consumer, (ulong)DeliveredAt, (ulong)Deliveries);
+}
+
+/// <summary>
+/// A consumer group of an open stream. A change of its position takes effect with <see cref="Save"/>.
+/// Invariant: each of its pending entries is also listed under the one consumer that owns it.
+/// </summary>
+internal ref struct ConsumerGroup
+{
+    private readonly StoredStream _stream;
+    private readonly ulong _number;
+    private ByteBuffer? _consumerKey;
+
+    /// <summary>From an entry of <see cref="StoredStream.Groups"/>.</summary>
+    public ConsumerGroup(StoredStream stream, Entry entry)
+        : this(stream, entry.Key, entry.Value)
+    {
+    }
+
+    private ConsumerGroup(StoredStream stream, ReadOnlySpan<byte> name, scoped ReadOnlySpan<byte> stored)
+    {
+        _stream = stream;
+        Name = name;
+        var value = new PackedReader(stored);
+        (_number, LastId, EntriesRead) = (value.Number(), value.Id(), (long)value.Number() - 1);
+    }
+
+    private ConsumerGroup(StoredStream stream, ReadOnlySpan<byte> name, ulong number)
+    {
+        (_stream, _number) = (stream, number);
+        Name = name;
+    }
+
+    public ReadOnlySpan<byte> Name { get; }
+
+    /// <summary>The last ID that was delivered.</summary>
+    public StreamId LastId { get; set; }
+
+    /// <summary>May be <see cref="StoredStream.Unknown"/>.</summary>
+    public long EntriesRead { get; set; }
+
+    public readonly OwnedRange Consumers => OwnedRange.Of(_stream.Consumers, _number);
+
+    public readonly OwnedRange Pending => OwnedRange.Of(_stream.PendingByGroup, _number);
+
+    /// <summary>The entries that are still to be delivered. Null if that cannot be derived.</summary>
+    public readonly long? Lag
+    {
+        get
+        {
+            if (_stream.EntriesAdded == 0) return 0;
+            long read = CountsFrom(LastId) ? EntriesRead : _stream.AddedUpTo(LastId);
+            return read == StoredStream.Unknown ? null : _stream.EntriesAdded - read;
+        }
+    }
+
+    public static bool TryFind(StoredStream stream, ReadOnlySpan<byte> name, out ConsumerGroup group)
+    {
+        bool found = stream.Groups.TryFind(name, out var entry);
+        group = found ? new ConsumerGroup(stream, name, entry.Value) : default;
+        return found;
+    }
+
+    /// <summary>The name must be new.</summary>
+    public static ConsumerGroup Create(scoped ref StoredStream stream, ReadOnlySpan<byte> name, StreamId lastId, long entriesRead)
+    {
+        ulong number = stream.NewNumber();
+        var group = new ConsumerGroup(stream, name, number) { LastId = lastId, EntriesRead = entriesRead };
+        group.Save();
+        return group;
+    }
+
+    public readonly void Save() =>
+        _stream.Groups.Set(Name, new PackedNumbers(_number, LastId.Millis, LastId.Sequence, (ulong)(EntriesRead + 1)).Span);
+
+    public readonly void Destroy()
+    {
+        foreach (var entry in Consumers) Forget(Consumer.Of(entry));
+        Consumers.Remove();
+        Pending.Remove();
+        _stream.Groups.Remove(Name);
+    }
+
+    /// <summary>Moves the position to the next entry.</summary>
+    public void Advance(StreamId id)
+    {
+        if (CountsFrom(id)) EntriesRead++;
+        else if (_stream.EntriesAdded > 0) EntriesRead = _stream.AddedUpTo(id);
+        LastId = id;
+    }
+
+    public bool TryFindConsumer(scoped ReadOnlySpan<byte> name, out Consumer consumer)
+    {
+        bool found = _stream.Consumers.TryFind(ConsumerKey(name), out var entry);
+        consumer = found ? Consumer.Of(entry) : default;
+        return found;
+    }
+
+    /// <summary>The name must be new.</summary>
+    public Consumer AddConsumer(scoped ref StoredStream stream, scoped ReadOnlySpan<byte> name)
+    {
+        var consumer = new Consumer(stream.NewNumber(), stream.Keys.NowMillis, Consumer.Never);
+        stream.ConsumerNames.Set(new PackedNumbers(consumer.Number).Span, name);
+        SaveConsumer(name, consumer);
+        return consumer;
+    }
+
+    /// <summary>Finds a consumer, or adds it and notifies that for the stream's key.</summary>
+    public Consumer OpenConsumer(scoped ref StoredStream stream, scoped ReadOnlySpan<byte> name, scoped ReadOnlySpan<byte> key)
+    {
+        if (TryFindConsumer(name, out var consumer)) return consumer;
+        stream.Keys.Notify(KeyEvent.Stream, "xgroup-createconsumer"u8, key);
+        return AddConsumer(ref stream, name);
+    }
+
+    public void SaveConsumer(scoped ReadOnlySpan<byte> name, Consumer consumer) => _stream.Consumers.Set(ConsumerKey(name), consumer.Pack().Span);
+
+    /// <summary>Records that the consumer has tried to read or claim, and whether it got entries to acknowledge.</summary>
+    public void Touch(scoped ReadOnlySpan<byte> name, Consumer consumer, bool isActive)
+    {
+        long now = _stream.Keys.NowMillis;
+        var touched = consumer with { SeenAt = now, ActiveAt = isActive ? now : consumer.ActiveAt };
+        if (touched != consumer) SaveConsumer(name, touched);
+    }
+
+    /// <summary>Returns how many pending entries were dropped with it.</summary>
+    public long RemoveConsumer(scoped ReadOnlySpan<byte> name, Consumer consumer)
+    {
+        var pending = PendingOf(consumer);
+        foreach (var entry in pending) _stream.PendingByGroup.Remove(OwnedRange.KeyOf(_number, OwnedRange.IdOf(entry)).Span);
+        Forget(consumer);
+        _stream.Consumers.Remove(ConsumerKey(name));
+        return pending.Count;
+    }
+
+    public readonly ReadOnlySpan<byte> OwnerOf(PendingEntry pending) =>
+        _stream.ConsumerNames.TryFind(new PackedNumbers(pending.Consumer).Span, out var entry)
+            ? entry.Value
+            : throw new InvalidDataException($"consumer {pending.Consumer} of a stream has no name");
+
+    public readonly OwnedRange PendingBetween(StreamId first, StreamId last) => OwnedRange.Of(_stream.PendingByGroup, _number, first, last);
+
+    /// <summary>Only IDs. <see cref="GetPending"/> has the rest.</summary>
+    public readonly OwnedRange PendingOf(Consumer consumer) => OwnedRange.Of(_stream.PendingByConsumer, consumer.Number);
+
+    /// <inheritdoc cref="PendingOf(Consumer)"/>
+    public readonly OwnedRange PendingOf(Consumer consumer, StreamId first, StreamId last) =>
+        OwnedRange.Of(_stream.PendingByConsumer, consumer.Number, first, last);
+
+    public readonly bool TryFindPending(StreamId id, out PendingEntry pending)
+    {
+        bool found = _stream.PendingByGroup.TryFind(OwnedRange.KeyOf(_number, id).Span, out var entry);
+        pending = found ? PendingEntry.Of(entry) : default;
+        return found;
+    }
+
+    public readonly PendingEntry GetPending(StreamId id) =>
+        TryFindPending(id, out var pending) ? pending : throw new InvalidDataException($"a consumer owns {id}, which is not pending");
+
+    /// <summary>Takes the entry from its previous owner, if it had another one.</summary>
+    public readonly void SetPending(StreamId id, PendingEntry pending)
+    {
+        bool existed = TryFindPending(id, out var old);
+        _stream.PendingByGroup.Set(OwnedRange.KeyOf(_number, id).Span, pending.Pack().Span);
+        if (existed && old.Consumer == pending.Consumer) return;
+        if (existed) _stream.PendingByConsumer.Remove(OwnedRange.KeyOf(old.Consumer, id).Span);
+        _stream.PendingByConsumer.Set(OwnedRange.KeyOf(pending.Consumer, id).Span, default);
+    }
+
+    /// <summary>Returns false if the entry is not pending.</summary>
+    public readonly bool RemovePending(StreamId id)
+    {
+        if (!TryFindPending(id, out var pending)) return false;
+        _stream.PendingByGroup.Remove(OwnedRange.KeyOf(_number, id).Span);
+        _stream.PendingByConsumer.Remove(OwnedRange.KeyOf(pending.Consumer, id).Span);
+        return true;
+    }
+
+    /// <summary>Whether <see cref="EntriesRead"/> is known and stays exact by counting the entries from this ID on.</summary>
+    private readonly bool CountsFrom(StreamId id) => EntriesRead != StoredStream.Unknown && !_stream.HasGapFrom(id);
+
+    private readonly void Forget(Consumer consumer)
+    {
+        PendingOf(consumer).Remove();
+        _stream.ConsumerNames.Remove(new PackedNumbers(consumer.Number).Span);
+    }
+
+    private ReadOnlySpan<byte> ConsumerKey(scoped ReadOnlySpan<byte> name)
+    {
+        _consumerKey ??= _stream.Keys.RentBuffer();
+        _consumerKey.Assign(new PackedNumbers(_number).Span);
+        _consumerKey.Append(name);
+        return _consumerKey.Span;
+    }
+}

@@ -1,0 +1,134 @@
+using static Cluster.Commands.CommandTraits;
+
+namespace Cluster.Commands;
+
+/// <summary>XREAD and XREADGROUP.</summary>
+internal static class ReadCommands
+{
+    private const string Streams = "STREAMS key [key ...] id [id ...]";
+
+    private static readonly KeyPositions AfterStreams = new(0, 0, 0, Finder: ReadOptions.FindKeys);
+
+    public static readonly DataCommand[] All =
+    [
+        new("xread", -4, ReadOnly | Blocking, AfterStreams, $"[COUNT count] [BLOCK milliseconds] {Streams}",
+            "Returns the entries of streams after the given IDs, or waits for some.", (ref call) => Read(ref call, inGroup: false)),
+        new("xreadgroup", -7, Write | Blocking, AfterStreams, $"GROUP group consumer [COUNT count] [BLOCK milliseconds] [NOACK] {Streams}",
+            "Delivers new entries to a consumer of a group, or its pending ones again.", (ref call) => Read(ref call, inGroup: true)),
+    ];
+
+    private static void Read(ref CommandCall call, bool inGroup)
+    {
+        var options = default(ReadOptions);
+        if (!options.TryParse(ref call, inGroup)) return;
+        int end = options.FirstKey + options.Keys;
+        for (int key = options.FirstKey; key < end; key++)
+            if (!TryCheck(ref call, options, key)) return;
+
+        int mark = call.BeginArray(), served = 0;
+        for (int key = options.FirstKey; key < end; key++)
+            served += (inGroup ? ServeGroup(ref call, options, key) : Serve(ref call, options, key)) ? 1 : 0;
+        if (served > 0) call.EndArray(mark, served, call.Reply.Protocol == 3 ? '%' : '*');
+        else if (options.TimeoutMillis is not { } millis) call.Reply.NilArray();
+        else if (inGroup) call.WaitInGroup(options.Group, options.FirstKey, options.Keys, millis);
+        else call.WaitToRead(options.FirstKey, options.Keys, millis);
+    }
+
+    /// <summary>Checks one stream and its ID.</summary>
+    private static bool TryCheck(ref CommandCall call, ReadOptions options, int key)
+    {
+        if (!StoredStream.TryOpen(ref call, key, out var stream)) return false;
+        bool inGroup = options.Group > 0;
+        if (inGroup && !ConsumerGroup.TryFind(stream, call[options.Group], out _))
+            return call.FailNoGroup(key, options.Group, " in XREADGROUP with GROUP option");
+        return call[key + options.Keys] switch
+        {
+            [(byte)'$'] => !inGroup || call.Fail(
+                "ERR The $ ID is meaningless in the context of XREADGROUP: you want to read the history of this consumer by specifying a "u8
+                + "proper ID, or use the > ID to get new messages. The $ ID would just return an empty result set."u8),
+            [(byte)'>'] => inGroup || call.Fail(
+                "ERR The > ID can be specified only when calling XREADGROUP using the GROUP <group> <consumer> option."u8),
+            _ => call.TryId(key + options.Keys, out _),
+        };
+    }
+
+    /// <summary>Returns false if the stream has no part in the reply.</summary>
+    private static bool Serve(ref CommandCall call, ReadOptions options, int key)
+    {
+        var stream = Reopen(ref call, key);
+        int id = key + options.Keys;
+        if (call.Is(id, "$"u8))
+        {
+            call.RetryWith(id, stream.LastId.Format(stackalloc byte[StreamId.FormattedBytesMax]));
+            return false;
+        }
+
+        long start = stream.CountUpTo(call.IdAt(id));
+        if (start == stream.Length) return false;
+        WriteKey(ref call, key);
+        stream.WriteEntries(ref call.Reply, start, Math.Min(options.Count, stream.Length - start));
+        return true;
+    }
+
+    /// <inheritdoc cref="Serve"/>
+    private static bool ServeGroup(ref CommandCall call, ReadOptions options, int key)
+    {
+        var stream = Reopen(ref call, key);
+        ConsumerGroup.TryFind(stream, call[options.Group], out var group);
+        var name = call[options.Group + 1];
+        var consumer = group.OpenConsumer(ref stream, name, call[key]);
+        var after = call.Is(key + options.Keys, ">"u8) ? StreamId.Max : call.IdAt(key + options.Keys);
+        if (after != StreamId.Max)
+        {
+            group.Touch(name, consumer, isActive: false);
+            WriteKey(ref call, key);
+            DeliverAgain(ref call, stream, group, group.PendingOf(consumer, after.Next, StreamId.Max).Take(options.Count));
+            return true;
+        }
+
+        long start = stream.CountUpTo(group.LastId), count = Math.Min(options.Count, stream.Length - start);
+        group.Touch(name, consumer, isActive: count > 0 && !options.NeedsNoAck);
+        if (count == 0) return false;
+        WriteKey(ref call, key);
+        call.Reply.ArrayHeader(count);
+        var pending = new PendingEntry(consumer.Number, call.Keys.NowMillis, Deliveries: 1);
+        foreach (var entry in stream.Entries.Read(start, count))
+        {
+            StoredStream.WriteEntry(ref call.Reply, entry);
+            group.Advance(StoredStream.IdOf(entry));
+            if (!options.NeedsNoAck) group.SetPending(group.LastId, pending);
+        }
+
+        group.Save();
+        return true;
+    }
+
+    /// <summary>An entry that was deleted meanwhile has a nil array for its fields.</summary>
+    private static void DeliverAgain(ref CommandCall call, StoredStream stream, scoped ConsumerGroup group, OwnedRange owned)
+    {
+        call.Reply.ArrayHeader(owned.Count);
+        foreach (var listed in owned)
+        {
+            var id = OwnedRange.IdOf(listed);
+            if (stream.TryFind(id, out var entry))
+            {
+                StoredStream.WriteEntry(ref call.Reply, entry);
+                var pending = group.GetPending(id);
+                group.SetPending(id, pending with { DeliveredAt = call.Keys.NowMillis, Deliveries = pending.Deliveries + 1 });
+                continue;
+            }
+
+            call.Reply.ArrayHeader(2);
+            id.WriteTo(ref call.Reply);
+            call.Reply.NilArray();
+        }
+    }
+
+    private static StoredStream Reopen(ref CommandCall call, int key) => new(call.Keys, call.Keys.Open(call[key], KeyType.Stream)!);
+
+    private static void WriteKey(ref CommandCall call, int key)
+    {
+        if (call.Reply.Protocol == 2) call.Reply.ArrayHeader(2);
+        call.Reply.Bulk(call[key]);
+    }
+}

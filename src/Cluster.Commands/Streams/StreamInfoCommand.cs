@@ -1,0 +1,166 @@
+namespace Cluster.Commands;
+
+/// <summary>XINFO: describes a stream, its groups or their consumers.</summary>
+internal static class StreamInfoCommand
+{
+    private const long DefaultCount = 10;
+
+    private static readonly SubcommandHandlers Table = new(
+        new("stream", -3, "key [FULL [COUNT count]]", "Describes a stream; with FULL also its entries and groups.", Stream),
+        new("groups", 3, "key", "Lists the consumer groups of a stream.", Groups),
+        new("consumers", 4, "key group", "Lists the consumers of a group.", Consumers));
+
+    public static readonly DataCommand Command = new(
+        "xinfo", -2, CommandTraits.ReadOnly, new KeyPositions(2, 2), "subcommand key [argument ...]",
+        "Describes a stream, its groups or their consumers.", Table.Run);
+
+    private static void Stream(ref CommandCall call)
+    {
+        if (!TryOpen(ref call, out var stream)) return;
+        long most = DefaultCount;
+        if (call.Count == 3) WriteBrief(ref call.Reply, stream);
+        else if (!call.Is(3, "FULL"u8) || (call.Count != 4 && !(call.Count == 6 && call.Is(4, "COUNT"u8))))
+            SubcommandHandlers.FailSyntax(ref call);
+        else if (call.Count == 4 || call.TryInteger(5, out most))
+            WriteFull(ref call.Reply, stream, most switch { < 0 => DefaultCount, 0 => long.MaxValue, _ => most });
+    }
+
+    private static void Groups(ref CommandCall call)
+    {
+        if (!TryOpen(ref call, out var stream)) return;
+        ref var reply = ref call.Reply;
+        reply.ArrayHeader(stream.Groups.Count);
+        foreach (var entry in stream.Groups)
+        {
+            var group = new ConsumerGroup(stream, entry);
+            reply.MapHeader(6);
+            Field(ref reply, "name"u8, group.Name);
+            Field(ref reply, "consumers"u8, group.Consumers.Count);
+            Field(ref reply, "pending"u8, group.Pending.Count);
+            WritePosition(ref reply, group);
+        }
+    }
+
+    private static void Consumers(ref CommandCall call)
+    {
+        if (!TryOpen(ref call, out var stream)) return;
+        if (!ConsumerGroup.TryFind(stream, call[3], out var group))
+        {
+            call.FailNoGroupInKey();
+            return;
+        }
+
+        ref var reply = ref call.Reply;
+        long now = call.Keys.NowMillis;
+        reply.ArrayHeader(group.Consumers.Count);
+        foreach (var entry in group.Consumers)
+        {
+            var consumer = Consumer.Of(entry);
+            reply.MapHeader(4);
+            Field(ref reply, "name"u8, OwnedRange.NameOf(entry));
+            Field(ref reply, "pending"u8, group.PendingOf(consumer).Count);
+            Field(ref reply, "idle"u8, Math.Max(0, now - consumer.SeenAt));
+            Field(ref reply, "inactive"u8, consumer.ActiveAt == Consumer.Never ? Consumer.Never : Math.Max(0, now - consumer.ActiveAt));
+        }
+    }
+
+    private static bool TryOpen(ref CommandCall call, out StoredStream stream) =>
+        StoredStream.TryOpen(ref call, 2, out stream) && (stream.Exists || call.Fail("ERR no such key"u8));
+
+    private static void WriteBrief(ref RespOutput reply, StoredStream stream)
+    {
+        reply.MapHeader(10);
+        WriteCounters(ref reply, stream);
+        Field(ref reply, "groups"u8, stream.Groups.Count);
+        reply.Bulk("first-entry"u8);
+        if (stream.Length == 0) reply.Nil();
+        else StoredStream.WriteEntry(ref reply, stream.Entries.At(0));
+        reply.Bulk("last-entry"u8);
+        if (stream.Length == 0) reply.Nil();
+        else StoredStream.WriteEntry(ref reply, stream.Entries.At(stream.Length - 1));
+    }
+
+    private static void WriteFull(ref RespOutput reply, StoredStream stream, long most)
+    {
+        reply.MapHeader(9);
+        WriteCounters(ref reply, stream);
+        reply.Bulk("entries"u8);
+        stream.WriteEntries(ref reply, 0, Math.Min(most, stream.Length));
+        reply.Bulk("groups"u8);
+        reply.ArrayHeader(stream.Groups.Count);
+        foreach (var entry in stream.Groups)
+        {
+            var group = new ConsumerGroup(stream, entry);
+            reply.MapHeader(7);
+            Field(ref reply, "name"u8, group.Name);
+            WritePosition(ref reply, group);
+            WritePending(ref reply, group, group.Pending, most, withOwner: true);
+            reply.Bulk("consumers"u8);
+            reply.ArrayHeader(group.Consumers.Count);
+            foreach (var member in group.Consumers)
+            {
+                var consumer = Consumer.Of(member);
+                reply.MapHeader(5);
+                Field(ref reply, "name"u8, OwnedRange.NameOf(member));
+                Field(ref reply, "seen-time"u8, consumer.SeenAt);
+                Field(ref reply, "active-time"u8, consumer.ActiveAt);
+                WritePending(ref reply, group, group.PendingOf(consumer), most, withOwner: false);
+            }
+        }
+    }
+
+    private static void WriteCounters(ref RespOutput reply, StoredStream stream)
+    {
+        Field(ref reply, "length"u8, stream.Length);
+        // Clients expect these two. They describe the blocks, as if all hung under one root.
+        Field(ref reply, "radix-tree-keys"u8, stream.Blocks);
+        Field(ref reply, "radix-tree-nodes"u8, stream.Blocks + 1);
+        Field(ref reply, "last-generated-id"u8, stream.LastId);
+        Field(ref reply, "max-deleted-entry-id"u8, stream.MaxDeletedId);
+        Field(ref reply, "entries-added"u8, stream.EntriesAdded);
+        Field(ref reply, "recorded-first-entry-id"u8, stream.FirstId);
+    }
+
+    private static void WritePosition(ref RespOutput reply, scoped ConsumerGroup group)
+    {
+        Field(ref reply, "last-delivered-id"u8, group.LastId);
+        Field(ref reply, "entries-read"u8, group.EntriesRead == StoredStream.Unknown ? default(long?) : group.EntriesRead);
+        Field(ref reply, "lag"u8, group.Lag);
+    }
+
+    private static void WritePending(ref RespOutput reply, scoped ConsumerGroup group, OwnedRange range, long most, bool withOwner)
+    {
+        Field(ref reply, "pel-count"u8, range.Count);
+        reply.Bulk("pending"u8);
+        reply.ArrayHeader(range.Take(most).Count);
+        foreach (var entry in range.Take(most))
+        {
+            var id = OwnedRange.IdOf(entry);
+            var pending = group.GetPending(id);
+            reply.ArrayHeader(withOwner ? 4 : 3);
+            id.WriteTo(ref reply);
+            if (withOwner) reply.Bulk(group.OwnerOf(pending));
+            reply.Integer(pending.DeliveredAt);
+            reply.Integer(pending.Deliveries);
+        }
+    }
+
+    private static void Field(ref RespOutput reply, scoped ReadOnlySpan<byte> name, scoped ReadOnlySpan<byte> value)
+    {
+        reply.Bulk(name);
+        reply.Bulk(value);
+    }
+
+    private static void Field(ref RespOutput reply, scoped ReadOnlySpan<byte> name, StreamId value)
+    {
+        reply.Bulk(name);
+        value.WriteTo(ref reply);
+    }
+
+    private static void Field(ref RespOutput reply, scoped ReadOnlySpan<byte> name, long? value)
+    {
+        reply.Bulk(name);
+        if (value is { } known) reply.Integer(known);
+        else reply.Nil();
+    }
+}

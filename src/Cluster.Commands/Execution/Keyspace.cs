@@ -72,6 +72,21 @@ public sealed class Keyspace
         return buffer;
     }
 
+    /// <summary>Appends the value of a hash's field. The hash does not stay open, so a command may read very many.</summary>
+    public bool TryReadField(ReadOnlySpan<byte> key, ReadOnlySpan<byte> field, ByteBuffer to)
+    {
+        Scratch.Clear();
+        if (Staged.Find(key).Type != KeyType.Hash || !Staged.TryRead(key, Scratch)) return false;
+        var hash = Create(KeyType.Hash);
+        hash.Load(Scratch.Span, expiresAt: 0);
+        bool found = hash.Table.TryFind(field, out var entry);
+        if (found) to.Append(entry.Value);
+        _open.RemoveAt(_open.Count - 1);
+        hash.Reset();
+        _spare.Push(hash);
+        return found;
+    }
+
     /// <summary>Replaces whatever the key holds.</summary>
     public void SetString(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long expiresAt = 0)
     {

@@ -19,6 +19,7 @@ public enum ChangeKind : byte
 /// <param name="Time">The leader's hybrid clock at the append, µs.</param>
 /// <param name="Key">Like the value, valid until the next change is read.</param>
 /// <param name="ExpiresAt">µs since 1970; 0 means never.</param>
+/// <param name="Type">What a put has left in the key. Only a string comes with its value.</param>
 public readonly record struct Change(
     int Shard, Lsn Lsn, Term Term, long Time, ChangeKind Kind, ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte> Value, long ExpiresAt,
-    bool EndsRecord);
+    bool EndsRecord, KeyType Type = KeyType.String);

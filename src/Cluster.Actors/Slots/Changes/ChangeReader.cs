@@ -1,3 +1,4 @@
+using Cluster.Actors.Shards;
 using Cluster.Storage;
 using Cluster.Storage.Keys;
 using Cluster.Storage.Time;
@@ -24,11 +25,9 @@ public struct ChangeReader(CommittedRecords records)
                 return true;
             }
 
-            if (record.Kind == RecordKind.Keys && _operation < record.Payload.Length)
+            if (record.Kind == RecordKind.Keys && TrySkipHidden(record.Payload))
             {
                 change = Operation(bytes, record);
-                // A record never mixes system keys with others.
-                if (SystemKeys.Contains(change.Key.Span) || PageKey.Is(change.Key.Span)) continue;
                 return true;
             }
 
@@ -40,17 +39,36 @@ public struct ChangeReader(CommittedRecords records)
         return false;
     }
 
+    /// <summary>Moves past system keys, pages and garbage markers. Returns false at the end of the record.</summary>
+    private bool TrySkipHidden(ReadOnlySpan<byte> payload)
+    {
+        while (_operation < payload.Length)
+        {
+            var operation = OperationAt(payload);
+            if (!Command.IsReserved(operation.Key)) return true;
+            _operation += operation.Length;
+        }
+
+        return false;
+    }
+
+    private readonly KeyOperationView OperationAt(ReadOnlySpan<byte> payload)
+    {
+        bool isWhole = KeyOperationView.TryParse(payload[_operation..], out var operation);
+        Invariant.Check(isWhole, "committed records were validated when they were appended");
+        return operation;
+    }
+
     private Change Operation(ReadOnlyMemory<byte> bytes, in RecordView record)
     {
-        bool isWhole = KeyOperationView.TryParse(record.Payload[_operation..], out var operation);
-        Invariant.Check(isWhole, "committed records were validated when they were appended");
+        var operation = OperationAt(record.Payload);
         int key = _record + record.PayloadOffset + _operation + operation.Length - operation.Key.Length - operation.Value.Length;
         _operation += operation.Length;
         long expiresAt = operation.HasExpiry ? HybridClock.Shift(operation.ExpiresAt, -records.ExpiryOffset) : 0;
+        var value = operation.Tag == 0 ? bytes.Slice(key + operation.Key.Length, operation.Value.Length) : default;
         return new Change(
             records.Shard, record.Lsn, record.Term, record.Timestamp,
             operation.Kind == KeyOperationKind.Put ? ChangeKind.Put : ChangeKind.Delete,
-            bytes.Slice(key, operation.Key.Length), bytes.Slice(key + operation.Key.Length, operation.Value.Length), expiresAt,
-            _operation == record.Payload.Length);
+            bytes.Slice(key, operation.Key.Length), value, expiresAt, EndsRecord: !TrySkipHidden(record.Payload), KeyTags.TypeOf(operation.Tag));
     }
 }

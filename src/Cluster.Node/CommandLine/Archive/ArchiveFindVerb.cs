@@ -83,6 +83,8 @@ internal static class ArchiveFindVerb
     private static List<ArchivedChange> DeletionsOf(List<ArchivedChange> ofMark) =>
         [.. from change in ofMark where change.Kind == ArchivedChangeKind.Set select change with { Kind = ArchivedChangeKind.Delete }];
 
+    private static string TypeOf(ArchivedChange change) => KeyTags.NameOf(KeyTags.TypeOf(change.Tag));
+
     private static string Describe(UnsearchedRecords records) => records.Last.IsNone
         ? $"all records of {ArchiveNames.Shard(records.Shard)} are missing"
         : $"records {records.First} to {records.Last} of {ArchiveNames.Shard(records.Shard)} are missing or follow a gap";
@@ -125,12 +127,12 @@ internal static class ArchiveFindVerb
         {
             string what = change.Kind switch
             {
-                ArchivedChangeKind.Set => string.Create(CultureInfo.InvariantCulture,
-                    $"set, {change.ValueBytes} bytes"
-                    + $"{(change.ExpiresAt == 0 ? "" : $", expires {RestorePlanner.Moment(change.ExpiresAt)}")}"),
+                ArchivedChangeKind.Set when change.Tag != 0 => $"changed, a {TypeOf(change)}",
+                ArchivedChangeKind.Set => string.Create(CultureInfo.InvariantCulture, $"set, {change.ValueBytes} bytes"),
                 ArchivedChangeKind.Delete => deleted,
                 _ => "FLUSHALL",
             };
+            if (change.ExpiresAt != 0) what += $", expires {RestorePlanner.Moment(change.ExpiresAt)}";
             if (change.Earliest is not null) what += " (then or earlier: a wrong clock stamped it)";
             output.WriteLine($"{RestorePlanner.Moment(change.Time)}  {ArchiveNames.Shard(change.Shard)}  record {change.Lsn}  {what}");
         }
@@ -162,7 +164,8 @@ internal static class ArchiveFindVerb
             writer.WriteNumber("lsn", change.Lsn.Value);
             writer.WriteString(
                 "change", change.Kind switch { ArchivedChangeKind.Set => "set", ArchivedChangeKind.Delete => "delete", _ => "flushall" });
-            if (change.Kind == ArchivedChangeKind.Set) writer.WriteNumber("valueBytes", change.ValueBytes);
+            if (change.Tag != 0) writer.WriteString("type", TypeOf(change));
+            else if (change.Kind == ArchivedChangeKind.Set) writer.WriteNumber("valueBytes", change.ValueBytes);
             if (change.ExpiresAt != 0) writer.WriteNumber("expiresAt", change.ExpiresAt);
             writer.WriteEndObject();
         }

@@ -40,6 +40,7 @@ internal static class KeyRestore
                     report.Cluster.Cluster,
                     key => GlobPattern.Matches(glob, key.Span),
                     writer.Set,
+                    writer.SetCollection,
                     cancellation);
             }
 

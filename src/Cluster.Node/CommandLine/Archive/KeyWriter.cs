@@ -8,7 +8,7 @@ namespace Cluster.Node.CommandLine.Archive;
 /// Writes keys to a running cluster, pipelined and following MOVED. It blocks, and stops at the first error. Keys already written remain,
 /// and writing them again is harmless.
 /// </summary>
-internal sealed class KeyWriter(string address, bool onlyMissing, CancellationToken cancellation) : IDisposable
+internal sealed partial class KeyWriter(string address, bool onlyMissing, CancellationToken cancellation) : IDisposable
 {
     private const int BatchKeysMax = 128;
     private const int BatchBytesMax = 4 << 20;
@@ -21,8 +21,23 @@ internal sealed class KeyWriter(string address, bool onlyMissing, CancellationTo
 
     private readonly Dictionary<string, (BufferedStream In, BufferedStream Out)> _connections = [];
     private readonly Dictionary<int, string> _nodeOfSlot = [];
-    private readonly List<(int Slot, byte[] Command)> _batch = [];
+    private readonly List<Request> _batch = [];
+    private readonly ByteBuffer _encoded = new();
     private long _batchBytes;
+
+    private enum RequestKind
+    {
+        /// <summary>It writes a key, unless that must be kept.</summary>
+        Key,
+
+        /// <summary>It builds a temporary key.</summary>
+        Part,
+
+        /// <summary>The transaction that gives a temporary key its name.</summary>
+        Rename,
+    }
+
+    private readonly record struct Request(int Slot, byte[] Bytes, RequestKind Kind);
 
     public long Written { get; private set; }
 
@@ -41,18 +56,16 @@ internal sealed class KeyWriter(string address, bool onlyMissing, CancellationTo
     /// <summary>Queues a SET. <paramref name="timeToLive"/> is in µs and is rounded up to milliseconds; 0 means none.</summary>
     public void Set(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long timeToLive)
     {
-        string millis = ((timeToLive + 999) / 1000).ToString(CultureInfo.InvariantCulture);
-        string options = (timeToLive != 0 ? $"$2\r\nPX\r\n${millis.Length}\r\n{millis}\r\n" : "") + (onlyMissing ? "$2\r\nNX\r\n" : "");
-        int parts = 3 + (timeToLive != 0 ? 2 : 0) + (onlyMissing ? 1 : 0);
-        byte[] command =
-        [
-            .. Encoding.ASCII.GetBytes($"*{parts}\r\n$3\r\nSET\r\n${key.Length}\r\n"), .. key,
-            .. Encoding.ASCII.GetBytes($"\r\n${value.Length}\r\n"), .. value,
-            .. Encoding.ASCII.GetBytes($"\r\n{options}"),
-        ];
-        _batch.Add((HashSlot.Of(key), command));
-        _batchBytes += command.Length;
-        if (_batch.Count >= BatchKeysMax || _batchBytes >= BatchBytesMax) Finish();
+        var command = Begin(3 + (timeToLive != 0 ? 2 : 0) + (onlyMissing ? 1 : 0), "SET"u8, key);
+        command.Bulk(value);
+        if (timeToLive != 0)
+        {
+            command.Bulk("PX"u8);
+            command.Bulk(MillisOf(timeToLive));
+        }
+
+        if (onlyMissing) command.Bulk("NX"u8);
+        Queue(ref command, key, RequestKind.Key);
     }
 
     /// <summary>Sends the remaining keys and waits for all replies.</summary>
@@ -85,7 +98,27 @@ internal sealed class KeyWriter(string address, bool onlyMissing, CancellationTo
         foreach (var (input, _) in _connections.Values) input.Dispose();
     }
 
-    private void Exchange(string node, List<(int Slot, byte[] Command)> commands)
+    private static long MillisOf(long micros) => micros / 1000 + (micros % 1000 == 0 ? 0 : 1);
+
+    private RespOutput Begin(int arguments, scoped ReadOnlySpan<byte> name, scoped ReadOnlySpan<byte> key)
+    {
+        var command = new RespOutput(_encoded, protocol: 2);
+        command.ArrayHeader(arguments);
+        command.Bulk(name);
+        command.Bulk(key);
+        return command;
+    }
+
+    private void Queue(ref RespOutput command, scoped ReadOnlySpan<byte> key, RequestKind kind)
+    {
+        command.Flush();
+        _batch.Add(new Request(HashSlot.Of(key), _encoded.Span.ToArray(), kind));
+        _batchBytes += _encoded.Length;
+        _encoded.Clear();
+        if (_batch.Count >= BatchKeysMax || _batchBytes >= BatchBytesMax) Finish();
+    }
+
+    private void Exchange(string node, List<Request> commands)
     {
         if (!_connections.TryGetValue(node, out var connection))
         {
@@ -93,19 +126,19 @@ internal sealed class KeyWriter(string address, bool onlyMissing, CancellationTo
             _connections[node] = connection = (new BufferedStream(stream, BufferBytes), new BufferedStream(stream, BufferBytes));
         }
 
-        foreach (var (_, command) in commands) connection.Out.Write(command);
+        foreach (var command in commands) connection.Out.Write(command.Bytes);
         connection.Out.Flush();
         foreach (var item in commands)
         {
-            string line = Line(connection.In);
-            if (line == "+OK") Written++;
-            else if (line is "$-1" or "_") Kept++;
+            string line = item.Kind == RequestKind.Rename ? ReplyToRename(connection.In) : Line(connection.In);
+            if (line is "+OK" or ":1") Written += item.Kind == RequestKind.Part ? 0 : 1;
+            else if (line is "$-1" or "_" or ":0" || line.StartsWith("-BUSYKEY ", StringComparison.Ordinal)) Kept++;
             else if (line.Split(' ') is ["-MOVED", _, var leader]) Redirect(item, leader);
             else throw Refusal($"the cluster rejected a key: {line.TrimStart('-')}");
         }
     }
 
-    private void Redirect((int Slot, byte[] Command) item, string leader)
+    private void Redirect(Request item, string leader)
     {
         _nodeOfSlot[item.Slot] = address.StartsWith(Tls, StringComparison.Ordinal) ? Tls + leader : leader;
         _batch.Add(item);

@@ -27,7 +27,8 @@ internal static class ChangeJson
             json.WriteNumber("time", change.Time);
             json.WriteString("op", change.Kind switch { ChangeKind.Put => "put", ChangeKind.Delete => "delete", _ => "flush" });
             if (change.Kind != ChangeKind.Flush) await TextAsync(json, "key", "keyBase64", change.Key, drain).ConfigureAwait(false);
-            if (change.Kind == ChangeKind.Put && change.Value.Length <= valueMax)
+            if (change.Type != KeyType.String) json.WriteString("type", KeyTags.NameOf(change.Type));
+            else if (change.Kind == ChangeKind.Put && change.Value.Length <= valueMax)
                 await TextAsync(json, "value", "valueBase64", change.Value, drain).ConfigureAwait(false);
             else if (change.Kind == ChangeKind.Put) json.WriteNumber("valueBytes", change.Value.Length);
             if (change.ExpiresAt != 0) json.WriteNumber("expiresAt", change.ExpiresAt);

@@ -23,6 +23,9 @@ public enum ArchivedChangeKind
 /// <param name="ExpiresAt">µs since 1970, 0 for never.</param>
 public readonly record struct ArchivedChange(int Shard, Lsn Lsn, long Time, ArchivedChangeKind Kind, int ValueBytes, long ExpiresAt)
 {
+    /// <inheritdoc cref="KeyOperationView.Tag"/>
+    public byte Tag { get; init; }
+
     /// <summary>If a wrong clock stamped it, the earliest moment at which it can have been written; 0 if that is unknown.</summary>
     public long? Earliest { get; init; }
 }
@@ -123,7 +126,7 @@ public sealed class ArchiveSearch(IObjectStore store, ArchiveCatalog catalog, IR
             if (operation.Key.SequenceEqual(wanted.Span))
                 changes.Add(new(shard, record.Lsn, record.Timestamp,
                     operation.Kind == KeyOperationKind.Put ? ArchivedChangeKind.Set : ArchivedChangeKind.Delete, operation.Value.Length,
-                    operation.ExpiresAt));
+                    operation.ExpiresAt) { Tag = operation.Tag });
         }
     }
 }

@@ -7,6 +7,10 @@ namespace Cluster.Storage.Archive.Restore;
 /// <param name="timeToLive">The time remaining at the restore time, in µs; 0 if the key never expires.</param>
 public delegate void RestoredKeyVisitor(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long timeToLive);
 
+/// <summary>Receives a key with a tag. Its value means nothing without the store's pages.</summary>
+/// <param name="timeToLive">As for <see cref="RestoredKeyVisitor"/>.</param>
+public delegate void RestoredCollectionVisitor(ShardStore store, ReadOnlySpan<byte> key, long timeToLive);
+
 /// <summary>Reads keys from a restored folder on which no node is running, so that they can be copied elsewhere.</summary>
 public static class RestoredKeys
 {
@@ -17,7 +21,8 @@ public static class RestoredKeys
     /// <param name="cluster">The cluster id assigned by the restore.</param>
     /// <param name="wants">Filters by key, before the value is read.</param>
     public static void Read(StorageEnvironment environment, string folder, RestoredShard shard, Guid cluster,
-        Func<ReadOnlyMemory<byte>, bool> wants, RestoredKeyVisitor visitor, CancellationToken cancellation)
+        Func<ReadOnlyMemory<byte>, bool> wants, RestoredKeyVisitor strings, RestoredCollectionVisitor collections,
+        CancellationToken cancellation)
     {
         var open = RestoringShard.Open(folder, shard.Shard, cluster, environment, isLasting: false, cancellation);
         try
@@ -42,13 +47,20 @@ public static class RestoredKeys
                     var expiresAt = open.Store.FindCommitted(key.AsSpan(0, length)).ExpiresAt;
                     if (expiresAt != 0 && expiresAt <= moment)
                         continue;
+                    var timeToLive = expiresAt == 0 ? 0 : expiresAt - moment;
+                    if (location.Tag != 0)
+                    {
+                        collections(open.Store, key.AsSpan(0, length), timeToLive);
+                        continue;
+                    }
+
                     var bytes = location.ValueLength(length);
                     if (value.Length < bytes)
                         value = new byte[bytes];
                     Invariant.Check(
                         open.Store.ReadFromDisk(location, key.AsSpan(0, length), value.AsSpan(0, bytes)) == ValueReadOutcome.Copied,
                         "a committed value can be read");
-                    visitor(key.AsSpan(0, length), value.AsSpan(0, bytes), expiresAt == 0 ? 0 : expiresAt - moment);
+                    strings(key.AsSpan(0, length), value.AsSpan(0, bytes), timeToLive);
                 }
             }
             while (cursor != 0);

@@ -176,7 +176,8 @@ public sealed class ClockIncidentTests
             var left = new List<long>();
             var folder = Path.Combine(options.Folder, "shard-0");
             RestoredKeys.Read(
-                options.Environment, folder, report.Shards[1], report.Cluster.Cluster, _ => true, (_, _, ttl) => left.Add(ttl), default);
+                options.Environment, folder, report.Shards[1], report.Cluster.Cluster, _ => true, (_, _, ttl) => left.Add(ttl),
+                (_, _, _) => Assert.Fail("there is no collection"), default);
             Assert.Equal(keepExpired ? 0 : 20_000_000, Assert.Single(left));
         }
 

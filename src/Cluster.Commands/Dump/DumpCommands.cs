@@ -1,0 +1,120 @@
+using static Cluster.Commands.CommandTraits;
+using static Cluster.Commands.KeyPositions;
+
+namespace Cluster.Commands;
+
+/// <summary>
+/// DUMP and RESTORE, with the payloads of Redis. APPEND is an addition: it adds a payload to an existing collection, so that one that is
+/// too large for a command can be built in parts.
+/// </summary>
+internal static class DumpCommands
+{
+    public static readonly DataCommand[] All =
+    [
+        new("dump", 2, ReadOnly, OneKey, "key", "Returns a key's value in the format of Redis.", Dump),
+        new("restore", -4, Write | Dangerous, OneKey,
+            "key ttl serialized-value [REPLACE | APPEND] [ABSTTL] [IDLETIME seconds] [FREQ frequency]",
+            "Creates a key from a payload of DUMP.", Restore),
+    ];
+
+    private record struct Options(bool Replaces, bool Appends, bool IsAbsolute, bool HasIdleTime, bool HasFrequency);
+
+    private static void Dump(ref CommandCall call)
+    {
+        if (call.Keys.Find(call[1]).Exists) call.Reply.Bulk(DumpWriter.Write(call.Keys, call[1]));
+        else call.Reply.Nil();
+    }
+
+    private static void Restore(ref CommandCall call)
+    {
+        if (!TryParse(ref call, out var options) || !TryCheck(ref call, options, out long expiresAt)) return;
+        try
+        {
+            if (TryLoad(ref call, options.Appends, expiresAt)) call.Reply.Ok();
+        }
+        catch (DumpFormatException)
+        {
+            call.Keys.Abandon();
+            call.Fail("ERR Bad data format"u8);
+        }
+    }
+
+    /// <summary>IDLETIME and FREQ are checked and then ignored, because no key is ever evicted.</summary>
+    private static bool TryParse(ref CommandCall call, out Options options)
+    {
+        options = default;
+        for (int i = 4; i < call.Count; i++)
+        {
+            bool hasValue = i + 1 < call.Count;
+            if (call.Is(i, "REPLACE"u8) && !options.Appends) options.Replaces = true;
+            else if (call.Is(i, "APPEND"u8) && !options.Replaces) options.Appends = true;
+            else if (call.Is(i, "ABSTTL"u8)) options.IsAbsolute = true;
+            else if (call.Is(i, "IDLETIME"u8) && hasValue && !options.HasFrequency)
+            {
+                if (!call.TryInteger(++i, out long seconds)) return false;
+                if (seconds < 0) return call.Fail("ERR Invalid IDLETIME value, must be >= 0"u8);
+                options.HasIdleTime = true;
+            }
+            else if (call.Is(i, "FREQ"u8) && hasValue && !options.HasIdleTime)
+            {
+                if (!call.TryInteger(++i, out long frequency)) return false;
+                if (frequency is < 0 or > 255) return call.Fail("ERR Invalid FREQ value, must be >= 0 and <= 255"u8);
+                options.HasFrequency = true;
+            }
+            else
+            {
+                return call.FailSyntax();
+            }
+        }
+
+        return true;
+    }
+
+    private static bool TryCheck(ref CommandCall call, Options options, out long expiresAt)
+    {
+        expiresAt = 0;
+        bool exists = call.Keys.Find(call[1]).Exists;
+        if (exists && !options.Replaces && !options.Appends) return call.Fail("BUSYKEY Target key name already exists."u8);
+        if (!exists && options.Appends) return call.Fail("ERR no such key"u8);
+        if (!call.TryInteger(2, out long millis)) return false;
+        if (millis < 0) return call.Fail("ERR Invalid TTL value, must be >= 0"u8);
+        if (!DumpFormat.HasValidFooter(call.Keys, call[3])) return call.Fail("ERR DUMP payload version or checksum are wrong"u8);
+        var staged = call.Keys.Staged;
+        var at = (Int128)millis * 1000 + staged.ClusterTime - (options.IsAbsolute ? staged.TimeOfDay : 0);
+        if (millis > 0) expiresAt = (long)Int128.Clamp(at, 1, long.MaxValue);
+        return true;
+    }
+
+    private static bool TryLoad(ref CommandCall call, bool appends, long expiresAt)
+    {
+        var keys = call.Keys;
+        var input = new DumpInput(keys, call[3][..^DumpFormat.FooterBytes]);
+        var encoding = (DumpType)input.Byte();
+        var type = DumpReader.KeyTypeOf(encoding);
+        ReadOnlySpan<byte> text = default;
+        Collection? collection = null;
+        if (type == KeyType.String)
+        {
+            text = input.String(keys.RentBuffer());
+            DumpFormatException.ThrowUnless(input.IsAtEnd && !appends);
+        }
+        else
+        {
+            if (!appends) collection = keys.Create(type);
+            else if (!call.TryOpen(1, type, out collection)) return false;
+            new DumpReader(keys, collection).Read(encoding, ref input);
+        }
+
+        if (expiresAt != 0 && expiresAt <= keys.Staged.ClusterTime)
+        {
+            if (keys.Delete(call[1])) keys.Notify(KeyEvent.Generic, "del"u8, call[1]);
+            return true;
+        }
+
+        if (collection is null) keys.SetString(call[1], text, expiresAt);
+        else if (appends) (collection.ExpiresAt, collection.IsChanged) = (expiresAt, true);
+        else keys.Store(call[1], collection, expiresAt);
+        keys.Notify(KeyEvent.Generic, "restore"u8, call[1]);
+        return true;
+    }
+}

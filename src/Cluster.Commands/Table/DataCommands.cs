@@ -9,7 +9,6 @@ public static class DataCommands
         .. CommandInfo.InGroup(CommandGroup.Generic, ObjectCommands.All),
         .. CommandInfo.InGroup(CommandGroup.Generic, SortCommand.All),
         .. CommandInfo.InGroup(CommandGroup.Generic, DumpCommands.All),
-        .. CommandInfo.InGroup<DataCommand>(CommandGroup.String, [FloatIncrement.Command]),
         .. CommandInfo.InGroup(CommandGroup.Hash, HashCommands.All),
         .. CommandInfo.InGroup(CommandGroup.Set, SetCommands.All),
         .. CommandInfo.InGroup(CommandGroup.SortedSet, SortedSetCommands.All),

@@ -43,6 +43,7 @@ public sealed class PeerGate : ReceiveActor
     private void OnPeersChanged(PeersChanged message)
     {
         _peers.Known = message;
+        _peers.Broker.KeepPeers(message.Peers.Select(address => address.Node));
         var gone = new HashSet<Guid>(_links.Keys);
         foreach (var address in message.Peers)
         {

@@ -84,7 +84,7 @@ public sealed partial class PeerLink : ReceiveActor, IWithTimers
         _peers.Open(_address.Node, _port);
         _status.Attach(_port);
         OpenPair();
-        _peerBroker = _peers.Broker.AddPeer(_port.Wake);
+        _peerBroker = _peers.Broker.Attach(_address.Node, _port.Wake);
         Context.System.EventStream.Subscribe(Self, typeof(DisassociatedEvent));
         Timers.StartPeriodicTimer("heartbeat", HeartbeatTick.Instance, _settings.HeartbeatInterval);
         SayHello();
@@ -96,7 +96,7 @@ public sealed partial class PeerLink : ReceiveActor, IWithTimers
         // In this order: a shard that parked after the check would never be woken.
         _pair.Close();
         CheckParked(patienceMicros: -1);
-        _peerBroker.Close();
+        _peerBroker.Lost();
         _status.Attach(null);
         if (_remote is not null)
         {

@@ -113,23 +113,36 @@ public sealed partial class Broker
         return new HashSet<byte[]>(names, NameComparer.Instance);
     }
 
+    /// <summary>The peer outlives its link, so a node that replaces its ActorSystem continues its streams.</summary>
     /// <param name="wakeLink">Makes the link call <see cref="PeerBroker.TryWrite"/> soon. It runs under the lock.</param>
-    internal PeerBroker AddPeer(Action wakeLink)
+    internal PeerBroker Attach(Guid node, Action wakeLink)
     {
-        var peer = new PeerBroker(this, wakeLink);
         lock (Lock)
         {
-            peer.Restart();
-            _peers.Add(peer);
-        }
+            if (_peers.Find(known => known.Node == node) is not { } peer)
+            {
+                _peers.Add(peer = new PeerBroker(this, node));
+                peer.Restart();
+            }
 
-        return peer;
+            peer.WakeLink = wakeLink;
+            return peer;
+        }
     }
 
-    internal void Remove(PeerBroker peer)
+    /// <summary>Forgets the nodes that have left the cluster.</summary>
+    internal void KeepPeers(IEnumerable<Guid> nodes)
     {
-        _peers.Remove(peer);
-        NoteTracking();
+        lock (Lock)
+        {
+            foreach (var gone in _peers.ExceptBy(nodes, peer => peer.Node).ToArray())
+            {
+                gone.Lost();
+                _peers.Remove(gone);
+            }
+
+            NoteTracking();
+        }
     }
 
     internal long DeliverLocally(TopicKind kind, ReadOnlySpan<byte> channel, ReadOnlySpan<byte> payload)

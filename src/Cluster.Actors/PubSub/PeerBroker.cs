@@ -7,7 +7,7 @@ namespace Cluster.Actors.PubSub;
 /// (docs/design/publish-subscribe.md). The link to that node calls the public members, and the broker the others. Both hold its lock.
 /// A stream begins with the sender's whole state. So any doubt is resolved by starting a new stream.
 /// </summary>
-internal sealed partial class PeerBroker(Broker broker, Action wakeLink)
+internal sealed partial class PeerBroker(Broker broker, Guid node)
 {
     /// <summary>Above this backlog, publishers wait for the peer.</summary>
     private const long CongestedBytes = 4L << 20;
@@ -34,6 +34,10 @@ internal sealed partial class PeerBroker(Broker broker, Action wakeLink)
     /// <summary>The peer may have changed keys without knowing of this node's caches, until it acknowledges this offset.</summary>
     private long _doubtUntil = long.MaxValue;
 
+    internal Guid Node => node;
+
+    internal Action WakeLink { get; set; } = static () => { };
+
     /// <summary>A new peer counts as reachable until its link's first heartbeat.</summary>
     internal bool IsReachable { get; private set; } = true;
 
@@ -52,7 +56,7 @@ internal sealed partial class PeerBroker(Broker broker, Action wakeLink)
             _out!.Rewind();
         }
 
-        wakeLink();
+        WakeLink();
     }
 
     /// <summary>Reports a broken link, or a peer whose build has no broker.</summary>
@@ -81,7 +85,7 @@ internal sealed partial class PeerBroker(Broker broker, Action wakeLink)
 
             if (_out.Acknowledged == _acknowledgedAtTick) _out.Rewind();
             _acknowledgedAtTick = _out.Backlog > 0 ? _out.Acknowledged : -1;
-            if (_out.MaySend) wakeLink();
+            if (_out.MaySend) WakeLink();
         }
     }
 
@@ -101,15 +105,6 @@ internal sealed partial class PeerBroker(Broker broker, Action wakeLink)
         }
     }
 
-    public void Close()
-    {
-        lock (broker.Lock)
-        {
-            Lost();
-            broker.Remove(this);
-        }
-    }
-
     internal void Send(EntryKind kind, ReadOnlySpan<byte> fields = default, ReadOnlySpan<byte> name = default,
         ReadOnlySpan<byte> rest = default)
     {
@@ -120,7 +115,7 @@ internal sealed partial class PeerBroker(Broker broker, Action wakeLink)
         }
 
         _out?.Append(kind, fields, name, rest);
-        if (_isLinked) wakeLink();
+        if (_isLinked) WakeLink();
     }
 
     /// <summary>Completes when the peer has handled everything sent so far, or is lost. Null if there is nothing to wait for.</summary>

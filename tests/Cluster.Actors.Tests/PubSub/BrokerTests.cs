@@ -16,7 +16,7 @@ public sealed class BrokerTests
 
     public BrokerTests()
     {
-        (_toB, _toA) = (_a.AddPeer(() => { }), _b.AddPeer(() => { }));
+        (_toB, _toA) = (Attach(_a), Attach(_b));
         Connect();
     }
 
@@ -75,6 +75,17 @@ public sealed class BrokerTests
     }
 
     [Fact]
+    public void A_new_link_continues_the_streams_of_the_old_one()
+    {
+        Subscribe();
+        Break();
+        Publish("news", "1");
+        _toA = Attach(_b);
+        Connect();
+        Assert.Equal(["1"], _client.Seen);
+    }
+
+    [Fact]
     public void A_long_outage_drops_the_messages_and_keeps_the_subscriptions()
     {
         Subscribe();
@@ -96,7 +107,7 @@ public sealed class BrokerTests
         _b.SetNotifications(flags, DateTimeOffset.UnixEpoch);
         Exchange();
         _b = new Broker();
-        _toA = _b.AddPeer(() => { });
+        _toA = Attach(_b);
         Connect();
         Assert.Equal(0, Publish("news", "1"));
         Assert.Equal(1, _b.CountSubscribers(TopicKind.ShardChannel, "jobs"u8, onAllNodes: true));
@@ -129,6 +140,8 @@ public sealed class BrokerTests
         _a.Publish(TopicKind.Channel, "news"u8, new byte[4 << 20], out isCongested);
         Assert.True(isCongested);
     }
+
+    private static PeerBroker Attach(Broker broker) => broker.Attach(Guid.Empty, () => { });
 
     private long Publish(string channel, string payload) =>
         _a.Publish(TopicKind.Channel, Encoding.ASCII.GetBytes(channel), Encoding.ASCII.GetBytes(payload), out _);

@@ -5,8 +5,8 @@ namespace Cluster.Actors.PubSub;
 // What shard leaders report after a commit: keyspace notifications, and changed keys for the nodes whose clients cache them.
 public sealed partial class Broker
 {
-    /// <summary>i32 shard, 16 writer.</summary>
-    internal const int ChangeFieldBytes = 20;
+    /// <summary>i32 shard, 16 session.</summary>
+    internal const int KeyFieldBytes = 20;
 
     /// <summary>i64 version, i32 flags.</summary>
     private const int FlagFieldBytes = 12;
@@ -68,18 +68,25 @@ public sealed partial class Broker
         }
     }
 
-    /// <param name="keys">The bytes of a <see cref="KeyList"/>.</param>
-    internal void KeysChanged(int shard, Guid writer, ReadOnlySpan<byte> keys)
+    /// <param name="keys">The bytes of a <see cref="KeyList"/> of changed keys, or the key that was read.</param>
+    internal void Report(EntryKind kind, int shard, Guid session, ReadOnlySpan<byte> keys)
     {
-        Span<byte> fields = stackalloc byte[ChangeFieldBytes];
+        Span<byte> fields = stackalloc byte[KeyFieldBytes];
         BinaryPrimitives.WriteInt32LittleEndian(fields, shard);
-        writer.TryWriteBytes(fields[sizeof(int)..]);
+        session.TryWriteBytes(fields[sizeof(int)..]);
         lock (Lock)
         {
-            KeyListener?.Changed(shard, writer, new KeyList(keys));
+            ReportLocally(kind, fields, keys);
             foreach (var peer in _peers)
-                if (peer.IsTracking) peer.Send(EntryKind.KeysChanged, fields, keys);
+                if (peer.IsTracking) peer.Send(kind, fields, keys);
         }
+    }
+
+    internal void ReportLocally(EntryKind kind, ReadOnlySpan<byte> fields, ReadOnlySpan<byte> keys)
+    {
+        var (shard, session) = (BinaryPrimitives.ReadInt32LittleEndian(fields), new Guid(fields[sizeof(int)..]));
+        if (kind == EntryKind.KeyRead) KeyListener?.Read(shard, session, keys);
+        else KeyListener?.Changed(shard, session, new KeyList(keys));
     }
 
     internal void AllKeysChanged()

@@ -7,6 +7,9 @@ public interface IKeyListener
     /// <param name="writer">The session of the writing connection towards the shard; empty for an expiry.</param>
     void Changed(int shard, Guid writer, KeyList keys);
 
+    /// <summary>A script of that session has read the key. Every later change of the key is reported after this.</summary>
+    void Read(int shard, Guid reader, ReadOnlySpan<byte> key);
+
     /// <summary>Any key may have changed: a shard was flushed, or changes may have been missed.</summary>
     void AllChanged();
 }

@@ -14,6 +14,7 @@ internal enum EntryKind : byte
     Tracking = 5,
     KeysChanged = 6,
     AllKeysChanged = 7,
+    KeyRead = 8,
 }
 
 /// <summary>

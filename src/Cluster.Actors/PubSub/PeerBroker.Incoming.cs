@@ -115,10 +115,8 @@ internal sealed partial class PeerBroker
                 IsTracking = body[0] != 0;
                 broker.NoteTracking();
                 break;
-            case EntryKind.KeysChanged when body.Length >= Broker.ChangeFieldBytes:
-                broker.KeyListener?.Changed(
-                    BinaryPrimitives.ReadInt32LittleEndian(body), new Guid(body[4..Broker.ChangeFieldBytes]),
-                    new KeyList(body[Broker.ChangeFieldBytes..]));
+            case EntryKind.KeysChanged or EntryKind.KeyRead when body.Length >= Broker.KeyFieldBytes:
+                broker.ReportLocally(kind, body[..Broker.KeyFieldBytes], body[Broker.KeyFieldBytes..]);
                 break;
             case EntryKind.AllKeysChanged:
                 broker.KeyListener?.AllChanged();

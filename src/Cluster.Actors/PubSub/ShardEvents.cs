@@ -11,23 +11,23 @@ namespace Cluster.Actors.PubSub;
 /// </summary>
 internal sealed class ShardEvents(int shard, Broker broker)
 {
-    private readonly Queue<(Lsn Lsn, int Bytes)> _records = new();
+    private readonly Queue<(Lsn Lsn, Guid Session, int Bytes)> _records = new();
     private readonly ByteBuffer _keys = new();
     private readonly ByteBuffer _bytes = new();
     private int _start;
 
     public Broker Broker => broker;
 
-    public void Add(Lsn lsn, StagedEvents events)
+    public void Add(Lsn lsn, Guid session, StagedEvents events)
     {
         if (events.Bytes.IsEmpty) return;
         _bytes.Append(events.Bytes);
-        _records.Enqueue((lsn, events.Bytes.Length));
+        _records.Enqueue((lsn, session, events.Bytes.Length));
     }
 
     public void Expired(Lsn lsn, ReadOnlySpan<byte> key)
     {
-        if (broker.Notifications.Includes(KeyEvent.Expired)) Add(lsn, EventKind.Notification, "expired"u8, key);
+        if (broker.Notifications.Includes(KeyEvent.Expired)) Add(lsn, Guid.Empty, EventKind.Notification, "expired"u8, key);
         Changed(lsn, Guid.Empty, key);
     }
 
@@ -47,7 +47,7 @@ internal sealed class ShardEvents(int shard, Broker broker)
 
     public void AllChanged(Lsn lsn)
     {
-        if (broker.IsTracked) Add(lsn, EventKind.AllKeysChanged, default, default);
+        if (broker.IsTracked) Add(lsn, Guid.Empty, EventKind.AllKeysChanged, default, default);
     }
 
     /// <summary>A new leader commits records whose events were lost with the old one.</summary>
@@ -69,7 +69,7 @@ internal sealed class ShardEvents(int shard, Broker broker)
         while (_records.TryPeek(out var record) && record.Lsn <= commit)
         {
             _records.Dequeue();
-            Send(_bytes.Span.Slice(_start, record.Bytes));
+            Send(record.Session, _bytes.Span.Slice(_start, record.Bytes));
             _start += record.Bytes;
         }
 
@@ -86,20 +86,18 @@ internal sealed class ShardEvents(int shard, Broker broker)
 
     private void EndKeys(Lsn lsn, Guid writer)
     {
-        Span<byte> session = stackalloc byte[16];
-        writer.TryWriteBytes(session);
-        if (_keys.Length > 0) Add(lsn, EventKind.KeysChanged, session, _keys.Span);
+        if (_keys.Length > 0) Add(lsn, writer, EventKind.KeysChanged, _keys.Span, default);
         _keys.Reset();
     }
 
-    private void Add(Lsn lsn, EventKind kind, ReadOnlySpan<byte> first, ReadOnlySpan<byte> second)
+    private void Add(Lsn lsn, Guid session, EventKind kind, ReadOnlySpan<byte> first, ReadOnlySpan<byte> second)
     {
         int before = _bytes.Length;
         StagedEvents.Append(_bytes, kind, first, second);
-        _records.Enqueue((lsn, _bytes.Length - before));
+        _records.Enqueue((lsn, session, _bytes.Length - before));
     }
 
-    private void Send(ReadOnlySpan<byte> events)
+    private void Send(Guid session, ReadOnlySpan<byte> events)
     {
         while (!events.IsEmpty)
         {
@@ -108,7 +106,8 @@ internal sealed class ShardEvents(int shard, Broker broker)
             var second = events.Slice(StagedEvents.HeaderBytes + first.Length, BinaryPrimitives.ReadInt32LittleEndian(events[5..]));
             events = events[(StagedEvents.HeaderBytes + first.Length + second.Length)..];
             if (kind == EventKind.Notification) broker.Notify(first, second);
-            else if (kind == EventKind.KeysChanged) broker.KeysChanged(shard, new Guid(first), second);
+            else if (kind == EventKind.KeysChanged) broker.Report(EntryKind.KeysChanged, shard, session, first);
+            else if (kind == EventKind.KeyRead) broker.Report(EntryKind.KeyRead, shard, session, first);
             else if (kind == EventKind.AllKeysChanged) broker.AllKeysChanged();
             else broker.Publish(kind == EventKind.Message ? TopicKind.Channel : TopicKind.ShardChannel, first, second, out _);
         }

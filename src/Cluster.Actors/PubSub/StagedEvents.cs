@@ -12,9 +12,10 @@ internal enum EventKind : byte
     Message,
     ShardMessage,
 
-    /// <summary>The writer's session and a <see cref="KeyList"/>.</summary>
+    /// <summary>A <see cref="KeyList"/>.</summary>
     KeysChanged,
     AllKeysChanged,
+    KeyRead,
 }
 
 /// <summary>The notifications and messages of one evaluation. They share the fate of its writes. One thread at a time.</summary>
@@ -62,6 +63,12 @@ internal sealed class StagedEvents
         _bytes.Splice(_commandStart, 0, _created.Span);
         _commandStart += _created.Length;
         _created.Reset();
+    }
+
+    public void NoteRead(ReadOnlySpan<byte> key)
+    {
+        Append(_bytes, EventKind.KeyRead, key, default);
+        CheckSize();
     }
 
     /// <summary>Returns the number of clients that would receive the message now.</summary>

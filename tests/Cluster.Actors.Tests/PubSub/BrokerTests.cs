@@ -120,7 +120,7 @@ public sealed class BrokerTests
         _b.Listen(_client);
         Exchange();
         Assert.True(_a.IsTracked);
-        _a.KeysChanged(shard: 3, Guid.Empty, [1, 0, 0, 0, (byte)'k']);
+        _a.Report(EntryKind.KeysChanged, shard: 3, Guid.Empty, [1, 0, 0, 0, (byte)'k']);
         Exchange();
         Break();
         Assert.Equal(["k", "all"], _client.Seen);
@@ -191,6 +191,8 @@ public sealed class BrokerTests
         {
             foreach (var key in keys) Seen.Add(Encoding.ASCII.GetString(key));
         }
+
+        public void Read(int shard, Guid reader, ReadOnlySpan<byte> key) => Seen.Add("read");
 
         public void AllChanged() => Seen.Add("all");
     }

@@ -57,6 +57,18 @@ public sealed class PublishSubscribeTests : NodeClients
         Assert.Equal(["message a kept"], await WordsAsync(subscriber));
     }
 
+    [Theory]
+    [InlineData("")]
+    [InlineData("redis.call('set','k','v')")]
+    [InlineData("for i=1,200000 do redis.call('exists','k') end")]
+    public async Task A_script_publishes_once_even_if_it_is_run_again_on_a_worker(string rest)
+    {
+        var subscriber = await ConnectAsync("SUBSCRIBE a");
+        Assert.Equal(":1", await Main.CallAsync("EVAL", $"local n = redis.call('publish','a','1') {rest} return n", "0"));
+        await RunAsync(Main, "PUBLISH a 2");
+        Assert.Equal(["message a 1", "message a 2"], await WordsAsync(subscriber, 2));
+    }
+
     [Fact]
     public async Task A_client_that_leaves_without_reading_still_publishes()
     {

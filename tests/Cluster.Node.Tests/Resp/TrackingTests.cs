@@ -30,6 +30,16 @@ public sealed class TrackingTests : NodeClients
     }
 
     [Theory]
+    [InlineData("EVAL")]
+    [InlineData("EVAL_RO")]
+    public async Task A_script_tracks_the_keys_that_it_reads_whether_declared_or_not(string command)
+    {
+        var cache = await ConnectAsync("HELLO 3", "CLIENT TRACKING ON", $"{command} \"return redis.call('get','read')\" 1 unread");
+        await RunAsync(Main, "SET unread 1", "SET read 1");
+        Assert.Equal(["invalidate read"], await WordsAsync(cache));
+    }
+
+    [Theory]
     [InlineData("OPTIN", "YES", "invalidate a")]
     [InlineData("OPTOUT", "NO", "invalidate b")]
     public async Task Caching_decides_for_the_next_command_only(string mode, string answer, string push)

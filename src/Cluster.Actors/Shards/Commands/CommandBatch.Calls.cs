@@ -9,10 +9,10 @@ public sealed partial class CommandBatch
     private const int RangeBytes = 8;
 
     /// <summary>Appends a <see cref="CommandKind.Call"/> of a data command.</summary>
-    public int AddCall(CommandArguments arguments, bool writes, int protocol)
+    public int AddCall(CommandArguments arguments, bool writes, int protocol, CommandFlags flags = CommandFlags.None)
     {
         ref var command = ref NewCommand(
-            CommandKind.Call, (writes ? CommandFlags.None : CommandFlags.ReadsOnly) | (protocol == 3 ? CommandFlags.Resp3 : 0));
+            CommandKind.Call, flags | (writes ? CommandFlags.None : CommandFlags.ReadsOnly) | (protocol == 3 ? CommandFlags.Resp3 : 0));
         var header = _arguments.Reserve(sizeof(int) + arguments.Count * RangeBytes);
         BinaryPrimitives.WriteInt32LittleEndian(header, arguments.Count);
         var ranges = MemoryMarshal.Cast<byte, ArgumentRange>(header[sizeof(int)..]);

@@ -193,6 +193,9 @@ public enum CommandFlags : byte
     /// <summary>The reply of the Call is in RESP3.</summary>
     Resp3 = 2,
 
+    /// <summary>The Call is a script of a client with a cache. The leader reports which keys it reads.</summary>
+    ReportsReads = 4,
+
     /// <summary>Get answers nil for a key that is no string, as MGET does.</summary>
     AnyType = 1,
 

@@ -6,6 +6,8 @@ namespace Cluster.Actors.Shards;
 // Keyspace notifications of the commands that have a kind of their own. Data commands name their events themselves.
 internal sealed partial class CommandEvaluator
 {
+    private bool _reportsReads;
+
     /// <summary>Null: it sends no events. The evaluator of a worker only stages them.</summary>
     public ShardEvents? Events
     {
@@ -13,7 +15,19 @@ internal sealed partial class CommandEvaluator
         init => (field, _staged.Events.Broker) = (value, value?.Broker);
     }
 
-    internal void BeginCommandEvents() => _staged.Events.BeginCommand();
+    /// <summary>Before each command that a script calls.</summary>
+    internal void BeginNested(CommandInfo command, CommandArguments arguments, List<int> keys)
+    {
+        if (_reportsReads && (command.Traits & CommandTraits.ReadOnly) != 0)
+            foreach (int key in keys) _staged.Events.NoteRead(arguments[key]);
+        _staged.Events.BeginCommand();
+    }
+
+    private void BeginCall(CommandFlags flags)
+    {
+        _reportsReads = (flags & CommandFlags.ReportsReads) != 0;
+        _staged.Events.BeginCommand();
+    }
 
     /// <summary>Before the write, which hides whether the key is new.</summary>
     private void NotifyPut(CommandKind kind, ReadOnlySpan<byte> key, bool setsExpiry)
@@ -49,7 +63,7 @@ internal sealed partial class CommandEvaluator
     /// <summary>After the append of a write that was not staged.</summary>
     private void KeepEvents(in AppendResult result)
     {
-        if (result.Appended) Events?.Add(result.Lsn, _staged.Events);
+        if (result.Appended) Events?.Add(result.Lsn, Guid.Empty, _staged.Events);
         _staged.Events.Clear();
     }
 
@@ -61,11 +75,11 @@ internal sealed partial class CommandEvaluator
         KeepEvents(result);
     }
 
-    /// <summary>A script has only published. Its messages wait for the records that it may have read.</summary>
-    private void KeepMessages(StagedEvents events)
+    /// <summary>A script has written nothing. Its events wait for the records that it may have read.</summary>
+    private void KeepWithoutRecord(CommandBatch batch, StagedEvents events)
     {
         if (Events is null || events.Bytes.IsEmpty) return;
-        Events.Add(_store.LastLsn, events);
+        Events.Add(_store.LastLsn, batch.Stamp.Id, events);
         Events.CommitAdvanced(_store.CommitLsn);
     }
 }

@@ -186,7 +186,7 @@ internal sealed partial class CommandEvaluator
         }
 
         _reply.Clear();
-        BeginCommandEvents();
+        BeginCall(batch[index].Flags);
         CommandCall.Run(command, arguments, _staged.Keyspace, (batch[index].Flags & CommandFlags.Resp3) != 0 ? 3 : 2, _reply);
         var reply = _reply.Span;
         if (reply.Length > _replyBytesMax) throw ReplyBuffer.TooLarge();
@@ -202,7 +202,7 @@ internal sealed partial class CommandEvaluator
         var writes = from._staged.Writes;
         if (writes.Operations.IsEmpty)
         {
-            KeepMessages(from._staged.Events);
+            KeepWithoutRecord(batch, from._staged.Events);
             return dependency;
         }
 
@@ -211,8 +211,9 @@ internal sealed partial class CommandEvaluator
         var session = from._hasCalled && !isSystem ? WriteWithLongReplies(batch, index, writes) : Write(batch, index);
         var result = _store.AppendKeys(_term, _store.Stamp(_clock), session, writes.Bytes, writes.Operations);
         if (!Appended(batch, index, result)) return ReplyDependency.None;
+        // In this order, so that a key which a script has read and then written is invalidated.
+        Events?.Add(result.Lsn, batch.Stamp.Id, from._staged.Events);
         NoteChanges(batch, writes.Bytes, writes.Operations, result.Lsn);
-        Events?.Add(result.Lsn, from._staged.Events);
         return dependency.And(ReplyDependency.BlindWrite(result.Lsn, _policy));
     }
 

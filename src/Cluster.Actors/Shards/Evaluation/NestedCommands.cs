@@ -27,7 +27,7 @@ internal sealed class NestedCommands(CommandEvaluator evaluator) : IShardCommand
             return;
         }
 
-        evaluator.BeginCommandEvents();
+        evaluator.BeginNested(command, arguments, _keys);
         if (command is DataCommand data) CommandCall.Run(data, arguments, Keyspace, protocol, reply);
         else ((KeyCommand)command).Handler(this, arguments);
     }

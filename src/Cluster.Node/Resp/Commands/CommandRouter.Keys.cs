@@ -37,12 +37,15 @@ internal sealed partial class CommandRouter : ICommandSink
             return;
         }
 
+        // The report names the client by its session, which only a write has.
+        var flags = TracksScript(command) ? CommandFlags.ReportsReads : CommandFlags.None;
+        bool writes = command.IsWrite || flags != CommandFlags.None;
         int index;
-        if (keys.Count == 0) index = BatchFor(KeylessShard(), !command.IsWrite);
-        else if (!TryBatchFor(arguments[keys[0]], !command.IsWrite, out index)) return;
+        if (keys.Count == 0) index = BatchFor(KeylessShard(), !writes);
+        else if (!TryBatchFor(arguments[keys[0]], !writes, out index)) return;
         var batch = _round.Batch(index);
         int before = batch.ArgumentBytes;
-        _round.AddSingle(index, batch.AddCall(arguments, command.IsWrite, _round.Protocol));
+        _round.AddSingle(index, batch.AddCall(arguments, writes, _round.Protocol, flags));
         _round.ArgumentBytes += batch.ArgumentBytes - before;
     }
 

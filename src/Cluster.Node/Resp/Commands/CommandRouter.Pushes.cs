@@ -34,10 +34,18 @@ internal sealed partial class CommandRouter
         if (session.Tracker is { } tracker) Track(tracker, spec, arguments);
     }
 
-    /// <summary>What a script reads is known only to its shard, so all its declared keys count.</summary>
+    /// <summary>Only its shard knows what a script reads. Returns true if the shard must report that.</summary>
+    private bool TracksScript(DataCommand command)
+    {
+        if (session.Tracker is not { TracksReads: true } tracker || command is not { Group: CommandGroup.Scripting, Keys.IsMovable: true })
+            return false;
+        services.Tracking.ExpectReads(tracker, IsNamed ? _named.Session : Guid.Empty);
+        return true;
+    }
+
     private void Track(Tracker tracker, CommandSpec spec, CommandArguments arguments)
     {
-        if (tracker.TracksReads && ((spec.Traits & CommandTraits.ReadOnly) != 0 || spec.Group == CommandGroup.Scripting))
+        if (tracker.TracksReads && (spec.Traits & CommandTraits.ReadOnly) != 0 && spec.Group != CommandGroup.Scripting)
             foreach (int key in KeysOf(spec, arguments)) services.Tracking.Remember(tracker, arguments[key]);
         if (Transaction is not { IsOpen: true } && spec.Name != "client") tracker.IsReversed = false;
     }

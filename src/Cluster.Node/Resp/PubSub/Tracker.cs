@@ -32,6 +32,9 @@ internal sealed class Tracker(ClientSession session, ClientRegistry clients)
     /// <summary>It has read a key since it was last told to drop everything.</summary>
     public bool HasKeys { get; set; }
 
+    /// <summary>The session that CLUSTER SESSION named for one of its scripts last, if any.</summary>
+    public Guid NamedSession { get; set; }
+
     public List<byte[]> Prefixes { get; } = [];
 
     public bool TracksReads => Mode != TrackingMode.Broadcast && (Mode == TrackingMode.OptIn) == IsReversed;

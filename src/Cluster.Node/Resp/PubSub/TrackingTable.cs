@@ -22,6 +22,7 @@ internal sealed class TrackingTable : IKeyListener
     private readonly Lock _lock = new();
     private readonly Lock _switching = new();
     private readonly HashSet<Tracker> _trackers = [];
+    private readonly HashSet<Tracker> _scripting = [];
     private readonly Dictionary<byte[], HashSet<Tracker>> _prefixes = new(NameComparer.Instance);
     private Dictionary<byte[], Readers> _keys = new(NameComparer.Instance);
     private Broker? _broker;
@@ -62,7 +63,10 @@ internal sealed class TrackingTable : IKeyListener
             {
                 _trackers.Add(tracker);
                 foreach (byte[] prefix in prefixes)
-                    if ((CollectionsMarshal.GetValueRefOrAddDefault(_prefixes, prefix, out _) ??= []).Add(tracker)) tracker.Prefixes.Add(prefix);
+                {
+                    var trackers = CollectionsMarshal.GetValueRefOrAddDefault(_prefixes, prefix, out _) ??= [];
+                    if (trackers.Add(tracker)) tracker.Prefixes.Add(prefix);
+                }
             }
 
             if (_broker is null) (_broker = broker).Listen(this);
@@ -77,6 +81,7 @@ internal sealed class TrackingTable : IKeyListener
             {
                 tracker.Session = null;
                 _trackers.Remove(tracker);
+                _scripting.Remove(tracker);
                 foreach (byte[] prefix in tracker.Prefixes)
                     if (_prefixes[prefix].Remove(tracker) && _prefixes[prefix].Count == 0) _prefixes.Remove(prefix);
                 if (_trackers.Count > 0) return;
@@ -104,6 +109,26 @@ internal sealed class TrackingTable : IKeyListener
 
             _items++;
             MakeRoom();
+        }
+    }
+
+    /// <summary>The client sends a script, whose reads its shard will report.</summary>
+    public void ExpectReads(Tracker tracker, Guid namedSession)
+    {
+        lock (_lock)
+        {
+            tracker.HasKeys = true;
+            if (namedSession != Guid.Empty) tracker.NamedSession = namedSession;
+            _scripting.Add(tracker);
+        }
+    }
+
+    public void Read(int shard, Guid reader, ReadOnlySpan<byte> key)
+    {
+        lock (_lock)
+        {
+            foreach (var tracker in _scripting)
+                if (tracker.NamedSession == reader || tracker.Session!.Repeatable.Is(shard, reader)) Remember(tracker, key);
         }
     }
 

@@ -56,6 +56,8 @@ internal sealed class TestKeys : IStagedKeys, IShardCommands
 
     CommandInfo? IShardCommands.Find(ReadOnlySpan<byte> name) => Index.Find(name);
 
+    bool IShardCommands.Allows(CommandInfo command, CommandArguments arguments) => true;
+
     void IShardCommands.Run(CommandInfo command, CommandArguments arguments, int protocol, ReplyBuffer reply) =>
         CommandCall.Run((DataCommand)command, arguments, Keyspace, protocol, reply);
 

@@ -8,6 +8,7 @@ namespace Cluster.Node.Configuration;
 internal static class ClientSettings
 {
     public const string PasswordKey = "cluster.resp.password";
+    public const string AclFileKey = "cluster.resp.acl-file";
 
     /// <summary>Enough for one command of the maximum size.</summary>
     private const long AutoMemoryBytesMin = 512L << 20;
@@ -43,6 +44,7 @@ internal static class ClientSettings
         {
             IdleTimeout = Timeout(reader, "cluster.resp.idle-timeout", TimeSpan.FromDays(365)),
             PushBytesMax = reader.Size("cluster.resp.max-push-buffer", 64 << 10, 1L << 40),
+            ReplyBuffer = new OutputLimit(reader.Size("cluster.resp.max-reply-buffer", 0, 1L << 50)),
         };
     }
 

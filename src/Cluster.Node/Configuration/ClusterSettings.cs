@@ -108,6 +108,9 @@ public sealed record ClusterSettings
 
     public required SharedSecrets RespPassword { get; init; }
 
+    /// <summary>Full path, or empty.</summary>
+    public required string AclFile { get; init; }
+
     public required ClientLimits ClientLimits { get; init; }
 
     public required NotificationFlags Notifications { get; init; }

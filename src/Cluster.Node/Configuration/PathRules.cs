@@ -7,7 +7,7 @@ internal static class PathRules
     [
         "cluster.data-dir", "cluster.secret-file", "cluster.tls.certificate", "cluster.tls.key", "cluster.archive.url",
         "cluster.archive.test-restore-identity", "cluster.persistence.journal.folder", "cluster.persistence.snapshot-store.folder",
-        "cluster.sqlite.dir",
+        "cluster.sqlite.dir", ClientSettings.AclFileKey,
     ];
 
     public static void Check(SettingsReader reader)

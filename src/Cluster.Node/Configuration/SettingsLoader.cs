@@ -140,6 +140,7 @@ public static class SettingsLoader
             AllowInsecure = reader.Switch("cluster.allow-insecure"),
             Resp = new Endpoint(reader.Text("cluster.resp.host"), reader.Port("cluster.resp.port")),
             RespPassword = ClientSettings.Passwords(reader),
+            AclFile = PathOf(reader.Text(ClientSettings.AclFileKey)),
             ClientLimits = ClientSettings.Limits(reader),
             Notifications = ClientSettings.Notifications(reader),
             RespTls = reader.Switch("cluster.resp.tls"),

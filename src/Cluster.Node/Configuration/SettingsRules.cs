@@ -89,7 +89,7 @@ internal static partial class SettingsRules
         if (settings.AllowInsecure && !settings.Secret.AreNeeded)
             warnings.Add("cluster.allow-insecure is on: remoting and HTTP accept unauthenticated callers");
         Require(!settings.RespTls || settings.Tls.AreGiven, "cluster.resp.tls = on needs cluster.tls.certificate");
-        if (!IsLoopback(settings.Resp.Host) && !settings.RespPassword.AreNeeded)
+        if (!IsLoopback(settings.Resp.Host) && !settings.RespPassword.AreNeeded && settings.AclFile.Length == 0)
             warnings.Add($"cluster.resp.host = {settings.Resp.Host}: any client on that network may read and write; "
                 + "set cluster.resp.password to require a password");
     }

@@ -53,6 +53,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
     private Listeners? _listeners;
     private ActorSystemRunner? _actors;
     private WatchedFile? _secretFile;
+    private WatchedFile? _aclFile;
     private NodeCertificate? _certificate;
     private NodeContext? _node;
     private ClockService? _clockKeeper;
@@ -113,7 +114,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
             Identity = _settings.Identity,
             DefaultPolicy = _settings.CommitPolicy,
             MaxStaleness = _settings.MaxStaleness,
-            Passwords = _settings.RespPassword,
+            Access = new AccessControl(_settings.RespPassword.Hashes),
             KeyScope = _settings.KeyScope,
             WriteTimeout = _settings.WriteTimeout,
         };
@@ -123,6 +124,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
             _health.Certificate = _certificate;
         }
 
+        if (_settings.AclFile.Length > 0) _aclFile = AclFileWatch.Start(_settings.AclFile, _resp, _log);
         _resp.Admission = _admission.Task;
         if (_settings.SecretFile.Length > 0) _secretFile = new WatchedFile(ReloadSecrets, _settings.SecretFile);
         _actors = new ActorSystemRunner(_settings, _loaded.AkkaConfig, _certificate, _logs, Populate);
@@ -276,6 +278,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         _stopping = true;
         _admission.TrySetResult();
         _secretFile?.Dispose();
+        _aclFile?.Dispose();
         _certificate?.Dispose();
         _health.NotReadyBecause = "stopping";
         if (_listeners is not null) await _listeners.StopAcceptingClientsAsync().ConfigureAwait(false);

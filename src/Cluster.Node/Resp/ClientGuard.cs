@@ -40,6 +40,8 @@ internal sealed class ClientGuard(ClientLimits limits) : IThreadPoolWorkItem
             if (connection.CountStall() > stallTicksMax)
                 connection.Evict("the client stalled in a command, in a reply or before AUTH (cluster.resp.stall-timeout)");
             if (connection.CountIdle() > idleTicksMax) connection.Close();
+            if (connection.ExceedsOutputLimit(_limits))
+                connection.Evict("the client has too much unread output (client-output-buffer-limit)");
         }
     }
 
@@ -53,7 +55,7 @@ internal sealed class ClientGuard(ClientLimits limits) : IThreadPoolWorkItem
             // Connections that are already evicted are about to free their memory.
             var open = _connections.Keys.Where(one => one.EvictedBecause is null).Select(one => (one, one.HeldBytes)).ToList();
             long excess = open.Sum(entry => entry.HeldBytes) - _limits.MemoryBytesMax;
-            foreach (var (connection, bytes) in open.OrderByDescending(entry => entry.HeldBytes))
+            foreach (var (connection, bytes) in open.Where(entry => !entry.one.Session.NoEvict).OrderByDescending(entry => entry.HeldBytes))
             {
                 if (excess <= 0) return;
                 connection.Evict("clients hold too much memory, and this one held the most (cluster.resp.max-memory)");

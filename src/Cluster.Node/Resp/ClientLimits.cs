@@ -11,4 +11,13 @@ public sealed record ClientLimits(int ConnectionsMax, long MemoryBytesMax, TimeS
 
     /// <summary>The unread messages, invalidations and lines of MONITOR that one connection may have.</summary>
     public long PushBytesMax { get; init; } = 32 << 20;
+
+    /// <summary>For a subscriber. Its hard limit is <see cref="PushBytesMax"/>.</summary>
+    public OutputLimit SoftPushLimit { get; init; }
+
+    /// <summary>For the replies of a connection without subscriptions.</summary>
+    public OutputLimit ReplyBuffer { get; init; }
 }
+
+/// <summary>Unsent output must not reach the hard limit, or stay at the soft one for that time. Zero bytes mean no limit.</summary>
+public readonly record struct OutputLimit(long HardBytes, long SoftBytes = 0, TimeSpan SoftTime = default);

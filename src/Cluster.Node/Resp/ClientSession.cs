@@ -18,6 +18,17 @@ internal sealed class ClientSession(long id, EndPoint? remote, EndPoint? local)
     /// <summary>The client has authenticated, or no password is required.</summary>
     public bool IsKnown { get; set; }
 
+    /// <summary>The default user until the client authenticates as another.</summary>
+    public User User { get; set; } = null!;
+
+    public ReplyMode Replies { get; set; }
+
+    /// <summary>CLIENT NO-EVICT: it stays open when all clients together hold too much memory.</summary>
+    public bool NoEvict { get; set; }
+
+    /// <summary>CLIENT NO-TOUCH. Only CLIENT LIST shows it, because reads leave no access time.</summary>
+    public bool NoTouch { get; set; }
+
     public string Name
     {
         get;
@@ -33,7 +44,7 @@ internal sealed class ClientSession(long id, EndPoint? remote, EndPoint? local)
 
     public CommandCounts Counts { get; } = new();
 
-    /// <summary>The <see cref="CommandSpec.Number"/> of its last command; -1 before the first.</summary>
+    /// <summary>The <see cref="CommandSpec.Number"/> of its last command; -1 before the first and after an unknown one.</summary>
     public int LastCommand { get; set; } = -1;
 
     /// <summary>Null until the connection runs.</summary>

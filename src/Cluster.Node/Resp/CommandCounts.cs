@@ -1,19 +1,35 @@
 namespace Cluster.Node.Resp;
 
-/// <summary>Calls by command. Each connection counts for itself, so the path of a command shares no counter. One writer.</summary>
+/// <summary>One line of INFO commandstats. A connection's reader writes the first two, and its writer the others.</summary>
+internal record struct CommandCount(long Calls, long Rejected, long Failed, long Micros);
+
+/// <summary>
+/// Calls by command. Each connection counts for itself, so the path of a command shares no counter. A connection uses few of the commands,
+/// so counters are allocated in small blocks on first use.
+/// </summary>
 internal sealed class CommandCounts
 {
-    private readonly (long Calls, long Rejected)[] _counts = new (long, long)[CommandTable.All.Length];
+    private const int BlockLength = 8;
 
-    public ref (long Calls, long Rejected) this[CommandSpec spec] => ref _counts[spec.Number];
+    private readonly CommandCount[]?[] _blocks = new CommandCount[]?[(CommandTable.WithSubcommands.Length + BlockLength - 1) / BlockLength];
+
+    public ref CommandCount this[CommandSpec spec] =>
+        ref (_blocks[spec.Number / BlockLength] ??= new CommandCount[BlockLength])[spec.Number % BlockLength];
 
     /// <param name="factor">-1 subtracts.</param>
     public void Add(CommandCounts other, int factor = 1)
     {
-        for (int i = 0; i < _counts.Length; i++)
+        for (int block = 0; block < _blocks.Length; block++)
         {
-            _counts[i].Calls += factor * other._counts[i].Calls;
-            _counts[i].Rejected += factor * other._counts[i].Rejected;
+            if (other._blocks[block] is not { } added) continue;
+            var sums = _blocks[block] ??= new CommandCount[BlockLength];
+            for (int i = 0; i < BlockLength; i++)
+            {
+                sums[i].Calls += factor * added[i].Calls;
+                sums[i].Rejected += factor * added[i].Rejected;
+                sums[i].Failed += factor * added[i].Failed;
+                sums[i].Micros += factor * added[i].Micros;
+            }
         }
     }
 }

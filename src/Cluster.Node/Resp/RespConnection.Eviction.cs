@@ -41,7 +41,7 @@ internal sealed partial class RespConnection
     {
         int reads = Volatile.Read(ref _reads);
         bool isIdle = reads == _readsAtIdleTick && Volatile.Read(ref _head) == Volatile.Read(ref _tail) && !_sink.IsFlushing;
-        isIdle &= !IsSubscribed && !session.IsMonitor;
+        isIdle &= !IsSubscribed && !session.IsMonitor && !_isPaused;
         _readsAtIdleTick = reads;
         return _idleTicks = isIdle ? _idleTicks + 1 : 0;
     }

@@ -30,9 +30,11 @@ internal sealed partial class RespConnection
             _window.Complete(round.Cost, round.CostInFlight, round.Millis);
             try
             {
+                round.Report(services, session);
                 if (_sink.IsClosed) DropUnread(round);
+                else if (round.IsMuted) await DiscardRepliesAsync(round).ConfigureAwait(false);
                 else if (_lane.HasChainEnded || round.ReplyBytes > ReplySink.SliceBytes || round.ListsKeys)
-                    await StreamAsync(round).ConfigureAwait(false);
+                    await StreamAsync(round, _sink).ConfigureAwait(false);
                 else round.Write(_sink.Buffer);
             }
             catch (Exception e)
@@ -60,10 +62,10 @@ internal sealed partial class RespConnection
         await _sink.FlushAsync().ConfigureAwait(false);
     }
 
-    private async ValueTask StreamAsync(ReplyRound round)
+    private async ValueTask StreamAsync(ReplyRound round, ReplySink sink)
     {
         if (_lane.HasChainEnded && _head >= _orderedUntil) await OrderDeferredAsync().ConfigureAwait(false);
-        await round.StreamAsync(_sink).ConfigureAwait(false);
+        await round.StreamAsync(sink).ConfigureAwait(false);
         if (_sink.IsClosed) DropUnread(round);
         else round.Drop();
     }

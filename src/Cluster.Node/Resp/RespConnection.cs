@@ -87,7 +87,11 @@ internal sealed partial class RespConnection(RespServices services, ClientSessio
         _roomAvailable.Set();
     }
 
-    private void CancelRead() => transport.Input.CancelPendingRead();
+    private void CancelRead()
+    {
+        transport.Input.CancelPendingRead();
+        if (_isPaused) WakeReader();
+    }
 
     private async Task ReadAsync(CancellationToken stopping)
     {
@@ -106,7 +110,8 @@ internal sealed partial class RespConnection(RespServices services, ClientSessio
 
             _received.ReleaseIfEmpty();
             ChargeInput();
-            if (lacksRoom && (hasEnded || !TryReadAhead()))
+            if (_isPaused && stopping.IsCancellationRequested) return;
+            if (_isPaused || (lacksRoom && (hasEnded || !TryReadAhead())))
             {
                 await _roomAvailable.WaitAsync().ConfigureAwait(false);
                 continue;
@@ -169,12 +174,17 @@ internal sealed partial class RespConnection(RespServices services, ClientSessio
         var round = slot ??= new ReplyRound(_lane);
         round.Begin(session.Protocol);
         _commands.Begin(round);
-        int most = CommandsAtMost();
+        var replies = session.Replies;
+        if (replies == ReplyMode.SkipNext) session.Replies = ReplyMode.On;
+        round.IsMuted = replies != ReplyMode.On;
+        _isPaused = false;
+        int most = replies == ReplyMode.SkipNext || services.SlowLog.ThresholdMicros == 0 ? 1 : CommandsAtMost();
         long costMax = _window.Bytes;
         while (round.Commands < most && round.FilledBytes < RoundBytesMax && round.Cost < costMax && !round.Sealed && !session.Closing
             && TryParse())
         {
             var arguments = new CommandArguments(_received.Unread, _parser.Arguments);
+            if (services.Pause.IsActive && arguments.Count > 0 && Pauses(arguments)) break;
             if (arguments.Count > 0 && _commands.MustWait(arguments))
             {
                 round.SealUntilAnswered();
@@ -194,7 +204,12 @@ internal sealed partial class RespConnection(RespServices services, ClientSessio
 
         _commands.End();
         _waitsForAnswers = round.WaitsForAnswers;
-        if (round.Commands == 0) return _hasParsedCommand;
+        if (round.Commands == 0)
+        {
+            session.Replies = replies;
+            return _hasParsedCommand && !_isPaused;
+        }
+
         round.CostInFlight = _window.Submit(round.Cost);
         Volatile.Write(ref _tail, _tail + 1);
         round.Submit(_commands.Backend?.Router, services.Metrics, _chain);

@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using System.Net;
 using Cluster.Actors.Archive;
 using Cluster.Actors.Peers;
-using Cluster.Actors.Peers.Security;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
 using Cluster.Actors.Slots;
@@ -60,8 +59,7 @@ public sealed class RespServices(Guid nodeId, string nodeName, string version, R
     /// <summary>The commit policy of new connections.</summary>
     public WritePolicy DefaultPolicy { get; init; } = WritePolicy.Quorum;
 
-    /// <summary>The client passwords, if any.</summary>
-    public SharedSecrets Passwords { get; init; } = new();
+    internal AccessControl Access { get; init; } = new([]);
 
     /// <summary>The staleness limit of new connections. Zero means no limit.</summary>
     public TimeSpan MaxStaleness { get; init; }
@@ -84,6 +82,14 @@ public sealed class RespServices(Guid nodeId, string nodeName, string version, R
 
     public ClientRegistry Clients { get; } = new();
 
+    internal ClientPause Pause { get; } = new();
+
+    internal SlowLog SlowLog { get; } = new();
+
+    internal LatencyMonitor Latency { get; } = new();
+
+    internal ErrorCounts Errors { get; } = new();
+
     /// <summary>What CONFIG SET gave the settings without an effect, by name.</summary>
     internal ConcurrentDictionary<string, string> IgnoredSettings { get; } = new();
 
@@ -104,6 +110,8 @@ public sealed class RespServices(Guid nodeId, string nodeName, string version, R
     {
         Clients.ResetCounts();
         Metrics.ResetStatistics();
+        Errors.Reset();
+        Access.Log.ResetTotals();
     }
 
     internal TrackingTable Tracking { get; } = new();
@@ -116,7 +124,7 @@ public sealed class RespServices(Guid nodeId, string nodeName, string version, R
     /// <summary>Gives a connection this node's defaults. They apply even to commands forwarded to other nodes.</summary>
     internal ClientSession ApplyDefaults(ClientSession session)
     {
-        session.IsKnown = !Passwords.AreNeeded;
+        Access.SignOut(session);
         (session.Policy, session.MaxStaleness, session.Scope) = (DefaultPolicy, MaxStaleness, KeyScope);
         return session;
     }

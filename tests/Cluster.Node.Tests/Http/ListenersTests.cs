@@ -86,7 +86,7 @@ public class ListenersTests
     public async Task Commands_are_rejected_until_the_client_authenticates()
     {
         var services = new RespServices(Guid.NewGuid(), "node-1", "1.2.3", Routing.Forward, new FixedTopology(),
-            new RespMetrics()) { Passwords = SharedSecrets.OfPasswords(["next", "former"]) };
+            new RespMetrics()) { Access = new AccessControl(SharedSecrets.OfPasswords(["next", "former"]).Hashes) };
         await using var listeners = await Listeners.StartAsync(
             SettingsLoader.Load([], ["cluster.resp.port=0", "cluster.http.port=0"], null).Settings, services, _health,
             NullLoggerFactory.Instance);
@@ -113,7 +113,7 @@ public class ListenersTests
     public async Task An_oversized_command_before_authentication_closes_the_connection(string begin, string more = "")
     {
         var services = new RespServices(Guid.NewGuid(), "node-1", "1.2.3", Routing.Forward, new FixedTopology(),
-            new RespMetrics()) { Passwords = SharedSecrets.OfPasswords(["secret"]) };
+            new RespMetrics()) { Access = new AccessControl(SharedSecrets.OfPasswords(["secret"]).Hashes) };
         await using var listeners = await Listeners.StartAsync(
             SettingsLoader.Load([], ["cluster.resp.port=0", "cluster.http.port=0"], null).Settings, services, _health,
             NullLoggerFactory.Instance);

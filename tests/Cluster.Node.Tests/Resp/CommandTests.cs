@@ -38,7 +38,7 @@ public class CommandTests
         { "CLIENT SETNAME me", "+OK" },
         { "CLIENT GETNAME", "$-1" },
         { "CLIENT SETINFO lib-name x", "+OK" },
-        { "CLIENT FROB", "-ERR unknown subcommand or wrong number of arguments for 'FROB' of CLIENT" },
+        { "CLIENT FROB", "-ERR unknown subcommand 'FROB'. Try CLIENT HELP." },
         { "CONFIG GET save", "*2|$4|save|$0|" },
         { "CONFIG GET maxmem*y", "*4|$9|maxmemory|$1|0|$16|maxmemory-policy|$10|noeviction" },
         { "COMMAND COUNT", ":52" },

@@ -16,7 +16,7 @@ public class IntrospectionTests
     [InlineData("COMMAND DOCS", "|pure-token|$5|token|$7|KEEPTTL|")]
     [InlineData("COMMAND", "|lastkey|:-1|$7|keystep|:2|")]
     [InlineData("COMMAND LIST FILTERBY ACLCAT admin", "|$6|config|")]
-    [InlineData("CLUSTER HELP", "|+SCOPE|")]
+    [InlineData("CLUSTER HELP", "|+SCOPE [NODE | CLUSTER]|")]
     public async Task A_reply_is_well_formed_and_has_what_tools_read(string command, string part)
     {
         await using var client = new RespClient(new FakeShards());
@@ -27,10 +27,10 @@ public class IntrospectionTests
     [Fact]
     public void The_documented_arguments_fit_the_arity()
     {
-        foreach (var spec in CommandTable.All)
+        foreach (var spec in CommandTable.WithSubcommands)
         {
-            int required = CommandSyntax.Of(spec).Where(one => !one.Flags.Contains("optional")).Sum(one => one.Parts?.Length ?? 1);
-            Assert.Equal((spec.Name, Math.Abs(spec.Arity) - 1), (spec.Name, required));
+            int words = spec.Name.Split('|').Length + CommandSyntax.Parse(spec.Syntax).Sum(argument => argument.WordsMin);
+            Assert.True(spec.Accepts(words), $"{spec.Name} has arity {spec.Arity}, but its syntax needs {words} words");
         }
     }
 
@@ -43,6 +43,6 @@ public class IntrospectionTests
         foreach (string command in (string[])["SET a 0", "CONFIG RESETSTAT", "SET a 1", "SET b 1 EX 1000", "SET c"])
             await client.CallAsync(command.Split(' '));
         Assert.Contains("db0:keys=2,expires=1,", await client.CallAsync("INFO", "keyspace"));
-        Assert.Contains("cmdstat_set:calls=2,rejected_calls=1", await client.CallAsync("INFO", "commandstats"));
+        Assert.Matches("cmdstat_set:calls=2,usec=[^|]*,rejected_calls=1,failed_calls=0", await client.CallAsync("INFO", "commandstats"));
     }
 }

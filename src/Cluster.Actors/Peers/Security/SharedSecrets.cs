@@ -39,6 +39,9 @@ public sealed class SharedSecrets
     /// <summary>Whether authentication is required.</summary>
     public bool AreNeeded => _keys.Length > 0;
 
+    /// <summary>SHA-256 in lower-case hexadecimal, as access control keeps passwords.</summary>
+    public IEnumerable<string> Hashes => _keys.Select(key => Convert.ToHexStringLower(SHA256.HashData(key)));
+
     /// <param name="text">Secrets as <see cref="WordsOf"/> splits them. One line of short words is one secret, a passphrase.</param>
     /// <exception cref="FormatException">One is too short.</exception>
     public void Replace(string text)

@@ -4,12 +4,14 @@ using System.Runtime.InteropServices;
 namespace Cluster.Actors.Shards;
 
 // The value of a Call, little-endian: `i32 count`, per argument `i32 offset, i32 length`, then the bytes into which the offsets point.
+// For the script of a restricted user, its `Permissions.Encoded` follow the last argument.
 public sealed partial class CommandBatch
 {
     private const int RangeBytes = 8;
 
     /// <summary>Appends a <see cref="CommandKind.Call"/> of a data command.</summary>
-    public int AddCall(CommandArguments arguments, bool writes, int protocol, CommandFlags flags = CommandFlags.None)
+    public int AddCall(
+        CommandArguments arguments, bool writes, int protocol, CommandFlags flags = CommandFlags.None, Permissions? caller = null)
     {
         ref var command = ref NewCommand(
             CommandKind.Call, flags | (writes ? CommandFlags.None : CommandFlags.ReadsOnly) | (protocol == 3 ? CommandFlags.Resp3 : 0));
@@ -18,6 +20,7 @@ public sealed partial class CommandBatch
         var ranges = MemoryMarshal.Cast<byte, ArgumentRange>(header[sizeof(int)..]);
         for (int i = 0, offset = 0; i < ranges.Length; offset += arguments[i++].Length) ranges[i] = new(offset, arguments[i].Length);
         for (int i = 0; i < arguments.Count; i++) _arguments.Append(arguments[i]);
+        if (caller is not null) _arguments.Append(caller.Encoded);
         command.ValueLength = _arguments.Length - command.KeyOffset;
         return Count - 1;
     }
@@ -26,6 +29,13 @@ public sealed partial class CommandBatch
     {
         var ranges = RangesOf(Value(index), out var bytes);
         return new CommandArguments(bytes, ranges);
+    }
+
+    /// <summary>The encoded permissions of the call's user. Empty if the user may do everything.</summary>
+    internal ReadOnlySpan<byte> CallerOf(int index)
+    {
+        var last = RangesOf(Value(index), out var bytes)[^1];
+        return bytes[(last.Start + last.Length)..];
     }
 
     /// <summary>The reply of a data command.</summary>

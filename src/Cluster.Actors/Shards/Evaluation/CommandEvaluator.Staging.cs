@@ -187,6 +187,7 @@ internal sealed partial class CommandEvaluator
 
         _reply.Clear();
         BeginCall(batch[index].Flags);
+        _nested.RunAs(batch.CallerOf(index));
         CommandCall.Run(command, arguments, _staged.Keyspace, (batch[index].Flags & CommandFlags.Resp3) != 0 ? 3 : 2, _reply);
         var reply = _reply.Span;
         if (reply.Length > _replyBytesMax) throw ReplyBuffer.TooLarge();

@@ -11,15 +11,34 @@ internal sealed class NestedCommands(CommandEvaluator evaluator) : IShardCommand
     private readonly List<int> _keys = [];
     private ReplyBuffer _reply = null!;
     private int _protocol;
+    private Permissions? _caller;
+    private byte[] _encodedCaller = [];
 
     public Keyspace Keyspace { get; set; } = null!;
 
     public CommandInfo? Find(ReadOnlySpan<byte> name) => Index.Find(name);
 
+    /// <summary>Empty permissions allow everything. Those of the last call are kept, so that a busy user's are decoded once.</summary>
+    public void RunAs(ReadOnlySpan<byte> permissions)
+    {
+        if (permissions.SequenceEqual(_encodedCaller)) return;
+        _caller = permissions.IsEmpty ? null : Permissions.Decode(permissions);
+        _encodedCaller = permissions.ToArray();
+    }
+
+    public bool Allows(CommandInfo command, CommandArguments arguments) => _caller?.Check(command, arguments, _keys) is null;
+
     public void Run(CommandInfo command, CommandArguments arguments, int protocol, ReplyBuffer reply)
     {
         (_reply, _protocol) = (reply, protocol);
         Keyspace.Spend(4);
+        if (_caller?.Check(command, arguments, _keys) is { } denial)
+        {
+            string prefix = denial.Reason == DenialReason.SortPattern ? "ERR " : "ERR ACL failure in script: ";
+            Fail(prefix + denial.Describe(_caller.User, arguments, namesObject: false));
+            return;
+        }
+
         foreach (int key in command.Keys.Find(arguments, _keys))
         {
             if (Keyspace.Staged.Owns(arguments[key])) continue;

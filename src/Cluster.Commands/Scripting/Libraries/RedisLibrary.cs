@@ -149,7 +149,7 @@ internal sealed class RedisLibrary
         var arguments = _arguments.Arguments;
         if (Find(arguments[0]) is not { } command) return Fail(lua, "Invalid command passed to redis.acl_check_cmd()");
         if (!command.Accepts(arguments.Count)) return Fail(lua, "Wrong number of args calling Redis command from script");
-        return lua.Push(true);
+        return lua.Push(_keys.Commands.Allows(command, arguments));
     }
 
     private int SetProtocol(LuaStack lua)

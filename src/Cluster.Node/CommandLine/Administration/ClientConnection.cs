@@ -13,6 +13,7 @@ internal static class ClientConnection
 {
     public const string PasswordVariable = "CLUSTER_PASSWORD";
 
+    private const string UserVariable = "CLUSTER_USER";
     private const string Tls = "tls://";
     private const int LineBytesMax = 4096;
 
@@ -62,9 +63,11 @@ internal static class ClientConnection
     /// <summary>Detects a missing or wrong password now, not after hours of work.</summary>
     private static async Task IntroduceAsync(Stream stream, string? password, CancellationToken cancellation)
     {
-        string request = string.IsNullOrEmpty(password)
-            ? "*1\r\n$4\r\nPING\r\n"
-            : string.Create(CultureInfo.InvariantCulture, $"*2\r\n$4\r\nAUTH\r\n${Encoding.UTF8.GetByteCount(password)}\r\n{password}\r\n");
+        string[] command = Environment.GetEnvironmentVariable(UserVariable) is { Length: > 0 } user ? ["AUTH", user, password ?? ""]
+            : string.IsNullOrEmpty(password) ? ["PING"]
+            : ["AUTH", password];
+        string request = $"*{command.Length}\r\n"
+            + string.Concat(command.Select(word => $"${Encoding.UTF8.GetByteCount(word)}\r\n{word}\r\n"));
         await stream.WriteAsync(Encoding.UTF8.GetBytes(request), cancellation).ConfigureAwait(false);
         var line = new StringBuilder();
         byte[] next = new byte[1];

@@ -86,7 +86,7 @@ internal sealed class Listeners : IAsyncDisposable
             throw Occupied(e, settings);
         }
 
-        var ticks = new Timer(_ => resp.Guard.Tick(), null, ClientGuard.TickInterval, ClientGuard.TickInterval);
+        var ticks = new Timer(_ => Tick(resp), null, ClientGuard.TickInterval, ClientGuard.TickInterval);
         IDisposable?[] owned = [topology, slots, archive, ticks, tlsServices];
         return new Listeners(server, transports, owned, respOptions!.IPEndPoint!.Port, httpOptions!.IPEndPoint!.Port);
     }
@@ -100,6 +100,12 @@ internal sealed class Listeners : IAsyncDisposable
         await _server.StopAsync(soon.Token).ConfigureAwait(false);
         _server.Dispose();
         foreach (var owned in _owned) owned?.Dispose();
+    }
+
+    private static void Tick(RespServices resp)
+    {
+        resp.Guard.Tick();
+        resp.Pause.EndIfDue(resp.Clients);
     }
 
     private static (ConnectionGate Clients, ConnectionGate Http) LimitClients(ClusterSettings settings, RespServices resp)

@@ -73,12 +73,7 @@ internal static class ClientCommands
         }
         else if (arguments.Is(1, "INFO"u8) && arguments.Count == 2) ClientList.Info(ref output, session);
         else if (arguments.Is(1, "LIST"u8)) ClientList.List(ref output, router, arguments);
-        else if ((arguments.Is(1, "NO-EVICT"u8) || arguments.Is(1, "NO-TOUCH"u8)) && arguments.Count == 3)
-        {
-            if (arguments.Is(2, "ON"u8) || arguments.Is(2, "OFF"u8)) output.Ok();
-            else output.Error("ERR syntax error"u8);
-        }
-        else Subcommands.HelpOrRefuse(ref output, "client", arguments);
+        else if (!ClientControl.TryAnswer(ref output, router, arguments)) Subcommands.HelpOrRefuse(ref output, "client", arguments);
         output.Flush();
         router.Round.EndLocal(from);
     }

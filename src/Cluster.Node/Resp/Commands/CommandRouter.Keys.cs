@@ -45,7 +45,8 @@ internal sealed partial class CommandRouter : ICommandSink
         else if (!TryBatchFor(arguments[keys[0]], !writes, out index)) return;
         var batch = _round.Batch(index);
         int before = batch.ArgumentBytes;
-        _round.AddSingle(index, batch.AddCall(arguments, writes, _round.Protocol, flags));
+        var caller = command.Group == CommandGroup.Scripting ? session.User.Restrictions : null;
+        _round.AddSingle(index, batch.AddCall(arguments, writes, _round.Protocol, flags, caller));
         _round.ArgumentBytes += batch.ArgumentBytes - before;
     }
 

@@ -57,16 +57,24 @@ internal sealed partial class CommandRouter(RespServices services, ClientSession
     public void Execute(CommandArguments arguments)
     {
         var spec = CommandTable.Find(arguments[0]);
+        var named = spec?.Resolve(arguments);
         var open = Transaction is { IsOpen: true } ? Transaction : null;
+        session.LastCommand = named?.Number ?? -1;
         if (spec is null) Unknown(arguments);
         else if (!session.IsKnown && (spec.Traits & CommandTraits.NoAuth) == 0) Fail("NOAUTH Authentication required."u8);
         else if (!spec.Accepts(arguments.Count)) FailArity(spec);
+        else if (named is null) Fail($"ERR unknown subcommand '{arguments.Text(1)}'. Try {spec.Name.ToUpperInvariant()} HELP.");
+        // The subcommands of CLUSTER explain their arguments in errors of their own.
+        else if (named != spec && !named.Accepts(arguments.Count) && named.Group != CommandGroup.Cluster) FailArity(named);
+        else if (session.User.Restrictions is { } restrictions && restrictions.Check(spec, arguments, _keys) is { } denial)
+            Deny(denial, arguments);
         else if (NamesReservedKey(spec, arguments)) Fail("ERR the key begins with the reserved prefix of system keys"u8);
         else if (IsRefusedToSubscriber(spec)) FailInSubscriberMode(spec);
         else if (Backend is null && (spec.Traits & CommandTraits.Loading) == 0) FailLoading(spec);
         else if (open is null || (spec.Traits & CommandTraits.EndsQueueing) != 0)
         {
-            Count(spec);
+            session.Counts[named].Calls++;
+            _round.Executes(named, arguments);
             if (session.NextWrite.IsPresent && (spec.Traits & CommandTraits.Write) != 0) ExecuteNamed(spec, arguments);
             else spec.Handler(this, arguments);
             Observe(spec, arguments);
@@ -74,8 +82,8 @@ internal sealed partial class CommandRouter(RespServices services, ClientSession
             if (session.NextWrite.IsPresent && _round.Batches > 0) _round.SealUntilAnswered();
             return;
         }
-        else if (TryQueue(open, spec, arguments)) return;
-        if (spec is not null) session.Counts[spec].Rejected++;
+        else if (TryQueue(open, spec, named, arguments)) return;
+        if (spec is not null) session.Counts[named ?? spec].Rejected++;
         if (open is { IsOpen: true }) open.IsBroken = true;
     }
 
@@ -94,8 +102,11 @@ internal sealed partial class CommandRouter(RespServices services, ClientSession
         {
             for (int i = 0; i < transaction.Count && commands.LocalLength <= ClientTransaction.BytesMax; i++)
             {
-                transaction.SpecOf(i).Handler(this, transaction.ArgumentsOf(i));
-                Observe(transaction.SpecOf(i), transaction.ArgumentsOf(i));
+                var spec = transaction.SpecOf(i);
+                var arguments = transaction.ArgumentsOf(i);
+                if (session.User.Restrictions?.Check(spec, arguments, _keys) is { } denial) Deny(denial, arguments);
+                else spec.Handler(this, arguments);
+                Observe(spec, arguments);
             }
         }
         finally
@@ -109,14 +120,15 @@ internal sealed partial class CommandRouter(RespServices services, ClientSession
     }
 
     /// <summary>False if the command is answered with an error.</summary>
-    private bool TryQueue(ClientTransaction transaction, CommandSpec spec, CommandArguments arguments)
+    private bool TryQueue(ClientTransaction transaction, CommandSpec spec, CommandSpec named, CommandArguments arguments)
     {
-        if ((spec.Traits & CommandTraits.NoMulti) != 0 || !IsOneShardEnough(spec)) Fail("ERR Command not allowed inside a transaction"u8);
+        if (((spec.Traits | named.Traits) & CommandTraits.NoMulti) != 0 || !IsOneShardEnough(spec))
+            Fail("ERR Command not allowed inside a transaction"u8);
         else if (KeysOf(spec, arguments) is [var key, ..] && RedirectedQueued(transaction, arguments[key])) return false;
         else if (!transaction.TryQueue(spec, arguments)) Fail("ERR the transaction is too large"u8);
         else
         {
-            Count(spec);
+            session.Counts[named].Calls++;
             Local("+QUEUED\r\n"u8);
             return true;
         }
@@ -150,6 +162,15 @@ internal sealed partial class CommandRouter(RespServices services, ClientSession
         int from = _round.LocalLength;
         var output = _round.BeginLocal();
         output.Raw(resp);
+        output.Flush();
+        _round.EndLocal(from);
+    }
+
+    public void Answer(LocalHandler handler, CommandArguments arguments)
+    {
+        int from = _round.LocalLength;
+        var output = _round.BeginLocal();
+        handler(ref output, this, arguments);
         output.Flush();
         _round.EndLocal(from);
     }
@@ -208,12 +229,6 @@ internal sealed partial class CommandRouter(RespServices services, ClientSession
         if (Redirected(key, read)) return false;
         batch = BatchFor(ShardOf(key), read);
         return true;
-    }
-
-    private void Count(CommandSpec spec)
-    {
-        session.Counts[spec].Calls++;
-        session.LastCommand = spec.Number;
     }
 
     private void FailArity(CommandSpec spec)

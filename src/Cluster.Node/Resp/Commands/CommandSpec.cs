@@ -1,6 +1,11 @@
+using System.Text;
+
 namespace Cluster.Node.Resp;
 
 internal delegate void CommandHandler(CommandRouter router, CommandArguments arguments);
+
+/// <summary>Writes the reply of a command that needs no shard.</summary>
+internal delegate void LocalHandler(ref RespOutput output, CommandRouter router, CommandArguments arguments);
 
 /// <summary>One line of the command table, with what a connection does for it.</summary>
 internal sealed class CommandSpec(
@@ -13,6 +18,25 @@ internal sealed class CommandSpec(
 
     public CommandHandler Handler { get; } = handler;
 
-    /// <summary>Its index in <see cref="CommandTable.All"/>.</summary>
+    /// <summary>Its index in <see cref="CommandTable.WithSubcommands"/>.</summary>
     public int Number { get; set; }
+
+    /// <summary>They are checked and counted by themselves, but routed as this command.</summary>
+    public CommandSpec[] Subcommands { get; } = [.. SubcommandTable.Of(name).Select(subcommand => new CommandSpec(subcommand, handler))];
+
+    /// <summary>Its cost can grow with the data. Redis does not call SET fast, but only because it may free a large value.</summary>
+    public bool MayBeSlow { get; } = (traits & CommandTraits.Fast) == 0 && name is not ("set" or "setex" or "psetex");
+
+    public bool IsIn(AclCategory category) => (AclCategories.Of(this) & category) != 0;
+
+    /// <summary>The subcommand that the arguments name, or this command if they name none. Null if the subcommand is unknown.</summary>
+    public CommandSpec? Resolve(CommandArguments arguments) =>
+        Subcommands.Length == 0 || arguments.Count < 2 ? this : FindSubcommand(arguments[1]);
+
+    public CommandSpec? FindSubcommand(ReadOnlySpan<byte> word)
+    {
+        foreach (var subcommand in Subcommands)
+            if (Ascii.EqualsIgnoreCase(word, subcommand.NameBytes.AsSpan(NameBytes.Length + 1))) return subcommand;
+        return null;
+    }
 }

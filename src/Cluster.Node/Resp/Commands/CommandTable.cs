@@ -1,3 +1,4 @@
+using System.Text;
 using Cluster.Actors.Shards;
 using static Cluster.Commands.CommandTraits;
 using static Cluster.Commands.KeyPositions;
@@ -14,7 +15,7 @@ internal static class CommandTable
     private const CommandTraits Control = Fast | EndsQueueing;
     private const string Subcommand = "subcommand [argument ...]";
 
-    public static readonly CommandSpec[] All = Numbered(
+    public static readonly CommandSpec[] All =
     [
         .. CommandInfo.InGroup<CommandSpec>(CommandGroup.Connection,
         [
@@ -28,7 +29,7 @@ internal static class CommandTable
             new("quit", -1, Early | NoAuth | EndsQueueing, NoKey, "", "Closes the connection after the pending replies.",
                 ConnectionCommands.Quit),
             new("reset", 1, Early | NoAuth | EndsQueueing, NoKey, "", "Gives the connection the state of a new one.", ResetCommand.Reset),
-            new("client", -2, Early, NoKey, Subcommand, "Inspects and names this node's client connections.", ClientCommands.Client),
+            new("client", -2, Early, NoKey, Subcommand, "Inspects and controls this node's connections.", ClientCommands.Client),
         ]),
         .. CommandInfo.InGroup<CommandSpec>(CommandGroup.Cluster,
         [
@@ -40,10 +41,18 @@ internal static class CommandTable
         ]),
         .. CommandInfo.InGroup<CommandSpec>(CommandGroup.Server,
         [
-            new("command", -1, Early, NoKey, "[subcommand] [argument ...]", "Describes the supported commands.", CommandCatalog.Command),
-            new("config", -2, Admin | Loading, NoKey, Subcommand, "Shows the Redis settings that client libraries read.",
+            new("command", -1, Early, NoKey, "[subcommand] [argument ...]", "Describes the supported commands.",
+                Local(CommandCatalog.Answer)),
+            new("acl", -2, Loading, NoKey, Subcommand, "Manages the users of this node.", Local(AclCommand.Answer)),
+            new("slowlog", -2, Admin | Loading, NoKey, Subcommand, "Shows this node's slow commands.", Local(SlowLog.Answer)),
+            new("latency", -2, Admin | Loading, NoKey, Subcommand, "Shows this node's latency spikes.", Local(LatencyMonitor.Answer)),
+            new("memory", -2, ReadOnly, ObjectCommands.MemoryUsage.Keys, Subcommand, "Describes the memory of a key or of this node.", Memory),
+            new("time", 1, Early, NoKey, "", "Returns the time of this node.", Local(ServerCommands.Time)),
+            new("role", 1, Early, NoKey, "", "Says master, because every node accepts writes.", Local(ServerCommands.Role)),
+            new("lastsave", 1, Early, NoKey, "", "Returns the current time, because every write is saved.", Local(ServerCommands.LastSave)),
+            new("config", -2, Admin | Loading, NoKey, Subcommand, "Shows and changes the settings of this node.",
                 ConfigCommand.Config),
-            new("info", -1, Loading, NoKey, "[section ...]", "Returns this node's status and statistics.", InfoCommand.Info),
+            new("info", -1, Loading | Dangerous, NoKey, "[section ...]", "Returns this node's status and statistics.", InfoCommand.Info),
             new("monitor", 1, Admin | Loading | NoMulti, NoKey, "", "Shows the commands that this node accepts.", Monitors.Monitor),
             new(WholeShardCommands.Size, ShardWideCommands.Size),
             new(WholeShardCommands.FlushAll, ShardWideCommands.FlushAll),
@@ -82,12 +91,31 @@ internal static class CommandTable
         .. KeyCommand.All.Select(command => new CommandSpec(command, command.Handler.Invoke)),
         .. DataCommands.All.Select(command =>
             new CommandSpec(command, ScriptRouting.HandlerOf(command) ?? ((router, arguments) => router.Call(command, arguments)))),
-    ]);
+    ];
+
+    /// <summary>Each command is followed by its subcommands.</summary>
+    public static readonly CommandSpec[] WithSubcommands = Numbered([.. All.SelectMany(command => command.Subcommands.Prepend(command))]);
 
     private static readonly CommandIndex<CommandSpec> Index = new(All);
 
     /// <summary>Null if there is no such command. Case does not matter.</summary>
     public static CommandSpec? Find(ReadOnlySpan<byte> name) => Index.Find(name);
+
+    /// <summary>Also finds a subcommand, like `client|list`.</summary>
+    public static CommandSpec? FindByFullName(string name) => name.Split('|') switch
+    {
+        [var command] => Find(Encoding.ASCII.GetBytes(command)),
+        [var command, var word] => FindByFullName(command)?.FindSubcommand(Encoding.ASCII.GetBytes(word)),
+        _ => null,
+    };
+
+    private static CommandHandler Local(LocalHandler handler) => (router, arguments) => router.Answer(handler, arguments);
+
+    private static void Memory(CommandRouter router, CommandArguments arguments)
+    {
+        if (arguments.Is(1, "USAGE"u8)) router.Call(ObjectCommands.MemoryUsage, arguments);
+        else router.Answer(MemoryCommand.Answer, arguments);
+    }
 
     private static CommandSpec[] Numbered(CommandSpec[] commands)
     {

@@ -42,7 +42,7 @@ internal static class ConnectionCommands
         }
 
         string? name = null;
-        bool known = router.Session.IsKnown;
+        int credentials = 0;
         while (next < arguments.Count)
         {
             if (arguments.Is(next, "SETNAME"u8) && next + 1 < arguments.Count)
@@ -52,8 +52,7 @@ internal static class ConnectionCommands
             }
             else if (arguments.Is(next, "AUTH"u8) && next + 2 < arguments.Count)
             {
-                if (!IsPassword(router, arguments[next + 1], arguments[next + 2])) return;
-                known = true;
+                credentials = next + 1;
                 next += 3;
             }
             else
@@ -63,7 +62,8 @@ internal static class ConnectionCommands
             }
         }
 
-        if (!known)
+        if (credentials > 0 && !TrySignIn(router, arguments, arguments[credentials], arguments[credentials + 1])) return;
+        if (!router.Session.IsKnown)
         {
             router.Fail("NOAUTH HELLO must be called with the client already authenticated, "
                 + "otherwise the HELLO <proto> AUTH <user> <pass> option can be used to authenticate the client and select the RESP "
@@ -71,14 +71,13 @@ internal static class ConnectionCommands
             return;
         }
 
-        router.Session.IsKnown = true;
         if (name is not null) router.Session.Name = name;
         router.Session.Protocol = protocol;
         router.Round.Seal(); // the replies of a round have one version
         Describe(router, protocol);
     }
 
-    /// <summary>AUTH [user] password: there is one user, "default".</summary>
+    /// <summary>AUTH [user] password</summary>
     public static void Authenticate(CommandRouter router, CommandArguments arguments)
     {
         if (arguments.Count > 3)
@@ -87,25 +86,27 @@ internal static class ConnectionCommands
             return;
         }
 
-        if (arguments.Count == 2 && !router.Services.Passwords.AreNeeded)
+        if (arguments.Count == 2 && router.Services.Access.Default.Rules.NeedsNoPassword)
         {
             router.Fail("ERR AUTH <password> called without any password configured for the default user. "u8
                 + "Are you sure your configuration is correct?"u8);
             return;
         }
 
-        if (!IsPassword(router, arguments.Count == 3 ? arguments[1] : "default"u8, arguments[^1])) return;
-        router.Session.IsKnown = true;
-        router.Ok();
+        if (TrySignIn(router, arguments, arguments.Count == 3 ? arguments[1] : "default"u8, arguments[^1])) router.Ok();
     }
 
-    /// <summary>Replies with an error if the credentials are wrong. An authenticated client stays authenticated.</summary>
-    private static bool IsPassword(CommandRouter router, ReadOnlySpan<byte> user, ReadOnlySpan<byte> password)
+    /// <summary>Replies with an error if the credentials are wrong. An authenticated client then stays what it is.</summary>
+    private static bool TrySignIn(CommandRouter router, CommandArguments arguments, ReadOnlySpan<byte> name, ReadOnlySpan<byte> password)
     {
-        var passwords = router.Services.Passwords;
+        var access = router.Services.Access;
+        if (access.Authenticate(name, password) is { } user)
+        {
+            (router.Session.User, router.Session.IsKnown) = (user, true);
+            return true;
+        }
 
-        // Always check both, so that timing does not reveal which was wrong.
-        if ((!passwords.AreNeeded || passwords.Contain(password)) & user.SequenceEqual("default"u8)) return true;
+        access.Log.Add("auth", "toplevel", arguments[0], name, router.Session);
         router.Fail("WRONGPASS invalid username-password pair or user is disabled."u8);
         return false;
     }

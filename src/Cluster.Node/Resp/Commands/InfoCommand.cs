@@ -13,7 +13,7 @@ internal static class InfoCommand
     public const string RedisVersion = "7.2.0";
 
     private static readonly string[] Sections =
-        ["server", "clients", "memory", "persistence", "stats", "replication", "cpu", "commandstats", "cluster", "keyspace"];
+        ["server", "clients", "memory", "persistence", "stats", "replication", "cpu", "commandstats", "errorstats", "cluster", "keyspace"];
 
     public static void Info(CommandRouter router, CommandArguments arguments)
     {
@@ -156,10 +156,13 @@ internal static class InfoCommand
 
     private static void CommandStats(CommandCounts counts, Action<string, object> line)
     {
-        foreach (var spec in CommandTable.All)
+        foreach (var spec in CommandTable.WithSubcommands)
         {
-            var (calls, rejected) = counts[spec];
-            if (calls + rejected > 0) line("cmdstat_" + spec.Name, $"calls={calls},rejected_calls={rejected}");
+            var (calls, rejected, failed, micros) = counts[spec];
+            if (calls + rejected == 0) continue;
+            line("cmdstat_" + spec.Name, string.Create(CultureInfo.InvariantCulture,
+                $"calls={calls},usec={micros},usec_per_call={micros / (double)Math.Max(calls, 1):F2},"
+                + $"rejected_calls={rejected},failed_calls={failed}"));
         }
     }
 
@@ -203,7 +206,7 @@ internal static class InfoCommand
                 Line("connected_clients", services.Clients.Count);
                 Line("tracking_clients", services.Tracking.Counts.Clients);
                 Line("maxclients", services.Guard.Limits.ConnectionsMax);
-                Line("blocked_clients", 0); // no command blocks
+                Line("blocked_clients", services.Clients.All.Count(session => session.Connection is { IsPaused: true }));
                 break;
             case "memory":
                 Memory(Line);
@@ -220,6 +223,11 @@ internal static class InfoCommand
                 Line("evicted_keys", 0);
                 Line("total_forks", 0);
                 Pushes(services, Line);
+                Line("total_error_replies", services.Errors.Total);
+                Line("acl_access_denied_auth", services.Access.Log.Total("auth"));
+                Line("acl_access_denied_cmd", services.Access.Log.Total("command"));
+                Line("acl_access_denied_key", services.Access.Log.Total("key"));
+                Line("acl_access_denied_channel", services.Access.Log.Total("channel"));
                 break;
             case "replication":
                 Line("role", "master");
@@ -232,6 +240,9 @@ internal static class InfoCommand
                 break;
             case "commandstats":
                 CommandStats(services.Clients.CountCommands(), Line);
+                break;
+            case "errorstats":
+                foreach (var (code, count) in services.Errors.ByCode()) Line("errorstat_" + code, $"count={count}");
                 break;
             case "keyspace":
                 Keyspace(router, Line);

@@ -9,6 +9,8 @@ internal static class ResetCommand
         router.Transaction?.Reset();
         session.Connection!.StopPushes();
         (session.Name, session.Protocol, session.ReadOnly, session.NextWrite) = ("", 2, false, default);
+        (session.Replies, session.NoEvict, session.NoTouch) = (ReplyMode.On, false, false);
+        router.Round.UnmutingReply = "+RESET\r\n";
         router.Services.ApplyDefaults(session);
         router.Round.Seal(); // the replies of a round have one version
         if (router.Backend is null) router.Local("+RESET\r\n"u8);

@@ -46,22 +46,19 @@ internal static class ConfigCommand
 
         var patterns = new List<byte[]>();
         for (int i = 2; i < arguments.Count; i++) patterns.Add(Encoding.ASCII.GetBytes(arguments.Text(i).ToLowerInvariant()));
-        var found = new SortedList<string, ConfigSetting>(StringComparer.Ordinal);
+        var found = new SortedList<string, string>(StringComparer.Ordinal);
         foreach (var setting in ConfigSettings.All)
         {
             foreach (string name in setting.Alias is null ? [setting.Name] : (string[])[setting.Name, setting.Alias])
             {
                 byte[] bytes = Encoding.ASCII.GetBytes(name);
-                if (patterns.Exists(pattern => GlobPattern.Matches(pattern, bytes))) found.Add(name, setting);
+                bool isWanted = patterns.Exists(pattern => GlobPattern.Matches(pattern, bytes));
+                if (isWanted && setting.Get(services) is { } value) found.Add(name, value);
             }
         }
 
         output.MapHeader(found.Count);
-        foreach (var (name, setting) in found)
-        {
-            output.Bulk(name);
-            output.Bulk(Encoding.Latin1.GetBytes(setting.Get(services)));
-        }
+        foreach (var (name, value) in found) output.Pair(name, value);
     }
 
     /// <summary>Applies all values or none. Returns an error or null.</summary>
@@ -90,5 +87,6 @@ internal static class ConfigCommand
         return null;
     }
 
-    private static string Failure(string name, string reason) => $"ERR CONFIG SET failed (possibly related to argument '{name}') - {reason}";
+    private static string Failure(string name, string reason) =>
+        $"ERR CONFIG SET failed (possibly related to argument '{name}') - {reason}";
 }

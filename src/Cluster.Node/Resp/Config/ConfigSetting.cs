@@ -13,8 +13,9 @@ internal readonly record struct ConfigChange(Action? Apply, string? Refusal)
 }
 
 /// <summary>A setting of CONFIG GET and CONFIG SET, under its name in Redis. Texts hold one character per byte (Latin-1).</summary>
+/// <param name="Get">Returns null to leave the setting out.</param>
 /// <param name="Check">Changes nothing itself, because CONFIG SET applies all its values or none.</param>
-internal sealed record ConfigSetting(string Name, Func<RespServices, string> Get, Func<RespServices, string, ConfigChange> Check)
+internal sealed record ConfigSetting(string Name, Func<RespServices, string?> Get, Func<RespServices, string, ConfigChange> Check)
 {
     private static readonly (string Suffix, long Factor)[] Units =
         [("kb", 1L << 10), ("mb", 1L << 20), ("gb", 1L << 30), ("k", 1000), ("m", 1000_000), ("g", 1000_000_000), ("b", 1), ("", 1)];

@@ -100,6 +100,7 @@ internal sealed partial class ReplyRound(ConnectionLane lane) : IBatchOwner
         WaitsForAnswers = false;
         Protocol = protocol;
         Sealed = false;
+        ClearStatistics();
         ArgumentBytes = 0;
         _pending = 1; // the reader's reference, released by Submit
     }

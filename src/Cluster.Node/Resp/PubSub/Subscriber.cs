@@ -4,7 +4,7 @@ namespace Cluster.Node.Resp;
 
 /// <summary>
 /// A connection's subscriptions. Its writer changes them in the order of the replies. Its reader looks at them only when no change is in
-/// flight.
+/// flight. Other threads take the lock.
 /// </summary>
 internal sealed class Subscriber(Broker broker, ClientSession session, ConnectionLane lane) : ISubscriber
 {
@@ -14,6 +14,7 @@ internal sealed class Subscriber(Broker broker, ClientSession session, Connectio
     /// <summary>From this size on, all subscribers share one copy of a payload.</summary>
     private const int SharedBytesMin = 16 << 10;
 
+    private readonly Lock _lock = new();
     private readonly TopicTable<bool> _topics = new();
     private readonly PushQueue _pushes = session.Connection!.Pushes;
 
@@ -27,16 +28,27 @@ internal sealed class Subscriber(Broker broker, ClientSession session, Connectio
 
     public byte[][] Names(TopicKind kind) => [.. _topics.All(kind).Keys];
 
+    /// <summary>Any thread.</summary>
+    public bool IsAllowedBy(Permissions permissions)
+    {
+        lock (_lock)
+            return Enum.GetValues<TopicKind>().All(kind => Names(kind).All(name => permissions.AllowChannel(name, kind == TopicKind.Pattern)));
+    }
+
     public void Add(TopicKind kind, ReadOnlySpan<byte> name)
     {
-        if (!_topics[kind].TryAdd(name, true)) return;
+        lock (_lock)
+            if (!_topics[kind].TryAdd(name, true)) return;
+        // The user's rules may have changed since the command was checked.
+        if (session.User.Restrictions?.AllowChannel(name, kind == TopicKind.Pattern) == false) session.Connection!.Close();
         lane.Charge(2 * name.Length + OverheadBytes);
         broker.Subscribe(this, kind, name);
     }
 
     public void Remove(TopicKind kind, ReadOnlySpan<byte> name)
     {
-        if (!_topics[kind].Remove(name)) return;
+        lock (_lock)
+            if (!_topics[kind].Remove(name)) return;
         lane.Charge(-(2 * name.Length + OverheadBytes));
         broker.Unsubscribe(this, kind, name);
     }

@@ -1,0 +1,71 @@
+using System.Diagnostics;
+using System.Runtime.InteropServices;
+using Cluster.Actors.Shards;
+
+namespace Cluster.Node.Resp;
+
+// What INFO, SLOWLOG and LATENCY learn from a round, and whether the client wants its replies.
+internal sealed partial class ReplyRound
+{
+    /// <summary>The commands that ran, each with the index of its plan.</summary>
+    private readonly List<(CommandSpec Spec, int Plan)> _executed = [];
+
+    private readonly CommandSample _sample = new();
+    private bool _mayBlock;
+
+    /// <summary>CLIENT REPLY has turned the replies off. The commands run all the same.</summary>
+    public bool IsMuted { get; set; }
+
+    /// <summary>The reply to a last command that turns the replies on again. A muted round sends only this.</summary>
+    public string? UnmutingReply { get; set; }
+
+    /// <summary>Called before the command's handler.</summary>
+    public void Executes(CommandSpec spec, CommandArguments arguments)
+    {
+        _executed.Add((spec, _plans.Count));
+        _mayBlock |= (spec.Traits & CommandTraits.Blocking) != 0;
+        _sample.Offer(spec, arguments);
+    }
+
+    /// <summary>Called once the round is complete. Its commands share its duration. Waiting in a blocking command is not slowness.</summary>
+    public void Report(RespServices services, ClientSession session)
+    {
+        long micros = _mayBlock ? 0 : (long)Stopwatch.GetElapsedTime(SubmittedAt).TotalMicroseconds;
+        long share = micros / _plans.Count;
+        var executed = CollectionsMarshal.AsSpan(_executed);
+        for (int plan = 0, next = 0; plan < _plans.Count; plan++)
+        {
+            var error = ErrorOf(_plans[plan]);
+            if (!error.IsEmpty) services.Errors.Count(error);
+            if (next == executed.Length || executed[next].Plan > plan) continue;
+            ref var count = ref session.Counts[executed[next++].Spec];
+            count.Micros += share;
+            if (!error.IsEmpty) count.Failed++;
+        }
+
+        services.SlowLog.Record(micros, _sample, session);
+        services.Latency.Record(micros / 1000);
+    }
+
+    private void ClearStatistics()
+    {
+        _executed.Clear();
+        _sample.Clear();
+        (_mayBlock, IsMuted, UnmutingReply) = (false, false, null);
+    }
+
+    /// <summary>The reply without its '-' if it is the error of the node or of one shard. Otherwise it is empty.</summary>
+    private ReadOnlySpan<byte> ErrorOf(Plan plan)
+    {
+        var resp = plan.Kind == PlanKind.Local ? _local.WrittenSpan.Slice(plan.From, plan.Count) : default;
+        if (plan.Kind == PlanKind.Single)
+        {
+            var batch = _batches[plan.From];
+            var kind = batch.ReplyTo(plan.Count).Kind;
+            if (kind == ReplyKind.Error) return batch.ReplyBytes(plan.Count);
+            if (kind == ReplyKind.Resp) resp = batch.ReplyBytes(plan.Count);
+        }
+
+        return resp is [(byte)'-', .. var error] ? error : default;
+    }
+}

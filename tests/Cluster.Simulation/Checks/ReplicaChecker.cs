@@ -25,6 +25,8 @@ internal sealed class ReplicaChecker(SimulatedWorld world, ShardGroup shard, Sim
     /// <summary>The last durable record of each deleted folder. Its acknowledgements may still be in transit.</summary>
     private readonly List<(long Incarnation, SeenRecord Last)> _deleted = [];
 
+    private readonly HashSet<(PageOwner, uint)> _seenPages = [];
+
     private SimulatedReplica? _replica;
     private long _incarnation;
     private Lsn _durable;
@@ -160,7 +162,7 @@ internal sealed class ReplicaChecker(SimulatedWorld world, ShardGroup shard, Sim
             bool hasFailedCondition = (batch[i].Kind, batch.ReplyTo(i).Kind) is (CommandKind.Set, ReplyKind.Nil) && !batch.MayBeAppended;
             if (hasFailedCondition)
                 shard.Checker.FoundKey(_replica!, BitConverter.ToInt32(batch.Key(i)), arrivedAt);
-            if (hasFailedCondition || batch[i].Kind == CommandKind.Get)
+            if (hasFailedCondition || batch[i] is { Kind: CommandKind.Get or CommandKind.Call, IsWrite: false })
                 shard.Checker.ServedRead(_replica!, _ledTerm, arrivedAt);
         }
 
@@ -300,31 +302,37 @@ internal sealed class ReplicaChecker(SimulatedWorld world, ShardGroup shard, Sim
     {
         int count = 0;
         Span<bool> isSeen = stackalloc bool[world.Clients.KeyCount];
+        _seenPages.Clear();
         for (var record = Log[through]; record.Lsn > after; record = record.Previous)
         {
+            foreach (var (owner, number, value) in record.Pages)
+            {
+                if (_seenPages.Add((owner, number)) && !Shows(new PageKey(owner, number).Span, value, 0, 0, committed))
+                    Fail($"page {number} of collection {owner} does not have the value of record {record.Lsn}");
+            }
+
             if (record.Change is not { } change || isSeen[change.Key])
                 continue;
             isSeen[change.Key] = true;
             count += change.Value is null ? 0 : 1;
-            if (!Shows(change, committed))
+            if (!Shows(MemoryMarshal.AsBytes<int>([change.Key]), change.Value, change.ExpiresAt, change.Tag, committed))
                 Fail($"key {change.Key} does not have the value of record {record.Lsn}");
         }
 
         return count;
     }
 
-    private bool Shows(SeenChange change, bool committed)
+    private bool Shows(ReadOnlySpan<byte> key, byte[]? expected, long expiresAt, byte tag, bool committed)
     {
-        var key = MemoryMarshal.AsBytes<int>([change.Key]);
         var found = committed ? Store.FindCommitted(key) : Store.Find(key);
-        if (found.PendingLsn > Log.Last.Lsn || found.Found != change.Value is not null)
+        if (found.PendingLsn > Log.Last.Lsn || found.Found != expected is not null)
             return false;
         if (!found.Found)
             return true;
         Span<byte> value = stackalloc byte[found.ValueLength(key.Length)];
         return Store.ReadFromDisk(found.Location, key, value) == ValueReadOutcome.Copied
-            && value.SequenceEqual(change.Value)
-            && found.ExpiresAt == change.ExpiresAt;
+            && value.SequenceEqual(expected)
+            && (found.ExpiresAt, found.Tag) == (expiresAt, tag);
     }
 
     private void CountCoverage(ReplicaCore core)

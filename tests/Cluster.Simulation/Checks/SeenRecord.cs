@@ -8,7 +8,13 @@ using Cluster.Storage.Time;
 namespace Cluster.Simulation.Checks;
 
 /// <summary>A put or, without a value, a delete. The simulated clients change one key per record.</summary>
-internal sealed record SeenChange(int Key, byte[]? Value, long ExpiresAt);
+internal sealed record SeenChange(int Key, byte[]? Value, long ExpiresAt, byte Tag);
+
+/// <summary>A put or, without a value, a delete of a page.</summary>
+internal sealed record SeenPage(PageOwner Owner, uint Number, byte[]? Value)
+{
+    public bool IsMarker => Number == uint.MaxValue;
+}
 
 /// <summary>A record that some leader has appended. There is one instance per record, so references can be compared.</summary>
 internal sealed class SeenRecord
@@ -23,14 +29,16 @@ internal sealed class SeenRecord
         Configuration = Kind == RecordKind.Configuration ? ConfigurationCodec.Read(Lsn, record.Payload) : previous.Configuration;
         if (record.HasStamp)
             (Stamp, SessionOpening) = (new SessionStamp(record.Stamp.Id, record.Stamp.Sequence), record.Stamp.Opening);
-        if (Kind == RecordKind.Keys && KeyOperationView.TryParse(record.Payload, out var operation))
+        if (Kind != RecordKind.Keys)
+            Payload = record.Payload.ToArray();
+        var rest = Kind == RecordKind.Keys ? record.Payload : default;
+        for (; KeyOperationView.TryParse(rest, out var operation); rest = rest[operation.Length..])
         {
             byte[]? value = operation.Kind == KeyOperationKind.Put ? operation.Value.ToArray() : null;
-            Change = new SeenChange(BitConverter.ToInt32(operation.Key), value, operation.ExpiresAt);
-        }
-        else
-        {
-            Payload = record.Payload.ToArray();
+            if (PageKey.Is(operation.Key))
+                Pages.Add(new SeenPage(PageOwner.Read(operation.Key[8..]), BitConverter.ToUInt32(operation.Key[^4..]), value));
+            else
+                Change = new SeenChange(BitConverter.ToInt32(operation.Key), value, operation.ExpiresAt, operation.Tag);
         }
 
         ExpiryOffset = Kind == RecordKind.Clock
@@ -69,6 +77,8 @@ internal sealed class SeenRecord
     public Lsn SessionOpening { get; }
 
     public SeenChange? Change { get; }
+
+    public List<SeenPage> Pages { get; } = [];
 
     /// <summary>Empty for a record that changes a key.</summary>
     public byte[] Payload { get; } = [];

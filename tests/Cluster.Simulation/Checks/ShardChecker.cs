@@ -24,6 +24,7 @@ internal sealed class ShardChecker(SimulatedWorld world, ShardGroup shard)
     /// <summary>By LSN: the term of the leader that committed the record.</summary>
     private readonly List<Term> _committedIn = [Term.None];
 
+    private readonly PageChecker _pages = new(world);
     private readonly WriteChecker _writes = new(world);
 
     public RecordPath Committed { get; } = new(shard.Records.Root);
@@ -84,6 +85,7 @@ internal sealed class ShardChecker(SimulatedWorld world, ShardGroup shard)
         _committedIn.Add(replica.Core.Term);
         Sessions.Committed(record);
         _writes.Committed(record);
+        _pages.Committed(record);
         shard.Slots.Committed(replica, record);
         if (record.Kind == RecordKind.Topology)
             replica.Node.Placement!.Committed(record.Payload);

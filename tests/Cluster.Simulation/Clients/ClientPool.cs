@@ -15,13 +15,16 @@ namespace Cluster.Simulation.Clients;
 internal sealed class ClientPool
 {
     private const int Clients = 4;
-    private const int KeysPerShard = 3;
+
+    /// <summary>One for each workload of strings, and a collection of any type.</summary>
+    private const int KeysPerShard = 4;
 
     private readonly SimulatedWorld _world;
     private readonly SimulationRandom _random;
     private readonly SimulatedClient[] _clients = new SimulatedClient[Clients];
     private readonly HistoryKey[] _keys;
     private readonly HistoryKey[] _fillerKeys;
+    private readonly HistoryKey[] _bulkKeys;
     private readonly List<Operation> _operations = [];
     private readonly long[] _servedAt;
     private readonly long _busyThinkMicros;
@@ -36,6 +39,7 @@ internal sealed class ClientPool
         _servedAt = new long[world.DataShards];
         _keys = new HistoryKey[world.DataShards * KeysPerShard];
         _fillerKeys = new HistoryKey[world.DataShards];
+        _bulkKeys = [.. Enumerable.Range(0, world.DataShards).Select(shard => NewKey(shard, KeyWorkload.Queue))];
         for (int i = 0; i < Clients; i++)
             _clients[i] = new SimulatedClient(world, this, random.Fork(), namesWrites: random.Chance(0.3));
         Restart();
@@ -220,6 +224,11 @@ internal sealed class ClientPool
     {
         _world.Trace($"client: #{operation.Id} gets {error}");
         string code = error[..error.IndexOf(' ', StringComparison.Ordinal)];
+        // A long reply is kept for a limited time, and a long command has one.
+        if (code == "APPLIED" && _world.Loop.Now - operation.InvokedAt > _world.Settings.Shards.WriteTimeout.TotalMicroseconds)
+            return Outcome.Unknown;
+        if (error.StartsWith("ERR the command was stopped", StringComparison.Ordinal))
+            return Outcome.Rejected;
         if (_world.Options.Scenario == Scenario.Transfers
             || code is not ("UNKNOWN" or "TRYAGAIN" or "CLUSTERDOWN" or "NOREPLICAS" or "MISCONF" or "SESSIONGAP"))
             _world.Fail($"operation {operation.Id} gets an unexpected error: {error}");
@@ -242,6 +251,8 @@ internal sealed class ClientPool
         PlanBackground(meanMicros);
         if (_random.Pick(_world.Nodes).Process is not { } process)
             return;
+        if (_random.Chance(0.015))
+            SendBulk(process, _random.Pick(_bulkKeys));
         var operation = NewOperation(_random.Pick(_fillerKeys), OperationKind.Set);
         operation.ValueBytes = (int)_random.Between(300, 1_300);
         var (connection, batch) = (new Connection(_world, process), CommandBatch.Rent());
@@ -254,6 +265,13 @@ internal sealed class ClientPool
         if (_random.Chance(0.2))
             Read(process, shard, fromReplica: true);
     });
+
+    private void SendBulk(NodeProcess process, HistoryKey key)
+    {
+        var batch = CommandBatch.Rent();
+        CollectionCodec.AddBulk(batch, key.Key, (int)_random.Between(20, 40), _random.Around(300_000) + 1);
+        new ClientBatch(_world, new Connection(_world, process), key.Shard, batch, static _ => { }).Send();
+    }
 
     /// <summary>Even a READONLY read returns only committed values.</summary>
     private void Read(NodeProcess process, int shard, bool fromReplica)
@@ -273,6 +291,14 @@ internal sealed class ClientPool
 
     private HistoryKey NewKey(int shard, KeyWorkload workload)
     {
+        if (workload >= KeyWorkload.Queue)
+        {
+            workload = (KeyWorkload)_random.Between((int)KeyWorkload.Queue, (int)KeyWorkload.SortedSet);
+            // A script may use only keys that hash to its shard, so other numbers are left out.
+            while (HashSlot.ToShard(HashSlot.Of(BitConverter.GetBytes(History.Count)), _world.DataShards) != shard)
+                History.Add(new HistoryKey(shard, History.Count, workload));
+        }
+
         History.Add(new HistoryKey(shard, History.Count, workload));
         return History[^1];
     }

@@ -7,7 +7,16 @@ internal enum KeyWorkload : byte
 {
     Register,
     Counter,
+
+    /// <summary>A string that is appended to.</summary>
     List,
+
+    // Collections. A queue and a stream keep the order of arrival, and the others that of the values.
+    Queue,
+    Stream,
+    Hash,
+    Set,
+    SortedSet,
 }
 
 /// <summary>A key and all operations on it.</summary>
@@ -23,8 +32,12 @@ internal sealed class HistoryKey(int shard, int key, KeyWorkload workload)
 
     public KeyWorkload Workload => workload;
 
+    public bool IsCollection => workload >= KeyWorkload.Queue;
+
+    public CollectionStates States => field ??= new CollectionStates(isSorted: workload >= KeyWorkload.Hash);
+
     /// <summary>A longer history, or one with more unknown outcomes, would take too long to check.</summary>
-    public bool IsFull => Operations.Count >= OperationsMax || Open >= OpenMax;
+    public bool IsFull => Operations.Count >= OperationsMax || Open >= (IsCollection ? OpenMax / 2 : OpenMax);
 
     /// <summary>The time of an unsafe recovery. Later operations are not checked.</summary>
     public long CheckedUntil { get; set; } = long.MaxValue;
@@ -51,7 +64,9 @@ internal sealed class HistoryKey(int shard, int key, KeyWorkload workload)
     public OperationKind DrawKind(SimulationRandom random) => (workload, random.Below(10)) switch
     {
         (_, < 3) => OperationKind.Get,
-        (_, 9) => OperationKind.Delete,
+        (_, 9) when !IsCollection || random.Chance(0.3) => OperationKind.Delete,
+        (KeyWorkload.Queue or KeyWorkload.SortedSet, >= 8) => OperationKind.Pop,
+        ( >= KeyWorkload.Queue, _) => OperationKind.Push,
         (KeyWorkload.Register, < 7) => OperationKind.Set,
         (KeyWorkload.Register, _) => OperationKind.SetIfAbsent,
         (KeyWorkload.Counter, _) => OperationKind.Increment,

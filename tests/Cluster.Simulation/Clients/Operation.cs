@@ -14,6 +14,12 @@ internal enum OperationKind : byte
     Increment,
     Append,
 
+    /// <summary>Adds an element to a collection.</summary>
+    Push,
+
+    /// <summary>Takes the first element of a collection.</summary>
+    Pop,
+
     /// <summary>A compare-and-delete by the leader. No client issues it.</summary>
     Expire,
 }

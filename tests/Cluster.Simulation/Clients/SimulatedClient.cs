@@ -154,7 +154,8 @@ internal sealed class SimulatedClient(SimulatedWorld world, ClientPool pool, Sim
     {
         // Only consecutive operations on the same key show whether their order is kept.
         if (random.Chance(0.5))
-            _workload = random.Pick([KeyWorkload.Register, KeyWorkload.Register, KeyWorkload.Counter, KeyWorkload.List]);
+            _workload = random.Chance(0.3) ? KeyWorkload.Queue
+                : random.Pick([KeyWorkload.Register, KeyWorkload.Register, KeyWorkload.Counter, KeyWorkload.List]);
         if (_watched is not { History.IsFull: false } read || read.History.Shard != shard)
             return pool.DrawOperation(shard, _workload, _readsMostly && random.Chance(0.9));
         _watched = null;

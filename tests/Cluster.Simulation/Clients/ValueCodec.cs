@@ -11,6 +11,8 @@ internal static class ValueCodec
     /// <summary>Returns the index of the operation's reply.</summary>
     public static int Add(CommandBatch batch, Operation operation)
     {
+        if (operation.History.IsCollection)
+            return CollectionCodec.Add(batch, operation);
         var key = MemoryMarshal.AsBytes<int>([operation.Key]);
         Span<long> words = stackalloc long[Math.Max(1, operation.ValueBytes / sizeof(long))];
         for (int i = 0; i < words.Length; i++)
@@ -37,6 +39,7 @@ internal static class ValueCodec
         { Kind: ReplyKind.Nil } => 0,
         { Kind: ReplyKind.Ok or ReplyKind.Array } => 1,
         { Kind: ReplyKind.Integer } reply => operation.Kind == OperationKind.Append ? reply.Integer / sizeof(long) : reply.Integer,
+        { Kind: ReplyKind.Resp } => CollectionCodec.ResultOf(batch, index, operation),
         { Kind: ReplyKind.Bulk } => Decode(operation.History.Workload, batch.ReplyBytes(index)),
         _ => Damaged,
     };

@@ -5,7 +5,10 @@ internal static class ValueModel
 {
     private const int CountBits = 16;
 
-    /// <summary>Get returns the state, Increment the new number and Append the number of parts. Other writes return 1 if applied.</summary>
+    /// <summary>
+    /// Get returns the state, Increment the new number and Pop the element. Append and the Push of a queue return the new length.
+    /// Other writes return 1 if applied.
+    /// </summary>
     public static (long State, long Result) Apply(Operation operation, long state) => operation.Kind switch
     {
         OperationKind.Get => (state, state),
@@ -15,6 +18,11 @@ internal static class ValueModel
         OperationKind.CompareAndSet => state == operation.Expected ? (operation.Value, 1) : (state, 0),
         OperationKind.Expire => (state == operation.Expected ? 0 : state, 0),
         OperationKind.Increment => (state + 1, state + 1),
+        OperationKind.Push => (
+            operation.History.States.With(state, operation.Value),
+            operation.History.Workload == KeyWorkload.Queue ? operation.History.States[state].Length + 1 : 1),
+        OperationKind.Pop =>
+            operation.History.States[state] is [var first, .. var rest] ? (operation.History.States.NumberOf(rest), first) : (0, 0),
         _ => (Append(state, operation.Value), CountOf(state) + 1),
     };
 

@@ -21,6 +21,9 @@ internal sealed class Coverage
     public long HeldBatchFetches, ReadsFromDisk, LogReadsFromDisk;
     public long ArgumentsSentAhead, ForwardsWithoutArguments, RecordsByReference, Parts, PartsKept, AppendsRejected;
 
+    // Collections.
+    public long Pages, CollectionsSwept, LongReplies, LongCommands;
+
     // Faults.
     public long Faults, MessagesLost, MessagesDuplicated, Partitions, OneWayPartitions, Splits;
     public long Crashes, CrashesOfAll, CrashesInFileOperations, Pauses, Suspensions, LateTicks, ActorRestarts, NodesLeft;
@@ -80,6 +83,7 @@ internal sealed class Coverage
             _ => 0,
         },
         ValueFetch => HeldBatchFetches++,
+        LongCommand => LongCommands++,
         BatchRead => ReadsFromDisk++,
         LogRead => LogReadsFromDisk++,
         LateTick => LateTicks++,

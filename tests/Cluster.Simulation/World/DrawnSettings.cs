@@ -40,6 +40,7 @@ internal sealed class DrawnSettings
             Reads = options.Reads ?? (random.Chance(0.5) ? ReadMode.Lease : ReadMode.Quorum),
             AnswerBytesMax = random.Chance(0.7) ? 512 : 4096,
             LargeBatchBytes = LargeBatchBytes,
+            ActorStepsMax = isWild && random.Chance(0.5) ? 0 : new ShardSettings().ActorStepsMax,
             QueueBatchesMax = _hasTightLimits ? 8 : 1024,
             ForwardsInFlightMax = _hasTightLimits ? 3 : 256,
             ParkAfter = TimeSpan.FromMilliseconds(random.Between(30, 500)),

@@ -1,0 +1,75 @@
+using System.Globalization;
+using System.Runtime.InteropServices;
+using System.Text;
+using Cluster.Actors.Shards;
+
+namespace Cluster.Simulation.Clients;
+
+/// <summary>
+/// Translates operations on collections into data commands, and their replies into the numbers of the model.
+/// An element is `&lt;value&gt;` repeated to some length, so that a few of them fill pages and long replies.
+/// </summary>
+internal static class CollectionCodec
+{
+    private const long Damaged = -1;
+
+    private static readonly CommandIndex<DataCommand> Commands = new(DataCommands.All);
+
+    /// <summary>Returns the index of the operation's reply.</summary>
+    public static int Add(CommandBatch batch, Operation operation)
+    {
+        string key = KeyOf(operation.Key), element = ElementOf(operation.Value), number = $"{operation.Value}";
+        return (operation.Kind, operation.History.Workload) switch
+        {
+            (OperationKind.Delete, _) => batch.Add(CommandKind.Delete, Encoding.Latin1.GetBytes(key)),
+            (OperationKind.Get, KeyWorkload.Queue) => Call(batch, "LRANGE", key, "0", "-1"),
+            (OperationKind.Get, KeyWorkload.Hash) => Call(batch, "HVALS", key),
+            (OperationKind.Get, KeyWorkload.Set) => Call(batch, "SMEMBERS", key),
+            (OperationKind.Get, KeyWorkload.SortedSet) => Call(batch, "ZRANGE", key, "0", "-1"),
+            (OperationKind.Get, _) => Call(batch, "XRANGE", key, "-", "+"),
+            (OperationKind.Push, KeyWorkload.Queue) => Call(batch, "RPUSH", key, element),
+            (OperationKind.Push, KeyWorkload.Hash) => Call(batch, "HSET", key, number, element),
+            (OperationKind.Push, KeyWorkload.Set) => Call(batch, "SADD", key, element),
+            (OperationKind.Push, KeyWorkload.SortedSet) => Call(batch, "ZADD", key, number, element),
+            (OperationKind.Push, _) => Call(batch, "XADD", key, "*", "f", element),
+            (_, KeyWorkload.Queue) => Call(batch, "LPOP", key),
+            _ => Call(batch, "ZPOPMIN", key),
+        };
+    }
+
+    /// <summary>A list with many pages and a time to live. No history follows it; it gives the sweeps and the workers their work.</summary>
+    public static void AddBulk(CommandBatch batch, int key, int elements, long livesFor)
+    {
+        Call(batch, ["RPUSH", KeyOf(key), .. Enumerable.Repeat(new string('b', 201), elements)]);
+        batch.AddWithNumber(CommandKind.Expire, MemoryMarshal.AsBytes<int>([key]), -livesFor);
+    }
+
+    public static long ResultOf(CommandBatch batch, int index, Operation operation)
+    {
+        string reply = Encoding.Latin1.GetString(batch.ReplyBytes(index));
+        var history = operation.History;
+        if (operation.Kind == OperationKind.Push)
+            return history.Workload == KeyWorkload.Stream ? 1 : long.Parse(reply[1..^2], CultureInfo.InvariantCulture);
+        var values = reply.Split("\r\n").Where(static line => line.StartsWith('<')).Select(ValueOf).ToList();
+        if (history.Workload is KeyWorkload.Hash or KeyWorkload.Set)
+            values.Sort();
+        return operation.Kind == OperationKind.Pop ? values.SingleOrDefault() : history.States.NumberOf([.. values]);
+    }
+
+    private static string KeyOf(int key) => Encoding.Latin1.GetString(MemoryMarshal.AsBytes<int>([key]));
+
+    private static string ElementOf(long value) => string.Concat(Enumerable.Repeat($"<{value}>", 1 + (int)(value * 37 % 90)));
+
+    private static long ValueOf(string element) =>
+        long.TryParse(element.AsSpan(1, Math.Max(0, element.IndexOf('>') - 1)), out long value) && element == ElementOf(value)
+            ? value
+            : Damaged;
+
+    private static int Call(CommandBatch batch, params string[] command)
+    {
+        var list = new ArgumentList();
+        foreach (string argument in command)
+            list.Add(Encoding.Latin1.GetBytes(argument));
+        return batch.AddCall(list.Arguments, Commands.Find(list.Arguments[0])!.IsWrite, protocol: 2);
+    }
+}

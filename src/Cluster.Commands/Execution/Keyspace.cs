@@ -51,7 +51,9 @@ public sealed class Keyspace
     /// <summary>Counts work. Collections and replies count theirs; any other long loop must call this.</summary>
     public void Spend(long steps = 1)
     {
-        for (_steps += steps; _steps >= StepsPerCheckpoint; _steps -= StepsPerCheckpoint) Staged.Checkpoint();
+        if ((_steps += steps) < StepsPerCheckpoint) return;
+        (long checkpoints, _steps) = Math.DivRem(_steps, StepsPerCheckpoint);
+        for (; checkpoints > 0; checkpoints--) Staged.Checkpoint();
     }
 
     /// <summary>An empty buffer that is the caller's until the command ends. A script's buffers end with each command that it calls.</summary>

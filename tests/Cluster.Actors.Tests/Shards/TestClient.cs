@@ -59,6 +59,15 @@ internal sealed class TestClient(ShardRouter router) : IBatchOwner
 
     public Task<string> Delete(int shard, string key) => One(shard, b => b.Add(CommandKind.Delete, Bytes(key)));
 
+    public Task<string> Call(int shard, params string[] command) => One(shard, b => AddCall(b, command));
+
+    public static void AddCall(CommandBatch batch, params string[] command)
+    {
+        var list = new ArgumentList();
+        foreach (string argument in command) list.Add(Bytes(argument));
+        batch.AddCall(list.Arguments, DataCommands.All.Single(known => known.Name == command[0]).IsWrite, protocol: 2);
+    }
+
     public Task<string> Count(int shard) => One(shard, b => b.Add(CommandKind.Count));
 
     /// <summary>What CLUSTER WAITBOOKMARK asks the replica on this node.</summary>
@@ -117,6 +126,7 @@ internal sealed class TestClient(ShardRouter router) : IBatchOwner
             ReplyKind.Deferred => "deferred",
             ReplyKind.Integer => reply.Integer.ToString(System.Globalization.CultureInfo.InvariantCulture),
             ReplyKind.Bulk or ReplyKind.Error => Encoding.UTF8.GetString(batch.ReplyBytes(index)),
+            ReplyKind.Resp => Encoding.UTF8.GetString(batch.ReplyBytes(index)).Replace("\r\n", " ", StringComparison.Ordinal).TrimEnd(),
             ReplyKind.Array => Texts(batch.ReplyBytes(index)),
             _ => throw new InvalidOperationException("a batch was completed without all its replies"),
         };

@@ -50,10 +50,11 @@ public abstract class PartTestKit : IDisposable, IBatchOwner
         GC.SuppressFinalize(this);
     }
 
-    protected CommandBatch Batch(CommandKind kind, ReadOnlySpan<byte> key = default, ReadOnlySpan<byte> value = default)
+    protected CommandBatch Batch(
+        CommandKind kind, ReadOnlySpan<byte> key = default, ReadOnlySpan<byte> value = default, CommandFlags flags = CommandFlags.None)
     {
         var batch = CommandBatch.Rent();
-        batch.Add(kind, key, value);
+        batch.Add(kind, key, value, flags);
         batch.Owner = this;
         batch.Progress.SubmittedAt = Now;
         return batch;

@@ -13,6 +13,33 @@ internal static class CollectionCodec
 {
     private const long Damaged = -1;
 
+    private const string Lowest = """
+        local function lowest(texts)
+            table.sort(texts, function(a, b) return tonumber(a:match('%d+')) < tonumber(b:match('%d+')) end)
+            return texts[1]
+        end
+
+        """;
+
+    private const string PopField = Lowest + """
+        local field = lowest(redis.call('hkeys', KEYS[1]))
+        local value = field and redis.call('hget', KEYS[1], field)
+        return value and redis.call('hdel', KEYS[1], field) and value
+        """;
+
+    private const string PopMember = Lowest + """
+        local member = lowest(redis.call('smembers', KEYS[1]))
+        return member and redis.call('srem', KEYS[1], member) and member
+        """;
+
+    private const string PopEntry = """
+        local entry = redis.call('xrange', KEYS[1], '-', '+', 'count', 1)[1]
+        if not entry then return false end
+        redis.call('xdel', KEYS[1], entry[1])
+        if redis.call('xlen', KEYS[1]) == 0 then redis.call('del', KEYS[1]) end
+        return entry[2][2]
+        """;
+
     private static readonly CommandIndex<DataCommand> Commands = new(DataCommands.All);
 
     /// <summary>Returns the index of the operation's reply.</summary>
@@ -33,6 +60,9 @@ internal static class CollectionCodec
             (OperationKind.Push, KeyWorkload.SortedSet) => Call(batch, "ZADD", key, number, element),
             (OperationKind.Push, _) => Call(batch, "XADD", key, "*", "f", element),
             (_, KeyWorkload.Queue) => Call(batch, "LPOP", key),
+            (_, KeyWorkload.Hash) => Call(batch, "EVAL", PopField, "1", key),
+            (_, KeyWorkload.Set) => Call(batch, "EVAL", PopMember, "1", key),
+            (_, KeyWorkload.Stream) => Call(batch, "EVAL", PopEntry, "1", key),
             _ => Call(batch, "ZPOPMIN", key),
         };
     }

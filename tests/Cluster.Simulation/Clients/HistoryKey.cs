@@ -65,7 +65,7 @@ internal sealed class HistoryKey(int shard, int key, KeyWorkload workload)
     {
         (_, < 3) => OperationKind.Get,
         (_, 9) when !IsCollection || random.Chance(0.3) => OperationKind.Delete,
-        (KeyWorkload.Queue or KeyWorkload.SortedSet, >= 8) => OperationKind.Pop,
+        ( >= KeyWorkload.Queue, >= 8) => OperationKind.Pop,
         ( >= KeyWorkload.Queue, _) => OperationKind.Push,
         (KeyWorkload.Register, < 7) => OperationKind.Set,
         (KeyWorkload.Register, _) => OperationKind.SetIfAbsent,

@@ -45,6 +45,9 @@ public sealed class Keyspace
     /// <summary>Null unless the running command may block. In a transaction or script none may.</summary>
     public WaitRequest? Wait { get; set; }
 
+    /// <summary>The next command names the same key and no other. The end of this one may then leave its collection open.</summary>
+    public bool KeepsOpen { get; set; }
+
     /// <summary>For building one entry or head.</summary>
     internal ByteBuffer Scratch { get; } = new();
 
@@ -164,6 +167,12 @@ public sealed class Keyspace
     /// <summary>Stages the changes of the open collections, and closes them.</summary>
     public void EndCommand()
     {
+        if (KeepsOpen && _open is [{ HasKey: true, Existed: true, IsEmpty: false }])
+        {
+            ReturnBuffers();
+            return;
+        }
+
         foreach (var collection in _open)
             if (collection is { HasKey: true, IsChanged: true }) collection.Save();
         Abandon();
@@ -187,6 +196,11 @@ public sealed class Keyspace
             _byName.TrimExcess();
         }
 
+        ReturnBuffers();
+    }
+
+    private void ReturnBuffers()
+    {
         if (_buffers.Count > KeptMax) _buffers.RemoveRange(KeptMax, _buffers.Count - KeptMax);
         for (int i = 0; i < Math.Min(_buffersUsed, KeptMax); i++) _buffers[i].Reset();
         _buffersUsed = 0;

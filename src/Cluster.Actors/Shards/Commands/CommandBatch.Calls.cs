@@ -46,6 +46,23 @@ public sealed partial class CommandBatch
         (reply.Kind, reply.Integer) = (ReplyKind.Resp, hasWritten ? 1 : 0);
     }
 
+    /// <summary>The record of the last command of a run holds the writes of all its commands.</summary>
+    internal void ShareRecord(int from, int last)
+    {
+        for (int i = from; i <= last; i++)
+        {
+            if (_commands[i].IsWrite) _commands[i].AppendedLsn = _commands[last].AppendedLsn;
+            if (ReplyAt(i).Kind == ReplyKind.Resp) ReplyAt(i).Integer = 1;
+        }
+    }
+
+    /// <summary>Undoes the newest replies, which began at that length. Deferred commands stay so.</summary>
+    internal void TakeBackReplies(int from, int end, int replyLength)
+    {
+        for (int i = from; i < end && !IsDeferred(i); i++) ReplyAt(i) = default;
+        _replyBytes.Truncate(replyLength);
+    }
+
     private static ReadOnlySpan<ArgumentRange> RangesOf(ReadOnlySpan<byte> call, out ReadOnlySpan<byte> bytes)
     {
         int count = BinaryPrimitives.ReadInt32LittleEndian(call);

@@ -79,9 +79,12 @@ internal sealed partial class CommandEvaluator
         if (from == 0) Limiter.Begin(batch);
         if (Impossible is not null) RefuseImpossible(batch, from);
 
-        for (int i = from; i < batch.Count; i++)
+        for (int i = from, triedUntil = from; i < batch.Count; i++)
         {
-            // Commands that the caller rejected beforehand already have a reply.
+            if (i >= triedUntil && (triedUntil = EndOfRun(batch, i)) > i + 1 && TryEvaluateRun(batch, i, triedUntil, ref dependency))
+                i = triedUntil - 1;
+
+            // Commands that the caller rejected beforehand already have a reply, as do those of a run.
             if (batch.IsAnswered(i) || !Limiter.Admits(batch, i)) continue;
             var own = IsStaged(batch, i) ? EvaluateStaged(batch, i) : EvaluateOne(batch, i);
             if (NeedsWorker) return i;

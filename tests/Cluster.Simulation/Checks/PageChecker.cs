@@ -16,7 +16,7 @@ internal sealed class PageChecker(SimulatedWorld world)
         if (record.Pages.Count == 0 && _heads.Count == 0)
             return;
         var touched = new HashSet<PageOwner>();
-        if (record.Change is { } change)
+        foreach (var change in record.Changes)
         {
             if (_heads.Remove(change.Key, out var old))
                 touched.Add(old.Owner);

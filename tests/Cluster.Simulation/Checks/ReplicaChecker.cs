@@ -311,12 +311,15 @@ internal sealed class ReplicaChecker(SimulatedWorld world, ShardGroup shard, Sim
                     Fail($"page {number} of collection {owner} does not have the value of record {record.Lsn}");
             }
 
-            if (record.Change is not { } change || isSeen[change.Key])
-                continue;
-            isSeen[change.Key] = true;
-            count += change.Value is null ? 0 : 1;
-            if (!Shows(MemoryMarshal.AsBytes<int>([change.Key]), change.Value, change.ExpiresAt, change.Tag, committed))
-                Fail($"key {change.Key} does not have the value of record {record.Lsn}");
+            foreach (var (key, value, expiresAt, tag) in record.Changes)
+            {
+                if (isSeen[key])
+                    continue;
+                isSeen[key] = true;
+                count += value is null ? 0 : 1;
+                if (!Shows(MemoryMarshal.AsBytes<int>([key]), value, expiresAt, tag, committed))
+                    Fail($"key {key} does not have the value of record {record.Lsn}");
+            }
         }
 
         return count;

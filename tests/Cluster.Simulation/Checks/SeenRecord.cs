@@ -7,7 +7,7 @@ using Cluster.Storage.Time;
 
 namespace Cluster.Simulation.Checks;
 
-/// <summary>A put or, without a value, a delete. The simulated clients change one key per record.</summary>
+/// <summary>A put or, without a value, a delete.</summary>
 internal sealed record SeenChange(int Key, byte[]? Value, long ExpiresAt, byte Tag);
 
 /// <summary>A put or, without a value, a delete of a page.</summary>
@@ -38,7 +38,7 @@ internal sealed class SeenRecord
             if (PageKey.Is(operation.Key))
                 Pages.Add(new SeenPage(PageOwner.Read(operation.Key[8..]), BitConverter.ToUInt32(operation.Key[^4..]), value));
             else
-                Change = new SeenChange(BitConverter.ToInt32(operation.Key), value, operation.ExpiresAt, operation.Tag);
+                Changes.Add(new SeenChange(BitConverter.ToInt32(operation.Key), value, operation.ExpiresAt, operation.Tag));
         }
 
         ExpiryOffset = Kind == RecordKind.Clock
@@ -76,7 +76,10 @@ internal sealed class SeenRecord
 
     public Lsn SessionOpening { get; }
 
-    public SeenChange? Change { get; }
+    public List<SeenChange> Changes { get; } = [];
+
+    /// <summary>The only change. The simulated clients change several keys in one record only if those are collections.</summary>
+    public SeenChange? Change => Changes is [var only] ? only : null;
 
     public List<SeenPage> Pages { get; } = [];
 

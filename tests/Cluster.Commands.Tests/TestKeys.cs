@@ -110,5 +110,7 @@ internal sealed class TestKeys : IStagedKeys, IShardCommands
         // Nothing interrupts these commands.
     }
 
+    public void NotifyFlushed() => Events.Add("flushed");
+
     public void Notify(KeyEvent kind, ReadOnlySpan<byte> name, ReadOnlySpan<byte> key) => Events.Add($"{Text(name)} {Text(key)}");
 }

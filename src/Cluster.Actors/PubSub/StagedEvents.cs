@@ -65,6 +65,11 @@ internal sealed class StagedEvents
         _created.Reset();
     }
 
+    public void NoteFlush()
+    {
+        if (Broker is { IsTracked: true }) Append(_bytes, EventKind.AllKeysChanged, default, default);
+    }
+
     public void NoteRead(ReadOnlySpan<byte> key)
     {
         Append(_bytes, EventKind.KeyRead, key, default);

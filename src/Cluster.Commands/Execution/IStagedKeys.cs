@@ -54,6 +54,9 @@ public interface IStagedKeys
     /// <summary>Reports another <see cref="Keyspace.StepsPerCheckpoint"/> steps of work, so that a long command can be stopped.</summary>
     void Checkpoint();
 
+    /// <summary>Stages the message that makes clients drop their whole caches.</summary>
+    void NotifyFlushed();
+
     /// <summary>Stages a keyspace notification.</summary>
     void Notify(KeyEvent kind, ReadOnlySpan<byte> name, ReadOnlySpan<byte> key);
 }

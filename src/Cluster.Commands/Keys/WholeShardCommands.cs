@@ -131,6 +131,7 @@ public static class WholeShardCommands
             for (int at = 0; at < names.Length;) call.Keys.Delete(NameAt(names, ref at));
         }
         while (cursor != 0);
+        call.Keys.Staged.NotifyFlushed();
         call.Reply.Ok();
     }
 

@@ -177,6 +177,8 @@ internal sealed partial class StagedKeys : IStagedKeys
         if ((_steps += Keyspace.StepsPerCheckpoint) > StepsMax && _view != KeyView.Frozen) throw new CommandInterruptedException();
     }
 
+    public void NotifyFlushed() => Events.NoteFlush();
+
     public void Notify(KeyEvent kind, ReadOnlySpan<byte> name, ReadOnlySpan<byte> key)
     {
         Events.Notify(kind, name, key);

@@ -28,6 +28,20 @@ internal sealed partial class RespConnection
     /// <summary>For a late command: no reply is sent, and its round does not end, until the other nodes have caught up.</summary>
     public void AwaitPeers(Broker broker) => _sink.Unconfirmed = broker;
 
+    /// <summary>For a late command whose replies count as pushes. They are sent even after CLIENT REPLY OFF.</summary>
+    public void RunUnmuted(LateHandler handler, in LateCall call, ref RespOutput output)
+    {
+        if (!_ring[_head % RoundsMax]!.IsMuted || _sink.IsClosed)
+        {
+            handler(call, ref output);
+            return;
+        }
+
+        var unmuted = new RespOutput(_sink.Buffer, output.Protocol);
+        handler(call, ref unmuted);
+        unmuted.Flush();
+    }
+
     /// <summary>For a late command: writes the waiting pushes before its reply.</summary>
     public void WritePushes(ref RespOutput output)
     {

@@ -36,6 +36,13 @@ public sealed class PublishSubscribeTests : NodeClients
     }
 
     [Fact]
+    public async Task Confirmations_and_messages_are_sent_while_replies_are_off()
+    {
+        await Main.SendAsync("HELLO 3\r\nCLIENT REPLY OFF\r\nSUBSCRIBE a\r\nPUBLISH a m\r\nUNSUBSCRIBE\r\n");
+        Assert.Equal(["subscribe a :1", "message a m", "unsubscribe a :0"], (await WordsAsync(Main, 4))[1..]);
+    }
+
+    [Fact]
     public async Task A_message_is_not_sent_before_the_write_that_precedes_it_is_committed()
     {
         var subscriber = await ConnectAsync("SUBSCRIBE done");

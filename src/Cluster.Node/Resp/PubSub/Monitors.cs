@@ -30,7 +30,7 @@ internal sealed class Monitors
     /// <summary>As in Redis, administrative commands are left out. They may hold passwords.</summary>
     public void Show(ClientSession session, CommandSpec spec, CommandArguments arguments)
     {
-        if ((spec.Traits & CommandTraits.Admin) != 0 || spec.Name == "acl") return;
+        if (((spec.Resolve(arguments) ?? spec).Traits & CommandTraits.Admin) != 0 || spec.Name is "acl" or "config") return;
         long micros = (TimeProvider.System.GetUtcNow() - DateTimeOffset.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond;
         var line = new ArrayBufferWriter<byte>();
         Write(line, string.Create(CultureInfo.InvariantCulture, $"+{micros / 1_000_000}.{micros % 1_000_000:D6} [0 {session.Remote}]"));

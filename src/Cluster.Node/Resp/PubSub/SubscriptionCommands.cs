@@ -19,10 +19,11 @@ internal static class SubscriptionCommands
             return;
         }
 
-        router.ChangeSubscriptions(Add, arguments);
+        router.ChangeSubscriptions(AddUnmuted, arguments);
     }
 
-    public static void Unsubscribe(CommandRouter router, CommandArguments arguments) => router.ChangeSubscriptions(Remove, arguments);
+    public static void Unsubscribe(CommandRouter router, CommandArguments arguments) =>
+        router.ChangeSubscriptions(RemoveUnmuted, arguments);
 
     public static bool IsOne(ReadOnlySpan<byte> name) =>
         name.Length >= 9 && System.Text.Ascii.EqualsIgnoreCase(name[^9..], "subscribe"u8);
@@ -38,6 +39,10 @@ internal static class SubscriptionCommands
         output.Flush();
         router.Round.EndLocal(from);
     }
+
+    private static void AddUnmuted(in LateCall call, ref RespOutput output) => call.Connection.RunUnmuted(Add, call, ref output);
+
+    private static void RemoveUnmuted(in LateCall call, ref RespOutput output) => call.Connection.RunUnmuted(Remove, call, ref output);
 
     private static void Add(in LateCall call, ref RespOutput output)
     {

@@ -174,7 +174,10 @@ internal static class BitCommands
 
     private static bool TryOperator(ref CommandCall call, out Operator operation)
     {
-        operation = call.Is(1, "AND"u8) ? Operator.And : call.Is(1, "OR"u8) ? Operator.Or : call.Is(1, "XOR"u8) ? Operator.Xor : Operator.Not;
+        operation = call.Is(1, "AND"u8) ? Operator.And
+            : call.Is(1, "OR"u8) ? Operator.Or
+            : call.Is(1, "XOR"u8) ? Operator.Xor
+            : Operator.Not;
         if (operation != Operator.Not) return true;
         if (!call.Is(1, "NOT"u8)) return call.FailSyntax();
         return call.Count == 4 || call.Fail("ERR BITOP NOT must be called with a single source key."u8);

@@ -88,7 +88,8 @@ internal static class HyperLogLogCommands
         var registers = NewRegisters(call.Keys);
         if (value.Length == 0) call.Fail("ERR The specified key does not exist"u8);
         else if (call.Is(1, "ENCODING"u8)) call.Reply.Simple(wasDense ? "dense"u8 : "sparse"u8);
-        else if (!call.Is(1, "GETREG"u8) && !call.Is(1, "TODENSE"u8)) call.Fail($"ERR Unknown PFDEBUG subcommand '{call.Arguments.Text(1)}'");
+        else if (!call.Is(1, "GETREG"u8) && !call.Is(1, "TODENSE"u8))
+            call.Fail($"ERR Unknown PFDEBUG subcommand '{call.Arguments.Text(1)}'");
         else if (TryMerge(ref call, value, registers))
         {
             if (!wasDense)

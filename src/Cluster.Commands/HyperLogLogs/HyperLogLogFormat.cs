@@ -20,7 +20,8 @@ internal static class HyperLogLogFormat
 
     /// <summary>The runs of a sparse value may still be damaged.</summary>
     public static bool HasValidHeader(ReadOnlySpan<byte> value) =>
-        value.Length >= HeaderBytes && value.StartsWith(Magic) && (IsDense(value) ? value.Length == DenseBytes : value[EncodingAt] == Sparse);
+        value.Length >= HeaderBytes && value.StartsWith(Magic)
+        && (IsDense(value) ? value.Length == DenseBytes : value[EncodingAt] == Sparse);
 
     /// <summary>False for the empty value of a missing key.</summary>
     public static bool IsDense(ReadOnlySpan<byte> value) => !value.IsEmpty && value[EncodingAt] == Dense;

@@ -62,7 +62,8 @@ internal struct ClaimOptions(long now)
         {
             if (call.Is(i, "JUSTID"u8)) OnlyIds = true;
             else if (!call.HasOption(i, "COUNT"u8)) return call.FailSyntax();
-            else if (!StrictInteger.TryParse(call[++i], out count) || count is < 1 or > CountMax) return call.Fail("ERR COUNT must be > 0"u8);
+            else if (!StrictInteger.TryParse(call[++i], out count) || count is < 1 or > CountMax)
+                return call.Fail("ERR COUNT must be > 0"u8);
         }
 
         return true;

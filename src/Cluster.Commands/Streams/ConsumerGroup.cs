@@ -77,11 +77,14 @@ internal ref struct ConsumerGroup
     {
         get
         {
-            if (_stream.EntriesAdded == 0) return 0;
-            long read = CountsFrom(LastId) ? EntriesRead : _stream.AddedUpTo(LastId);
+            if (_stream.EntriesAdded == 0 || _stream.Length == 0) return 0;
+            long read = CanCount && LastId >= _stream.FirstId ? EntriesRead : _stream.AddedUpTo(LastId);
             return read == StoredStream.Unknown ? null : _stream.EntriesAdded - read;
         }
     }
+
+    /// <summary>Whether <see cref="EntriesRead"/> is known, and XDEL has removed no entry from the group's position on.</summary>
+    private readonly bool CanCount => EntriesRead != StoredStream.Unknown && LastId > _stream.MaxDeletedId;
 
     public static bool TryFind(StoredStream stream, ReadOnlySpan<byte> name, out ConsumerGroup group)
     {
@@ -110,11 +113,10 @@ internal ref struct ConsumerGroup
         _stream.Groups.Remove(Name);
     }
 
-    /// <summary>Moves the position to the next entry.</summary>
-    public void Advance(StreamId id)
+    /// <summary>Moves the position to the next entry. Unread entries before the stream's first one may have been trimmed.</summary>
+    public void Advance(StreamId id, bool isFirstEntry)
     {
-        if (CountsFrom(id)) EntriesRead++;
-        else if (_stream.EntriesAdded > 0) EntriesRead = _stream.AddedUpTo(id);
+        EntriesRead = CanCount && !isFirstEntry ? EntriesRead + 1 : _stream.AddedUpTo(id);
         LastId = id;
     }
 
@@ -142,7 +144,8 @@ internal ref struct ConsumerGroup
         return AddConsumer(ref stream, name);
     }
 
-    public void SaveConsumer(scoped ReadOnlySpan<byte> name, Consumer consumer) => _stream.Consumers.Set(ConsumerKey(name), consumer.Pack().Span);
+    public void SaveConsumer(scoped ReadOnlySpan<byte> name, Consumer consumer) =>
+        _stream.Consumers.Set(ConsumerKey(name), consumer.Pack().Span);
 
     /// <summary>Records that the consumer has tried to read or claim, and whether it got entries to acknowledge.</summary>
     public void Touch(scoped ReadOnlySpan<byte> name, Consumer consumer, bool isActive)
@@ -204,9 +207,6 @@ internal ref struct ConsumerGroup
         _stream.PendingByConsumer.Remove(OwnedRange.KeyOf(pending.Consumer, id).Span);
         return true;
     }
-
-    /// <summary>Whether <see cref="EntriesRead"/> is known and stays exact by counting the entries from this ID on.</summary>
-    private readonly bool CountsFrom(StreamId id) => EntriesRead != StoredStream.Unknown && !_stream.HasGapFrom(id);
 
     private readonly void Forget(Consumer consumer)
     {

@@ -3,16 +3,13 @@ namespace Cluster.Commands;
 /// <summary>XGROUP: creates and removes consumer groups and their consumers.</summary>
 internal static class GroupCommand
 {
-    private static readonly SubcommandHandlers Table = new(
-        new("create", -5, "key group id | $ [MKSTREAM] [ENTRIESREAD entries-read]", "Creates a group that reads after the ID.", Create),
-        new("setid", -5, "key group id | $ [ENTRIESREAD entries-read]", "Makes a group read after the ID.", SetId),
-        new("destroy", 4, "key group", "Removes a group with its consumers and pending entries.", Destroy),
-        new("createconsumer", 5, "key group consumer", "Adds a consumer to a group.", CreateConsumer),
-        new("delconsumer", 5, "key group consumer", "Removes a consumer with its pending entries.", DeleteConsumer));
+    private static readonly SubcommandHandlers Handlers = new(
+        "xgroup", ("create", Create), ("setid", SetId), ("destroy", Destroy), ("createconsumer", CreateConsumer),
+        ("delconsumer", DeleteConsumer));
 
     public static readonly DataCommand Command = new(
         "xgroup", -2, CommandTraits.Write, new KeyPositions(2, 2), "subcommand key group [argument ...]",
-        "Manages the consumer groups of a stream.", Table.Run);
+        "Manages the consumer groups of a stream.", Handlers.Run);
 
     private static void Create(ref CommandCall call)
     {

@@ -92,10 +92,10 @@ internal static class ReadCommands
         WriteKey(ref call, key);
         call.Reply.ArrayHeader(count);
         var pending = new PendingEntry(consumer.Number, call.Keys.NowMillis, Deliveries: 1);
-        foreach (var entry in stream.Entries.Read(start, count))
+        for (var entries = stream.Entries.Read(start, count); entries.MoveNext();)
         {
-            StoredStream.WriteEntry(ref call.Reply, entry);
-            group.Advance(StoredStream.IdOf(entry));
+            StoredStream.WriteEntry(ref call.Reply, entries.Current);
+            group.Advance(StoredStream.IdOf(entries.Current), isFirstEntry: entries.Rank == 0);
             if (!options.NeedsNoAck) group.SetPending(group.LastId, pending);
         }
 

@@ -63,6 +63,9 @@ internal struct ReadOptions
         if (i == call.Count) return call.FailSyntax();
         FirstKey = i + 1;
         Keys = Math.DivRem(call.Count - FirstKey, 2, out int unpaired);
+        // Each stream copies the consumer's name.
+        if (Group > 0 && (long)Keys * call[Group + 1].Length > ReplyBuffer.BytesMax)
+            return call.Fail("ERR the consumer's name is too long for that many streams"u8);
         if (unpaired == 0) return !inGroup || Group > 0 || call.Fail("ERR Missing GROUP option for XREADGROUP"u8);
         char newest = inGroup ? '>' : '$';
         return call.Fail($"ERR Unbalanced '{call.Name}' list of streams: for each stream key an ID or '{newest}' must be specified.");

@@ -152,10 +152,6 @@ internal struct StoredStream
         return _lastNumber;
     }
 
-    /// <summary>Whether XDEL has left a gap after the first entry, at this ID or later.</summary>
-    public readonly bool HasGapFrom(StreamId id) =>
-        Length > 0 && MaxDeletedId != StreamId.Zero && MaxDeletedId >= id && MaxDeletedId >= FirstId;
-
     /// <summary>How many entries a reader at this ID has behind it, counting those that were trimmed, or <see cref="Unknown"/>.</summary>
     public readonly long AddedUpTo(StreamId id)
     {
@@ -167,7 +163,8 @@ internal struct StoredStream
     }
 
     public readonly void Save() => _collection.State = new PackedNumbers(
-        LastId.Millis, LastId.Sequence, MaxDeletedId.Millis, MaxDeletedId.Sequence, (ulong)EntriesAdded, (ulong)_blockOffset, _lastNumber).Span;
+        LastId.Millis, LastId.Sequence, MaxDeletedId.Millis, MaxDeletedId.Sequence,
+        (ulong)EntriesAdded, (ulong)_blockOffset, _lastNumber).Span;
 
     private static PackedNumbers KeyOf(StreamId id) => new(id.Millis, id.Sequence);
 

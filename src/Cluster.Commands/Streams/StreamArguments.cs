@@ -1,6 +1,6 @@
 namespace Cluster.Commands;
 
-/// <summary>Arguments that several stream commands take. A method whose name begins with Try writes the error when it returns false.</summary>
+/// <summary>Arguments that several stream commands take. A Try method writes the error when it returns false.</summary>
 internal static class StreamArguments
 {
     public static ReadOnlySpan<byte> InvalidId => "ERR Invalid stream ID specified as stream command argument"u8;
@@ -49,7 +49,8 @@ internal static class StreamArguments
     }
 
     /// <summary>Whether the argument is this option, and a value follows it.</summary>
-    public static bool HasOption(this in CommandCall call, int index, ReadOnlySpan<byte> name) => index + 1 < call.Count && call.Is(index, name);
+    public static bool HasOption(this in CommandCall call, int index, ReadOnlySpan<byte> name) =>
+        index + 1 < call.Count && call.Is(index, name);
 
     /// <summary>The error for a missing stream or group.</summary>
     public static bool FailNoGroup(this ref CommandCall call, int key, int group, string suffix = "") =>

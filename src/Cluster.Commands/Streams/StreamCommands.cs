@@ -51,7 +51,8 @@ internal static class StreamCommands
     {
         int items = call.Count - options.IdIndex - 1;
         if (items < 2 || items % 2 != 0) return call.FailArity();
-        return options.Id != StreamId.Zero || options.ChoosesSequence || call.Fail("ERR The ID specified in XADD must be greater than 0-0"u8);
+        return options.Id != StreamId.Zero || options.ChoosesSequence
+            || call.Fail("ERR The ID specified in XADD must be greater than 0-0"u8);
     }
 
     private static bool TryChooseId(ref CommandCall call, AddOptions options, StreamId last, out StreamId id)

@@ -5,14 +5,11 @@ internal static class StreamInfoCommand
 {
     private const long DefaultCount = 10;
 
-    private static readonly SubcommandHandlers Table = new(
-        new("stream", -3, "key [FULL [COUNT count]]", "Describes a stream; with FULL also its entries and groups.", Stream),
-        new("groups", 3, "key", "Lists the consumer groups of a stream.", Groups),
-        new("consumers", 4, "key group", "Lists the consumers of a group.", Consumers));
+    private static readonly SubcommandHandlers Handlers = new("xinfo", ("stream", Stream), ("groups", Groups), ("consumers", Consumers));
 
     public static readonly DataCommand Command = new(
         "xinfo", -2, CommandTraits.ReadOnly, new KeyPositions(2, 2), "subcommand key [argument ...]",
-        "Describes a stream, its groups or their consumers.", Table.Run);
+        "Describes a stream, its groups or their consumers.", Handlers.Run);
 
     private static void Stream(ref CommandCall call)
     {

@@ -2,31 +2,30 @@ using System.Text;
 
 namespace Cluster.Commands;
 
-/// <summary>Runs the subcommand that argument 1 names, and answers HELP.</summary>
-internal sealed class SubcommandHandlers(params SubcommandHandlers.Line[] lines)
+/// <summary>Runs the subcommand that argument 1 names. Its arity and its help come from <see cref="SubcommandTable"/>.</summary>
+internal sealed class SubcommandHandlers(string command, params (string Word, DataHandler Handler)[] handlers)
 {
     public static bool FailSyntax(ref CommandCall call) => call.Fail(
         $"ERR unknown subcommand or wrong number of arguments for '{call.Arguments.Text(1)}'. Try {call.Name.ToUpperInvariant()} HELP.");
 
     public void Run(ref CommandCall call)
     {
-        foreach (var line in lines)
+        foreach (var subcommand in SubcommandTable.Of(command))
         {
-            if (!Ascii.EqualsIgnoreCase(call[1], line.Word)) continue;
-            if (line.Arity < 0 ? call.Count >= -line.Arity : call.Count == line.Arity) line.Handler(ref call);
-            else call.Fail($"ERR wrong number of arguments for '{call.Name}|{line.Word}' command");
+            if (!Ascii.EqualsIgnoreCase(call[1], subcommand.Word)) continue;
+            if (!subcommand.Accepts(call.Count)) call.Fail($"ERR wrong number of arguments for '{subcommand.Name}' command");
+            else if (subcommand.Word == "help") SubcommandTable.WriteHelp(ref call.Reply, command);
+            else HandlerOf(subcommand)(ref call);
             return;
         }
 
-        if (!call.Is(1, "HELP"u8)) call.Fail($"ERR unknown subcommand '{call.Arguments.Text(1)}'. Try {call.Name.ToUpperInvariant()} HELP.");
-        else if (call.Count > 2) call.Fail($"ERR wrong number of arguments for '{call.Name}|help' command");
-        else
-        {
-            call.Reply.ArrayHeader(1 + lines.Length);
-            call.Reply.Simple($"{call.Name.ToUpperInvariant()} <subcommand> [argument ...], with one of these subcommands:");
-            foreach (var line in lines) call.Reply.Simple($"{line.Word.ToUpperInvariant()} {line.Syntax}: {line.Summary}");
-        }
+        call.Fail($"ERR unknown subcommand '{call.Arguments.Text(1)}'. Try {command.ToUpperInvariant()} HELP.");
     }
 
-    internal sealed record Line(string Word, int Arity, string Syntax, string Summary, DataHandler Handler);
+    private DataHandler HandlerOf(Subcommand subcommand)
+    {
+        foreach (var (word, handler) in handlers)
+            if (word == subcommand.Word) return handler;
+        throw new InvalidOperationException($"{subcommand.Name} has no handler");
+    }
 }

@@ -155,6 +155,19 @@ public static class SubcommandTable
         return command;
     }
 
+    /// <summary>The reply to HELP.</summary>
+    public static void WriteHelp(ref RespOutput output, string command)
+    {
+        var all = Of(command);
+        output.ArrayHeader(1 + 2 * all.Length);
+        output.Simple($"{command.ToUpperInvariant()} <subcommand> [argument ...], with one of these subcommands:");
+        foreach (var subcommand in all)
+        {
+            output.Simple($"{subcommand.Word.ToUpperInvariant()} {subcommand.Syntax}".TrimEnd());
+            output.Simple("    " + subcommand.Summary);
+        }
+    }
+
     private static KeyValuePair<string, Subcommand[]> Of(string command, CommandGroup group, params Line[] lines) =>
         new(command, CommandInfo.InGroup<Subcommand>(group,
         [

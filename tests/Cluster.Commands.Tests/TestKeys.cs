@@ -105,10 +105,10 @@ internal sealed class TestKeys : IStagedKeys, IShardCommands
 
     public PageOwner NewOwner() => new(1, _owners++);
 
-    public void Checkpoint()
-    {
-        // Nothing interrupts these commands.
-    }
+    /// <summary>Throws to interrupt a command.</summary>
+    public Action? AtCheckpoint { get; set; }
+
+    public void Checkpoint() => AtCheckpoint?.Invoke();
 
     public void NotifyFlushed() => Events.Add("flushed");
 

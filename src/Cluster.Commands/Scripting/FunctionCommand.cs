@@ -117,7 +117,7 @@ internal static class FunctionCommand
         reply.Bulk(source);
     }
 
-    /// <summary>The command waits for a running function like any other, so it never sees one.</summary>
+    /// <summary>A shard runs one command at a time. A node reports a long function itself.</summary>
     private static void Stats(ref CommandCall call)
     {
         var libraries = new StoredLibraries(call.Keys).All;

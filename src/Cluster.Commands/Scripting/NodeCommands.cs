@@ -21,9 +21,9 @@ internal static class NodeCommands
 
     private static readonly string[] Refused =
     [
-        "acl", "auth", "client", "cluster", "command", "config", "dbsize", "discard", "exec", "flushall", "flushdb", "hello", "info", "keys",
-        "latency", "monitor", "multi", "psubscribe", "pubsub", "punsubscribe", "quit", "randomkey", "readonly", "readwrite", "reset", "scan",
-        "slowlog", "ssubscribe", "subscribe", "sunsubscribe", "unsubscribe", "unwatch", "waitaof", "watch",
+        "acl", "auth", "client", "cluster", "command", "config", "discard", "exec", "hello", "info", "latency", "monitor", "multi",
+        "psubscribe", "pubsub", "punsubscribe", "quit", "readonly", "readwrite", "reset", "slowlog", "ssubscribe", "subscribe",
+        "sunsubscribe", "unsubscribe", "unwatch", "waitaof", "watch",
     ];
 
     public static DataCommand? Find(ReadOnlySpan<byte> name) => Index.Find(name);

@@ -77,6 +77,9 @@ public sealed class RespServices(Guid nodeId, string nodeName, string version, R
 
     public DateTimeOffset StartedAt { get; } = TimeProvider.System.GetUtcNow();
 
+    /// <summary>While a script has run this long on this node, other commands get BUSY. With 0 they never do.</summary>
+    internal long BusyReplyMillis { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
+
     /// <summary>The scripts that clients have sent through this node.</summary>
     internal ScriptCache<NodeScript> Scripts { get; } = new(countMax: 4096, bytesMax: 32 << 20);
 

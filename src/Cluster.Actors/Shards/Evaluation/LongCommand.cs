@@ -28,6 +28,9 @@ internal sealed class LongCommand : IBlockingWork, IShardEvent
     /// <summary>The result holds only while the store has this version.</summary>
     public long KeysVersion { get; }
 
+    /// <summary>Where it is listed while it runs.</summary>
+    public LongScripts? Scripts { get; set; }
+
     public Exception? Failure { get; private set; }
 
     /// <summary>The kind of script that a request to kill has ended. Valid once it has run.</summary>
@@ -49,6 +52,7 @@ internal sealed class LongCommand : IBlockingWork, IShardEvent
     {
         try
         {
+            Scripts?.Add(Evaluator.Keyspace, StandIn);
             Evaluator.RunLong(StandIn);
             Failure = Evaluator.Fault;
         }
@@ -59,6 +63,7 @@ internal sealed class LongCommand : IBlockingWork, IShardEvent
             StandIn.SetError(0, ShardErrors.Failed);
         }
 
+        Scripts?.Remove(Evaluator.Keyspace);
         _mailbox.Post(this);
     }
 

@@ -25,6 +25,8 @@ internal sealed class ReplicaContext(
 
     public ShardCell Cell { get; } = services.Directory[shard];
 
+    public LongScripts Scripts => services.Directory.Scripts;
+
     public MonotonicClock Clock { get; } = new(services.Time);
 
     public IShardMailbox Mailbox => mailbox;

@@ -175,5 +175,7 @@ public sealed class ShardDirectory
     /// <summary>The number of data shards, without the meta shard.</summary>
     public int Shards => _cells.Length - 1;
 
+    public LongScripts Scripts { get; } = new();
+
     public ShardCell this[int shard] => _cells[shard + 1];
 }

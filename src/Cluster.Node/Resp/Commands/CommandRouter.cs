@@ -71,6 +71,7 @@ internal sealed partial class CommandRouter(RespServices services, ClientSession
         else if (NamesReservedKey(spec, arguments)) Fail("ERR the key begins with the reserved prefix of system keys"u8);
         else if (IsRefusedToSubscriber(spec)) FailInSubscriberMode(spec);
         else if (Backend is null && (spec.Traits & CommandTraits.Loading) == 0) FailLoading(spec);
+        else if (BusyScripts.RefusalOf(this, spec, arguments) is { } busy) Fail(busy);
         else if (open is null || (spec.Traits & CommandTraits.EndsQueueing) != 0)
         {
             session.Counts[named].Calls++;

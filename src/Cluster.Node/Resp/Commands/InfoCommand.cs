@@ -210,6 +210,7 @@ internal static class InfoCommand
                 break;
             case "memory":
                 Memory(Line);
+                Line("number_of_cached_scripts", services.Scripts.Count);
                 break;
             case "persistence":
                 Line("loading", services.Backend is null ? 1 : 0);

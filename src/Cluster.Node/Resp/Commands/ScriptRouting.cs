@@ -53,7 +53,7 @@ internal static class ScriptRouting
         else if (arguments.Is(1, "KILL"u8)) router.CallEveryShard(arguments, writes: false, needsAll: false);
         else if (arguments.Is(1, "DEBUG"u8) && arguments.Count == 3)
             router.Local(arguments.Is(2, "NO"u8) ? "+OK\r\n"u8 : "-ERR the script debugger is not supported\r\n"u8);
-        else if (!arguments.Is(1, "FLUSH"u8)) Help(router, ScriptCommands.Script, arguments);
+        else if (!arguments.Is(1, "FLUSH"u8)) HelpOrCall(router, ScriptCommands.Script, arguments);
         else if (router.CallEveryShard(arguments, writes: true, needsAll: true) && ScriptCommands.HasFlushMode(arguments))
             router.Services.Scripts.Clear();
     }
@@ -63,11 +63,12 @@ internal static class ScriptRouting
         if (arguments.Is(1, "LOAD"u8) || arguments.Is(1, "DELETE"u8) || arguments.Is(1, "FLUSH"u8) || arguments.Is(1, "RESTORE"u8))
             router.CallEveryShard(arguments, writes: true, needsAll: true);
         else if (arguments.Is(1, "KILL"u8)) router.CallEveryShard(arguments, writes: false, needsAll: false);
-        else Help(router, ScriptCommands.Function, arguments);
+        else if (arguments.Count != 2 || !arguments.Is(1, "STATS"u8) || !BusyScripts.TryReportFunction(router))
+            HelpOrCall(router, ScriptCommands.Function, arguments);
     }
 
     /// <summary>A shard answers the other subcommands.</summary>
-    private static void Help(CommandRouter router, DataCommand command, CommandArguments arguments)
+    private static void HelpOrCall(CommandRouter router, DataCommand command, CommandArguments arguments)
     {
         if (!arguments.Is(1, "HELP"u8))
         {

@@ -31,6 +31,7 @@ internal static class ConfigSettings
         Integer("latency-monitor-threshold", 0, long.MaxValue,
             services => services.Latency.ThresholdMillis, (services, value) => services.Latency.ThresholdMillis = value),
         .. AccessSettings.All,
+        BusyScripts.Threshold,
         .. LimitSettings.All,
         .. PushSettings.All,
         .. IgnoredSettings.All,

@@ -70,7 +70,8 @@ internal static class FunctionCommand
         for (int i = 2; i < call.Count; i++)
         {
             if (!withCode && call.Is(i, "WITHCODE"u8)) withCode = true;
-            else if (pattern > 0 || !call.Is(i, "LIBRARYNAME"u8)) throw new ScriptException($"ERR Unknown argument {call.Arguments.Text(i)}");
+            else if (pattern > 0 || !call.Is(i, "LIBRARYNAME"u8))
+                throw new ScriptException($"ERR Unknown argument {call.Arguments.Text(i)}");
             else if ((pattern = ++i) == call.Count) throw new ScriptException("ERR library name argument was not given");
         }
 

@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 
 namespace Cluster.Commands.Scripting;
 
-/// <summary>The payload of FUNCTION DUMP as Redis writes it: per library a type byte and its source, then a version and a checksum.</summary>
+/// <summary>The payload of FUNCTION DUMP as in Redis: per library a type byte and its source, then a version and a checksum.</summary>
 internal static class FunctionDump
 {
     private const byte LibraryType = 245;

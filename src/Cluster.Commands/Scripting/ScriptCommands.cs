@@ -183,6 +183,9 @@ public static class ScriptCommands
         Span<byte> hash = stackalloc byte[ScriptHash.Length];
         call.Reply.ArrayHeader(call.Count - 2);
         for (int i = 2; i < call.Count; i++)
-            call.Reply.Integer(call.Is(i, KnownHash) || (ScriptHash.TryNormalize(call[i], hash) && StoredScripts.Contains(call.Keys, hash)) ? 1 : 0);
+        {
+            bool isStored = ScriptHash.TryNormalize(call[i], hash) && StoredScripts.Contains(call.Keys, hash);
+            call.Reply.Integer(isStored || call.Is(i, KnownHash) ? 1 : 0);
+        }
     }
 }

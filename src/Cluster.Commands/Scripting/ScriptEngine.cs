@@ -36,9 +36,9 @@ internal sealed class ScriptEngine : IDisposable
         LuaSandbox.Install(Lua,
         [
             ("base", BaseLibrary.Functions), ("string", StringLibrary.Functions), ("patterns", PatternLibrary.Functions),
-            ("table", TableLibrary.Functions), ("math", _math.Functions), ("bit", BitLibrary.Functions), ("struct", StructLibrary.Functions),
+            ("table", TableLibrary.Functions), ("math", _math.Functions), ("bit", BitLibrary.Functions),
             ("cjson", _json.Functions), ("cmsgpack", new MessagePackLibrary(sorter).Functions), ("redis", _redis.Functions),
-            ("registration", _registration.Functions),
+            ("struct", StructLibrary.Functions), ("registration", _registration.Functions),
         ]);
         Lua.PushTable();
         Lua.Store(LuaSlot.Compiled);

@@ -38,7 +38,7 @@ public sealed class ScriptHost
     /// <summary>The caller has the engine to itself until it disposes of the lease.</summary>
     internal Lease Rent(Keyspace keys)
     {
-        var engine = Interlocked.Exchange(ref _idle, null) ?? new ScriptEngine();
+        var engine = Interlocked.Exchange(ref _idle, null) ?? NewEngine();
         engine.BeginRun(keys);
         return new Lease(this, engine);
     }
@@ -48,6 +48,18 @@ public sealed class ScriptHost
     {
         foreach (var line in lines)
             if (_log.Count < LogLinesMax) _log.Enqueue(line);
+    }
+
+    private static ScriptEngine NewEngine()
+    {
+        try
+        {
+            return new ScriptEngine();
+        }
+        catch (DllNotFoundException)
+        {
+            throw new CommandLimitException("ERR scripts are not available: the shard's leader cannot load the library lua54");
+        }
     }
 
     private void Return(ScriptEngine engine)

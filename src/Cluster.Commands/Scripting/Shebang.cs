@@ -35,7 +35,8 @@ internal static class Shebang
     public static ScriptFlags FlagOf(string name) => Array.IndexOf(FlagNames, name) is >= 0 and var bit ? (ScriptFlags)(1 << bit) : 0;
 
     /// <summary>The source without a shebang. The line end stays, so line numbers do.</summary>
-    public static ReadOnlySpan<byte> Code(ReadOnlySpan<byte> source) => source.StartsWith("#!"u8) ? source[source.IndexOf((byte)'\n')..] : source;
+    public static ReadOnlySpan<byte> Code(ReadOnlySpan<byte> source) =>
+        source.StartsWith("#!"u8) ? source[source.IndexOf((byte)'\n')..] : source;
 
     /// <summary>Null for a script without a shebang. Such a script may try to write even through EVAL_RO.</summary>
     public static ScriptFlags? FlagsOfScript(ReadOnlySpan<byte> source)
@@ -46,7 +47,8 @@ internal static class Shebang
         var flags = ScriptFlags.None;
         foreach (string option in words[1..])
         {
-            if (!option.StartsWith("flags=", StringComparison.Ordinal)) throw new ScriptException($"ERR Unknown lua shebang option: {option}");
+            if (!option.StartsWith("flags=", StringComparison.Ordinal))
+                throw new ScriptException($"ERR Unknown lua shebang option: {option}");
             foreach (string name in option["flags=".Length..].Split(',', StringSplitOptions.RemoveEmptyEntries))
                 flags |= FlagOf(name) != 0 ? FlagOf(name) : throw new ScriptException($"ERR Unexpected flag in script shebang: {name}");
         }

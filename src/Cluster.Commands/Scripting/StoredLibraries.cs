@@ -71,7 +71,8 @@ internal sealed class StoredLibraries
         foreach (var (name, code) in added)
         {
             _keys.Staged.Put(SourceKey(name), code.Source);
-            foreach (var function in code.Functions) _keys.Staged.Put(FunctionKey(function), [.. code.Hash, .. Encoding.Latin1.GetBytes(name)]);
+            foreach (var function in code.Functions)
+                _keys.Staged.Put(FunctionKey(function), [.. code.Hash, .. Encoding.Latin1.GetBytes(name)]);
         }
 
         if (libraries.Length > 0) _keys.Staged.Put(CatalogKey, catalog.Span);

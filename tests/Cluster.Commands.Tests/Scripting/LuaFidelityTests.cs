@@ -15,8 +15,11 @@ public sealed class LuaFidelityTests
 
     [Theory]
     [MemberData(nameof(RepliesOfRedis))]
-    public void A_script_gets_the_reply_that_Redis_gives(string script, string reply) => Assert.Equal(
-        reply, string.Concat(_keys.Run("EVAL", script, "0", "v").Select(next => next is >= ' ' and <= '~' ? $"{next}" : $"\\x{(int)next:x2}")));
+    public void A_script_gets_the_reply_that_Redis_gives(string script, string reply)
+    {
+        var printable = _keys.Run("EVAL", script, "0", "v").Select(next => next is >= ' ' and <= '~' ? $"{next}" : $"\\x{(int)next:x2}");
+        Assert.Equal(reply, string.Concat(printable));
+    }
 
     [Fact]
     public void An_error_names_its_line_also_after_a_shebang() =>
@@ -34,8 +37,8 @@ public sealed class LuaFidelityTests
     [Fact]
     public void Options_and_seeds_end_with_their_run()
     {
-        string seeded = _keys.Run("EVAL", "cjson.encode_number_precision(2) redis.setresp(3) math.randomseed(1) return math.random(1e9)", "0");
-        _keys.Run("EVAL", "math.randomseed(1)", "0");
+        string seeded = _keys.Run("EVAL", "math.randomseed(1) return math.random(1e9)", "0");
+        _keys.Run("EVAL", "cjson.encode_number_precision(2) redis.setresp(3) math.randomseed(1)", "0");
         Assert.NotEqual(seeded, _keys.Run("EVAL", "return math.random(1e9)", "0"));
         Assert.Equal("*2 $4 1234 $-1", _keys.Run("EVAL", "return {cjson.encode(1234), false}", "0"));
     }

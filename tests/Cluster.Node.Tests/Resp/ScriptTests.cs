@@ -82,7 +82,8 @@ public sealed class ScriptTests : IAsyncLifetime
         Assert.StartsWith("-CROSSSLOT", await _client.CallAsync("EVAL", "return 1", "2", Keys[0], Keys[1]));
         const string undeclared = "return redis.call('incr', ARGV[1])";
         Assert.Equal(":1", await _client.CallAsync("EVAL", undeclared, "1", Keys[1], $"{{{Keys[1]}}}x"));
-        Assert.StartsWith("-ERR Script attempted to access a non local key", await _client.CallAsync("EVAL", undeclared, "1", Keys[1], Keys[0]));
+        string refusal = await _client.CallAsync("EVAL", undeclared, "1", Keys[1], Keys[0]);
+        Assert.StartsWith("-ERR Script attempted to access a non local key", refusal);
     }
 
     [Fact]

@@ -36,7 +36,11 @@ internal sealed class FunctionRegistration
     private static FunctionInfo ReadNamed(LuaStack lua)
     {
         if (lua.TypeAt(1) != LuaType.Table)
-            throw new ScriptException($"calling {Name} with a single argument is only applicable to Lua table (representing named arguments).");
+        {
+            throw new ScriptException(
+                $"calling {Name} with a single argument is only applicable to Lua table (representing named arguments).");
+        }
+
         string? name = null, description = null;
         var flags = ScriptFlags.None;
         lua.Top = 2;
@@ -52,7 +56,8 @@ internal sealed class FunctionRegistration
                     description = TextAt(lua, 4) ?? throw new ScriptException($"description argument given to {Name} must be a string");
                     break;
                 case "callback":
-                    if (lua.TypeAt(4) != LuaType.Function) throw new ScriptException($"callback argument given to {Name} must be a function");
+                    if (lua.TypeAt(4) != LuaType.Function)
+                        throw new ScriptException($"callback argument given to {Name} must be a function");
                     lua.Replace(2);
                     break;
                 case "flags":

@@ -1,6 +1,6 @@
 namespace Cluster.Commands.Scripting;
 
-/// <summary>Lua 5.1's `math`. Its random numbers are those of POSIX's lrand48, so that a seed gives the same sequence as in Redis.</summary>
+/// <summary>Lua 5.1's `math`. Its random numbers are those of lrand48, so a seed gives the same sequence as in Redis.</summary>
 internal sealed class MathLibrary(Func<Random> seeds)
 {
     private long? _generator;

@@ -166,7 +166,8 @@ internal ref struct PatternMatcher(LuaStack lua, ReadOnlySpan<byte> text, ReadOn
 
     private readonly int EndOfClass(int item)
     {
-        if (PatternAt(item) == '%') return item + 1 < _pattern.Length ? item + 2 : throw new LuaException("malformed pattern (ends with '%')");
+        if (PatternAt(item) == '%')
+            return item + 1 < _pattern.Length ? item + 2 : throw new LuaException("malformed pattern (ends with '%')");
         if (PatternAt(item++) != '[') return item;
         if (PatternAt(item) == '^') item++;
         do

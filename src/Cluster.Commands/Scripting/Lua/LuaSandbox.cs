@@ -33,13 +33,15 @@ internal static class LuaSandbox
         for (int i = Results.Length - 1; i >= 0; i--) lua.Store(Results[i]);
     }
 
-    /// <summary>Replaces the table of globals on the top by the function of that Lua 5.1 source, or by the error if it returns false.</summary>
+    /// <summary>Replaces the globals on the top by the function of that Lua 5.1 source, or by the error if it returns false.</summary>
     public static bool TryCompile(LuaStack lua, ReadOnlySpan<byte> source, string name)
     {
         int environment = lua.Top;
         try
         {
-            lua.Spend(source.Length / 2);
+            // Lua's compiler cannot be interrupted, and takes quadratic time for a chain of elseif.
+            long length = Math.Min(source.Length, LuaTranslator.SourceBytesMax);
+            lua.Spend(length / 2 + length * length / 20_000);
             if (!lua.TryLoad(LuaTranslator.Translate(source, name), Encoding.Latin1.GetBytes("@" + name))) return false;
             lua.PushCopy(environment);
             lua.SetEnvironment(-2);

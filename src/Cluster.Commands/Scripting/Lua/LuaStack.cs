@@ -32,7 +32,7 @@ internal readonly unsafe partial struct LuaStack(LuaRuntime runtime, nint thread
 
     public void Pop(int count = 1) => lua_settop(thread, -count - 1);
 
-    /// <summary>A function starts with room for 20 values. Recursive code calls this on each level, which also guards the thread's stack.</summary>
+    /// <summary>A function starts with room for 20 values. Recursive code calls this on each level, to guard both stacks.</summary>
     public bool TryReserve(int slots) => RuntimeHelpers.TryEnsureSufficientExecutionStack() && lua_checkstack(thread, slots + 8) != 0;
 
     public void ReserveResults(long count, string error)

@@ -19,7 +19,7 @@ internal static class BusyScripts
         return $"BUSY Redis is busy running a script. You can only call {(script.Kind == ScriptKind.Script ? "SCRIPT" : "FUNCTION")} KILL.";
     }
 
-    /// <summary>Answers FUNCTION STATS if a function runs on this node. The counts are left out, because its shard would not answer.</summary>
+    /// <summary>Answers FUNCTION STATS if a function runs on this node. It leaves out the counts, which need a shard.</summary>
     public static bool TryReportFunction(CommandRouter router)
     {
         if (router.Backend!.Directory.Scripts.Oldest() is not { Kind: ScriptKind.Function } running) return false;

@@ -7,7 +7,8 @@ internal sealed record LibraryInfo(string Name, int SourceBytes, FunctionInfo[] 
 /// <summary>The function libraries of a shard, replicated like its keys. Every shard has its own copy.</summary>
 internal sealed class StoredLibraries
 {
-    private const int LibrariesMax = 1024;
+    public const int LibrariesMax = 1024;
+
     private const int SourceBytesMax = 16 << 20;
     private const int CatalogBytesMax = 1 << 20;
 
@@ -35,6 +36,8 @@ internal sealed class StoredLibraries
 
     public List<LibraryInfo> All { get; } = [];
 
+    public static ScriptException TooLarge() => new("ERR the function libraries are too many or too large");
+
     /// <summary>Loads the library that has the function into the engine. Null if there is no such function.</summary>
     public static CompiledCode? LibraryOf(ReadOnlySpan<byte> function, Keyspace keys, ScriptEngine engine)
     {
@@ -60,7 +63,7 @@ internal sealed class StoredLibraries
         CheckNames(libraries);
         var catalog = Encode(libraries);
         if (libraries.Length > LibrariesMax || libraries.Sum(library => (long)library.SourceBytes) > SourceBytesMax
-            || catalog.Length > CatalogBytesMax) throw new ScriptException("ERR the function libraries are too many or too large");
+            || catalog.Length > CatalogBytesMax) throw TooLarge();
 
         foreach (var library in deleted)
         {

@@ -3,7 +3,7 @@ namespace Cluster.Node.Resp;
 // What subscriptions, client-side caching and MONITOR add to the routing of commands.
 internal sealed partial class CommandRouter
 {
-    /// <summary>A change of subscriptions is unanswered. It decides how later commands are treated, so only other changes may follow.</summary>
+    /// <summary>A change of subscriptions is unanswered. Other commands depend on its outcome, so they wait.</summary>
     private bool _changesSubscriptions;
 
     /// <summary>In RESP2 a subscriber cannot tell replies from messages, so it may send only a few commands.</summary>

@@ -32,7 +32,10 @@ internal sealed class Subscriber(Broker broker, ClientSession session, Connectio
     public bool IsAllowedBy(Permissions permissions)
     {
         lock (_lock)
-            return Enum.GetValues<TopicKind>().All(kind => Names(kind).All(name => permissions.AllowChannel(name, kind == TopicKind.Pattern)));
+        {
+            return Enum.GetValues<TopicKind>()
+                .All(kind => Names(kind).All(name => permissions.AllowChannel(name, kind == TopicKind.Pattern)));
+        }
     }
 
     public void Add(TopicKind kind, ReadOnlySpan<byte> name)

@@ -117,7 +117,8 @@ internal static class TrackingCommands
         if (prefixes.Count + existing.Count > PrefixesMax) return $"ERR a client has at most {PrefixesMax} prefixes";
         for (int i = 0; i < prefixes.Count; i++)
         {
-            string? overlap = Overlap(prefixes[i], existing, "an existing") ?? Overlap(prefixes[i], prefixes.Skip(i + 1), "another provided");
+            string? overlap = Overlap(prefixes[i], existing, "an existing")
+                ?? Overlap(prefixes[i], prefixes.Skip(i + 1), "another provided");
             if (overlap is not null) return overlap;
         }
 

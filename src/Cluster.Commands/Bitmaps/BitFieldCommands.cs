@@ -10,7 +10,7 @@ internal static class BitFieldCommands
     public static readonly DataCommand[] All =
     [
         new("bitfield", -2, Write, OneKey,
-            "key [GET encoding offset | OVERFLOW <WRAP | SAT | FAIL> | SET encoding offset value | INCRBY encoding offset increment ...]",
+            "key [<GET encoding offset | OVERFLOW <WRAP | SAT | FAIL> | SET encoding offset value | INCRBY encoding offset increment> ...]",
             "Reads, sets and increments integers within a string.", (ref call) => Run(ref call, mayWrite: true)),
         new("bitfield_ro", -2, FastRead, OneKey, "key [GET encoding offset ...]", "Reads integers within a string.",
             (ref call) => Run(ref call, mayWrite: false)),

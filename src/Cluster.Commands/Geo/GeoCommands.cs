@@ -7,13 +7,14 @@ namespace Cluster.Commands;
 /// <summary>A geo index is a <see cref="SortedSet"/> whose scores are geohashes.</summary>
 internal static class GeoCommands
 {
-    private const string Unit = "M | KM | FT | MI";
+    private const string Unit = "<M | KM | FT | MI>";
     private const string Order = "[COUNT count [ANY]] [ASC | DESC]";
     private const string With = "[WITHCOORD] [WITHDIST] [WITHHASH]";
     private const string Store = "[STORE key | STOREDIST key]";
     private const string AroundPoint = $"key longitude latitude radius {Unit} {With} {Order}";
     private const string AroundMember = $"key member radius {Unit} {With} {Order}";
-    private const string Area = $"FROMMEMBER member | FROMLONLAT longitude latitude BYRADIUS radius {Unit} | BYBOX width height {Unit}";
+    private const string Area =
+        $"<FROMMEMBER member | FROMLONLAT longitude latitude> <BYRADIUS radius {Unit} | BYBOX width height {Unit}>";
 
     private static readonly KeyPositions KeyAndStore = new(1, 1, Finder: FindStoreKey);
 

@@ -9,7 +9,7 @@ namespace Cluster.Commands;
 internal static class SortedCombinationCommands
 {
     private const string Operands = "numkeys key [key ...]";
-    private const string Weighted = $"{Operands} [WEIGHTS weight [weight ...]] [AGGREGATE SUM | MIN | MAX]";
+    private const string Weighted = $"{Operands} [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX>]";
 
     private static readonly KeyPositions DestinationAndCounted = new(1, 1, CountAt: 2);
 

@@ -6,7 +6,7 @@ namespace Cluster.Commands;
 /// <summary>The commands that take members from either end of a <see cref="SortedSet"/>.</summary>
 internal static class SortedPopCommands
 {
-    private const string ManySyntax = "numkeys key [key ...] MIN | MAX [COUNT count]";
+    private const string ManySyntax = "numkeys key [key ...] <MIN | MAX> [COUNT count]";
 
     public static readonly DataCommand[] All =
     [

@@ -30,9 +30,9 @@ internal sealed partial class RespConnection
         return (limit.HardBytes > 0 && bytes >= limit.HardBytes) || (_ticksAboveSoftLimit - 1) * ClientGuard.TickInterval >= limit.SoftTime;
     }
 
-    /// <summary>Sets <see cref="IsPaused"/>. A client that has not authenticated is not held, so that it still times out.</summary>
+    /// <summary>A client that has not authenticated is not held, so that it still times out.</summary>
     private bool Pauses(CommandArguments arguments) =>
-        _isPaused = session.IsKnown && services.Pause.Holds(arguments, _commands.Transaction is { IsOpen: true } open ? open : null);
+        session.IsKnown && services.Pause.Holds(arguments, _commands.Transaction is { IsOpen: true } open ? open : null);
 
     /// <summary>The replies are produced as usual, because deferred commands run only when theirs are due.</summary>
     private async ValueTask DiscardRepliesAsync(ReplyRound round)

@@ -177,14 +177,14 @@ internal sealed partial class RespConnection(RespServices services, ClientSessio
         var replies = session.Replies;
         if (replies == ReplyMode.SkipNext) session.Replies = ReplyMode.On;
         round.IsMuted = replies != ReplyMode.On;
-        _isPaused = false;
+        bool isPaused = false;
         int most = replies == ReplyMode.SkipNext || services.SlowLog.ThresholdMicros == 0 ? 1 : CommandsAtMost();
         long costMax = _window.Bytes;
         while (round.Commands < most && round.FilledBytes < RoundBytesMax && round.Cost < costMax && !round.Sealed && !session.Closing
             && TryParse())
         {
             var arguments = new CommandArguments(_received.Unread, _parser.Arguments);
-            if (services.Pause.IsActive && arguments.Count > 0 && Pauses(arguments)) break;
+            if (services.Pause.IsActive && arguments.Count > 0 && (isPaused = Pauses(arguments))) break;
             if (arguments.Count > 0 && _commands.MustWait(arguments))
             {
                 round.SealUntilAnswered();
@@ -202,12 +202,13 @@ internal sealed partial class RespConnection(RespServices services, ClientSessio
             _hasParsedCommand = false;
         }
 
+        _isPaused = isPaused;
         _commands.End();
         _waitsForAnswers = round.WaitsForAnswers;
         if (round.Commands == 0)
         {
             session.Replies = replies;
-            return _hasParsedCommand && !_isPaused;
+            return _hasParsedCommand && !isPaused;
         }
 
         round.CostInFlight = _window.Submit(round.Cost);

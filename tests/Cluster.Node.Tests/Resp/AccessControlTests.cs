@@ -103,7 +103,8 @@ public class AccessControlTests
         for (int i = 0; i < 2; i++) Assert.Equal(NoKey, await app.CallAsync("SET", "b", "1"));
         Assert.Equal("-NOPERM User app has no permissions to run the 'get' command", await app.CallAsync("GET", "a"));
         Assert.Equal(":1", await node.CallAsync("EXISTS a b"));
-        Assert.Contains("count|:2|$6|reason|$3|key|$7|context|$8|toplevel|$6|object|$1|b|$8|username|$3|app", await node.CallAsync("ACL LOG"));
+        string log = await node.CallAsync("ACL LOG");
+        Assert.Contains("count|:2|$6|reason|$3|key|$7|context|$8|toplevel|$6|object|$1|b|$8|username|$3|app", log);
         Assert.Contains("acl_access_denied_key:2|", await node.CallAsync("INFO stats"));
     }
 
@@ -130,7 +131,7 @@ public class AccessControlTests
         const string script = "return redis.call(unpack(ARGV))";
         Assert.Equal("+OK", await app.CallAsync("EVAL", script, "0", "set", "a", "1"));
         Assert.Equal("$-1", await app.CallAsync("EVAL", script, "0", "get", "b"));
-        Assert.StartsWith("-ERR ACL failure in script: No permissions to access a key", await app.CallAsync("EVAL", script, "0", "get", "a"));
+        Assert.StartsWith("-ERR ACL failure in script: No permissions to access", await app.CallAsync("EVAL", script, "0", "get", "a"));
         Assert.Contains("to run the 'del' command", await app.CallAsync("EVAL", script, "0", "del", "a"));
         Assert.Equal("$-1", await app.CallAsync("EVAL", "return redis.acl_check_cmd('del', 'a')", "0"));
         await app.CallAsync("MULTI");

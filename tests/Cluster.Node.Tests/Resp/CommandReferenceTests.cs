@@ -8,7 +8,8 @@ namespace Cluster.Node.Tests.Resp;
 public class CommandReferenceTests
 {
     private const string UpdateVariable = "CLUSTER_UPDATE_DOCS";
-    private const string Marker = $"<!-- The rest is generated from the command table: run CommandReferenceTests with {UpdateVariable}=1. -->\n";
+    private const string Marker =
+        $"<!-- The rest is generated from the command table: run CommandReferenceTests with {UpdateVariable}=1. -->\n";
     private const int ColumnsMax = 140;
 
     [Fact]
@@ -33,6 +34,7 @@ public class CommandReferenceTests
 
     [Theory]
     [InlineData("key [a")]
+    [InlineData("key MIN | MAX")]
     [InlineData("<a | b]")]
     [InlineData("[a | ]")]
     public void A_broken_syntax_line_is_refused(string line) => Assert.Throws<FormatException>(() => CommandSyntax.Parse(line));

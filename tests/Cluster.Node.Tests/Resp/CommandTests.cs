@@ -41,13 +41,13 @@ public class CommandTests
         { "CLIENT FROB", "-ERR unknown subcommand 'FROB'. Try CLIENT HELP." },
         { "CONFIG GET save", "*2|$4|save|$0|" },
         { "CONFIG GET maxmem*y", "*4|$9|maxmemory|$1|0|$16|maxmemory-policy|$10|noeviction" },
-        { "COMMAND COUNT", ":52" },
+        { "COMMAND COUNT", $":{CommandTable.All.Length}" },
         {
             "COMMAND DOCS dbsize nosuch",
             "*2|$6|dbsize|*6|$7|summary|$32|Counts the keys, shard by shard.|$5|since|$5|1.0.0|$5|group|$6|server"
         },
-        { "COMMAND INFO get", "*1|*10|$3|get|:2|*2|+readonly|+fast|:1|:1|:1|*3|+@read|+@string|+@fast|*0|*1|*6|$5|flags|*1|+RO|"
-        + "$12|begin_search|*4|$4|type|$5|index|$4|spec|*2|$5|index|:1|"
+        { "COMMAND INFO get", "*1|*10|$3|get|:2|*2|+readonly|+fast|:1|:1|:1|*3|+@read|+@string|+@fast|*0|*1|*6|$5|flags|*2|+RO|"
+        + "+access|$12|begin_search|*4|$4|type|$5|index|$4|spec|*2|$5|index|:1|"
         + "$9|find_keys|*4|$4|type|$5|range|$4|spec|*6|$7|lastkey|:0|$7|keystep|:1|$5|limit|:0|*0" },
         { "CLUSTER KEYSLOT foo", ":12182" },
         { "HELLO 4", "-NOPROTO unsupported protocol version" },

@@ -99,8 +99,8 @@ public class ServerControlTests
         await node.CallAsync("CONFIG SET slowlog-log-slower-than 0");
         await node.CallAsync("SET k " + new string('x', 130));
         Assert.Contains("x... (2 more bytes)|", await node.CallAsync("SLOWLOG GET 1"));
-        foreach (string command in (string[])["AUTH a secret", "HELLO 2 AUTH a secret", "ACL SETUSER a >secret", "CONFIG SET requirepass secret"])
-            await node.CallAsync(command);
+        string[] commands = ["AUTH a secret", "HELLO 2 AUTH a secret", "ACL SETUSER a >secret", "CONFIG SET requirepass secret"];
+        foreach (string command in commands) await node.CallAsync(command);
         string log = await node.CallAsync("SLOWLOG GET -1");
         Assert.Contains("requirepass|$10|(redacted)", log);
         Assert.DoesNotContain("secret", log);

@@ -37,12 +37,11 @@ internal sealed partial class CommandSyntax
 
     private CommandSyntax(string line) => _words = new(Words().Matches(line).Select(match => match.Value));
 
-    /// <exception cref="FormatException">A bracket is not closed, or something is empty.</exception>
+    /// <exception cref="FormatException">A bracket is missing, or something is empty.</exception>
     public static SyntaxArgument[] Parse(string line)
     {
-        if (line.Length == 0) return [];
         var choices = new CommandSyntax(line).Choices(closing: null);
-        return choices is [var only] ? [.. only] : [Group(choices)];
+        return choices is [var only] ? [.. only] : throw new FormatException($"a choice needs brackets: {line}");
     }
 
     private List<List<SyntaxArgument>> Choices(string? closing)

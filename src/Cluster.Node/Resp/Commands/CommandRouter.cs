@@ -105,8 +105,13 @@ internal sealed partial class CommandRouter(RespServices services, ClientSession
             {
                 var spec = transaction.SpecOf(i);
                 var arguments = transaction.ArgumentsOf(i);
-                if (session.User.Restrictions?.Check(spec, arguments, _keys) is { } denial) Deny(denial, arguments);
-                else spec.Handler(this, arguments);
+                if (session.User.Restrictions?.Check(spec, arguments, _keys) is { } denial)
+                {
+                    Deny(denial, arguments);
+                    continue;
+                }
+
+                spec.Handler(this, arguments);
                 Observe(spec, arguments);
             }
         }

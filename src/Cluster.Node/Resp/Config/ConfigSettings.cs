@@ -2,7 +2,7 @@ using static Cluster.Node.Resp.ConfigSetting;
 
 namespace Cluster.Node.Resp;
 
-/// <summary>The table of CONFIG GET and CONFIG SET. A change holds for one node until it stops; see PushSettings for the exception.</summary>
+/// <summary>The table of CONFIG GET and CONFIG SET. A change holds for one node until it stops; PushSettings has an exception.</summary>
 internal static class ConfigSettings
 {
     private const string AlwaysLogged = "every write is logged and replicated; cluster.fsync and CLUSTER POLICY set its durability";

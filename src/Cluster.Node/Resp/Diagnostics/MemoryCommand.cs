@@ -8,8 +8,9 @@ internal static class MemoryCommand
         if (arguments.Is(1, "STATS"u8)) Statistics(ref output, router);
         else if (arguments.Is(1, "DOCTOR"u8))
         {
-            output.Text($"The process has {Environment.WorkingSet >> 20} MiB resident. Its managed heap has {GC.GetTotalMemory(false) >> 20} "
-                + $"MiB, and clients hold {router.Services.Guard.Bytes >> 20} MiB. Values are on disk and in the system's page cache.\n");
+            output.Text($"The process has {Environment.WorkingSet >> 20} MiB resident. "
+                + $"Its managed heap has {GC.GetTotalMemory(false) >> 20} MiB, and clients hold {router.Services.Guard.Bytes >> 20} MiB. "
+                + "Values are on disk and in the system's page cache.\n");
         }
         else if (arguments.Is(1, "MALLOC-STATS"u8))
         {

@@ -27,7 +27,7 @@ internal sealed partial class ReplyRound
         _sample.Offer(spec, arguments);
     }
 
-    /// <summary>Called once the round is complete. Its commands share its duration. Waiting in a blocking command is not slowness.</summary>
+    /// <summary>The commands of a complete round share its duration. Waiting in a blocking command is not slowness.</summary>
     public void Report(RespServices services, ClientSession session)
     {
         long micros = _mayBlock ? 0 : (long)Stopwatch.GetElapsedTime(SubmittedAt).TotalMicroseconds;

@@ -11,6 +11,7 @@ internal enum DumpType : byte
     Hash = 4,
     SortedSet = 5,
     SetOfIntegers = 11,
+    StreamWithoutCounters = 15,
     HashInListpack = 16,
     SortedSetInListpack = 17,
     ListInListpacks = 18,

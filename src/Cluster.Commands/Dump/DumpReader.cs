@@ -19,13 +19,13 @@ internal readonly struct DumpReader(Keyspace keys, Collection to)
         DumpType.Set or DumpType.SetOfIntegers or DumpType.SetInListpack => KeyType.Set,
         DumpType.Hash or DumpType.HashInListpack => KeyType.Hash,
         DumpType.SortedSet or DumpType.SortedSetInListpack => KeyType.SortedSet,
-        DumpType.Stream or DumpType.StreamWithoutActiveTimes => KeyType.Stream,
+        DumpType.Stream or DumpType.StreamWithoutActiveTimes or DumpType.StreamWithoutCounters => KeyType.Stream,
         _ => throw new DumpFormatException(),
     };
 
     public void Read(DumpType type, ref DumpInput input)
     {
-        if (to.Type == KeyType.Stream) new StreamDumpReader(keys, to).Read(ref input, hasActiveTimes: type == DumpType.Stream);
+        if (to.Type == KeyType.Stream) new StreamDumpReader(keys, to, type).Read(ref input);
         else if (type == DumpType.SetOfIntegers) ReadIntegers(input.String(_pack));
         else if (type == DumpType.ListInListpacks) ReadNodes(ref input);
         else if (type > DumpType.SortedSet) ReadListpack(input.String(_pack));

@@ -4,7 +4,7 @@ using static Cluster.Commands.DumpFormatException;
 namespace Cluster.Commands;
 
 /// <summary>Adds the entries and groups of a payload to a stream. <see cref="DumpWriter"/> describes the layout.</summary>
-internal sealed class StreamDumpReader(Keyspace keys, Collection to)
+internal sealed class StreamDumpReader(Keyspace keys, Collection to, DumpType type)
 {
     public const int IdBytes = 16;
     public const long DeletedFlag = 1, SameFieldsFlag = 2;
@@ -20,18 +20,23 @@ internal sealed class StreamDumpReader(Keyspace keys, Collection to)
 
     private StoredStream _stream = new(keys, to);
 
-    public void Read(ref DumpInput input, bool hasActiveTimes)
+    public void Read(ref DumpInput input)
     {
         long before = _stream.Length;
         for (ulong nodes = input.Length(); nodes > 0; nodes--) ReadNode(ref input);
         ThrowUnless(input.Length() == (ulong)(_stream.Length - before));
         var last = ReadId(ref input);
         ThrowUnless(last >= _stream.LastId);
-        _ = ReadId(ref input); // The first ID follows from the entries.
-        (_stream.LastId, _stream.MaxDeletedId, _stream.EntriesAdded) = (last, ReadId(ref input), (long)input.Length());
+        _stream.LastId = last;
+        if (type != DumpType.StreamWithoutCounters)
+        {
+            _ = ReadId(ref input); // The first ID follows from the entries.
+            (_stream.MaxDeletedId, _stream.EntriesAdded) = (ReadId(ref input), (long)input.Length());
+        }
+
         ThrowUnless(_stream.EntriesAdded >= 0);
         _stream.Save();
-        for (ulong groups = input.Length(); groups > 0; groups--) ReadGroup(ref input, hasActiveTimes);
+        for (ulong groups = input.Length(); groups > 0; groups--) ReadGroup(ref input);
     }
 
     private static StreamId ReadId(ref DumpInput input) => new(input.Length(), input.Length());
@@ -78,10 +83,11 @@ internal sealed class StreamDumpReader(Keyspace keys, Collection to)
     }
 
     /// <summary>A later part of a stream may repeat a group or consumer, with further pending entries.</summary>
-    private void ReadGroup(ref DumpInput input, bool hasActiveTimes)
+    private void ReadGroup(ref DumpInput input)
     {
         var name = input.String(_groupName);
-        var (last, entriesRead) = (ReadId(ref input), (long)input.Length());
+        var last = ReadId(ref input);
+        long entriesRead = type == DumpType.StreamWithoutCounters ? _stream.AddedUpTo(last) : (long)input.Length();
         bool isKnown = ConsumerGroup.TryFind(_stream, name, out var group);
         ThrowUnless(entriesRead >= StoredStream.Unknown && (to.Existed || !isKnown));
         if (!isKnown) group = ConsumerGroup.Create(ref _stream, name, last, entriesRead);
@@ -95,17 +101,18 @@ internal sealed class StreamDumpReader(Keyspace keys, Collection to)
             ThrowUnless(_unowned.Set(id, delivery));
         }
 
-        for (ulong consumers = input.Length(); consumers > 0; consumers--) ReadConsumer(ref input, ref group, hasActiveTimes);
+        for (ulong consumers = input.Length(); consumers > 0; consumers--) ReadConsumer(ref input, ref group);
         ThrowUnless(_unowned.Count == 0);
     }
 
-    private void ReadConsumer(scoped ref DumpInput input, scoped ref ConsumerGroup group, bool hasActiveTime)
+    private void ReadConsumer(scoped ref DumpInput input, scoped ref ConsumerGroup group)
     {
         var name = input.String(_text);
         if (group.TryFindConsumer(name, out var consumer)) ThrowUnless(to.Existed);
         else consumer = group.AddConsumer(ref _stream, name);
         long seenAt = input.Integer(sizeof(long));
-        group.SaveConsumer(name, consumer with { SeenAt = seenAt, ActiveAt = hasActiveTime ? input.Integer(sizeof(long)) : seenAt });
+        long activeAt = type == DumpType.Stream ? input.Integer(sizeof(long)) : seenAt;
+        group.SaveConsumer(name, consumer with { SeenAt = seenAt, ActiveAt = activeAt });
         for (ulong pending = input.Length(); pending > 0; pending--)
         {
             var id = input.Take(IdBytes);

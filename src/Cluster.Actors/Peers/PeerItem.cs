@@ -29,6 +29,8 @@ public enum PeerItemKind : byte
     NotAMember = 15,
     SnapshotRequest = 16,
     SnapshotAnswer = 17,
+    WaitersWoken = 18,
+    WaitersLeft = 19,
 
     /// <summary>Link-level: covers all shards parked on both nodes.</summary>
     NodeHeartbeat = 20,
@@ -69,6 +71,8 @@ internal static partial class PeerItem
         ArgumentsAhead ahead => ahead.Batch?.ArgumentBytes ?? ahead.Bytes.Length,
         ForwardReply reply => reply.Batch?.EncodedRepliesBytes ?? 0,
         SnapshotAnswer answer => answer.Chunk?.Length ?? 0,
+        WaitersWoken woken => woken.Ids.Length * sizeof(long),
+        WaitersLeft left => left.Ids.Length * sizeof(long),
         _ => 0,
     };
 
@@ -129,6 +133,12 @@ internal static partial class PeerItem
             case SnapshotAnswer answer:
                 SnapshotItems.Write(answer, to);
                 return PeerItemKind.SnapshotAnswer;
+            case WaitersWoken woken:
+                WaiterIds.Write(woken.Ids, to);
+                return PeerItemKind.WaitersWoken;
+            case WaitersLeft left:
+                WaiterIds.Write(left.Ids, to);
+                return PeerItemKind.WaitersLeft;
             default:
                 throw new ArgumentException($"{message.GetType()} cannot be sent between nodes");
         }
@@ -157,6 +167,8 @@ internal static partial class PeerItem
             PeerItemKind.ReplicaStatus => ReadStatus(ref from),
             PeerItemKind.SnapshotRequest => SnapshotItems.ReadRequest(ref from),
             PeerItemKind.SnapshotAnswer => SnapshotItems.ReadAnswer(ref from),
+            PeerItemKind.WaitersWoken => new WaitersWoken(WaiterIds.Read(ref from)),
+            PeerItemKind.WaitersLeft => new WaitersLeft(WaiterIds.Read(ref from)),
             _ => throw new WireFormatException($"unknown item kind {(byte)kind}"),
         };
         from.End();

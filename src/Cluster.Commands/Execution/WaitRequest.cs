@@ -1,6 +1,6 @@
 namespace Cluster.Commands;
 
-/// <summary>How the waiters for one key depend on each other.</summary>
+/// <summary>How the waiters for one key depend on each other. Values travel between nodes: append only.</summary>
 public enum WaitKind : byte
 {
     /// <summary>Each takes elements. Any key of the type has one.</summary>
@@ -11,20 +11,51 @@ public enum WaitKind : byte
 
     /// <summary>Each takes entries from the others of its group.</summary>
     Group,
+
+    /// <summary>WAIT and WAITAOF, which have no key.</summary>
+    Replicas,
 }
 
 /// <summary>What a blocking command waits for. Keys and group are given as indexes of its arguments.</summary>
-/// <param name="TimeoutMillis">0 for ever.</param>
-public readonly record struct WaitTerms(WaitKind Kind, KeyType Type, int FirstKey, int Keys, int Group, long TimeoutMillis);
+public readonly record struct WaitTerms(WaitKind Kind, KeyType Type, int FirstKey, int Keys, int Group = 0);
+
+/// <summary>The order of the clients that wait at a shard's leader.</summary>
+public interface IWaitOrder
+{
+    /// <summary>False if the running command has to leave the key's elements to earlier waiters.</summary>
+    /// <param name="spare">The elements that it would leave behind.</param>
+    bool MayTake(ReadOnlySpan<byte> key, KeyType type, ReadOnlySpan<byte> group, long spare);
+}
 
 /// <summary>Collects what a handler says through <see cref="BlockingCalls"/>. Reusable.</summary>
 public sealed class WaitRequest
 {
-    /// <summary>Null unless the command has found nothing.</summary>
+    /// <summary>Null: the command need not let other waiters go first.</summary>
+    public IWaitOrder? Order { get; set; }
+
+    /// <summary>Null unless the command has taken nothing.</summary>
     public WaitTerms? Terms { get; set; }
 
-    /// <summary>For each replaced argument its index and length as varints, and then its bytes.</summary>
+    /// <summary>For each replaced argument, in ascending order: its index and length as varints, and then its bytes.</summary>
     public ByteBuffer Replacements { get; } = new();
+
+    /// <summary>The arguments for later tries.</summary>
+    public static CommandArguments Replace(CommandArguments arguments, ReadOnlySpan<byte> replacements)
+    {
+        if (replacements.IsEmpty) return arguments;
+        var replaced = new ArgumentList();
+        int copied = 0;
+        for (int at = 0; at < replacements.Length; copied++)
+        {
+            int index = (int)Varint.Read(replacements, ref at), length = (int)Varint.Read(replacements, ref at);
+            while (copied < index) replaced.Add(arguments[copied++]);
+            replaced.Add(replacements.Slice(at, length));
+            at += length;
+        }
+
+        while (copied < arguments.Count) replaced.Add(arguments[copied++]);
+        return replaced.Arguments;
+    }
 
     public void Replace(int index, scoped ReadOnlySpan<byte> argument)
     {
@@ -33,9 +64,10 @@ public sealed class WaitRequest
         Replacements.Append(argument);
     }
 
-    public void Clear()
+    public WaitRequest Clear()
     {
         Terms = null;
         Replacements.Reset();
+        return this;
     }
 }

@@ -3,9 +3,6 @@ namespace Cluster.Commands;
 /// <summary>The commands that push and pop at the ends of lists.</summary>
 internal static class ListEnds
 {
-    /// <summary>In place of a timeout, for the commands that never wait.</summary>
-    private const long NoWait = -1;
-
     private enum End { Left, Right }
 
     public static void PushLeft(ref CommandCall call) => Push(ref call, End.Left, mayCreate: true);
@@ -26,31 +23,31 @@ internal static class ListEnds
 
     public static void PopMany(ref CommandCall call)
     {
-        if (TryParseMany(ref call, 1, out int keys, out var end, out long count)) PopFirst(ref call, 2, keys, end, count, NoWait);
+        if (TryParseMany(ref call, 1, out int keys, out var end, out long count)) PopFirst(ref call, 2, keys, end, count, waits: false);
     }
 
     public static void PopManyOrWait(ref CommandCall call)
     {
-        if (TryParseMany(ref call, 2, out int keys, out var end, out long count) && call.TryTimeoutSeconds(1, out long millis))
-            PopFirst(ref call, 3, keys, end, count, millis);
+        if (TryParseMany(ref call, 2, out int keys, out var end, out long count) && call.TryTimeoutSeconds(1))
+            PopFirst(ref call, 3, keys, end, count, waits: true);
     }
 
     public static void Move(ref CommandCall call)
     {
-        if (TryEnd(ref call, 3, out var from) && TryEnd(ref call, 4, out var to)) Move(ref call, from, to, NoWait);
+        if (TryEnd(ref call, 3, out var from) && TryEnd(ref call, 4, out var to)) Move(ref call, from, to, waits: false);
     }
 
     public static void MoveOrWait(ref CommandCall call)
     {
-        if (TryEnd(ref call, 3, out var from) && TryEnd(ref call, 4, out var to) && call.TryTimeoutSeconds(5, out long millis))
-            Move(ref call, from, to, millis);
+        if (TryEnd(ref call, 3, out var from) && TryEnd(ref call, 4, out var to) && call.TryTimeoutSeconds(5))
+            Move(ref call, from, to, waits: true);
     }
 
-    public static void Rotate(ref CommandCall call) => Move(ref call, End.Right, End.Left, NoWait);
+    public static void Rotate(ref CommandCall call) => Move(ref call, End.Right, End.Left, waits: false);
 
     public static void RotateOrWait(ref CommandCall call)
     {
-        if (call.TryTimeoutSeconds(3, out long millis)) Move(ref call, End.Right, End.Left, millis);
+        if (call.TryTimeoutSeconds(3)) Move(ref call, End.Right, End.Left, waits: true);
     }
 
     private static void Push(ref CommandCall call, End end, bool mayCreate)
@@ -79,33 +76,34 @@ internal static class ListEnds
 
     private static void PopOrWait(ref CommandCall call, End end)
     {
-        if (call.TryTimeoutSeconds(call.Count - 1, out long millis)) PopFirst(ref call, 1, call.Count - 2, end, count: null, millis);
+        if (call.TryTimeoutSeconds(call.Count - 1)) PopFirst(ref call, 1, call.Count - 2, end, count: null, waits: true);
     }
 
     /// <param name="count">Null for one element that is not put into an array.</param>
-    private static void PopFirst(ref CommandCall call, int firstKey, int keys, End end, long? count, long millis)
+    private static void PopFirst(ref CommandCall call, int firstKey, int keys, End end, long? count, bool waits)
     {
         for (int key = firstKey; key < firstKey + keys; key++)
         {
             if (!call.Keys.Find(call[key]).Exists) continue;
             if (!call.TryOpen(key, KeyType.List, out var list)) return;
+            if (!call.MayPop(key, KeyType.List, spare: list.Tree.Count - (count ?? 1))) continue;
             call.Reply.ArrayHeader(2);
             call.Reply.Bulk(call[key]);
             Take(ref call, key, list.Tree, end, count ?? 1, asArray: count is not null);
             return;
         }
 
-        if (millis == NoWait) call.Reply.NilArray();
-        else call.WaitToPop(KeyType.List, firstKey, keys, millis);
+        if (waits) call.WaitToPop(KeyType.List, firstKey, keys);
+        else call.Reply.NilArray();
     }
 
-    private static void Move(ref CommandCall call, End from, End to, long millis)
+    private static void Move(ref CommandCall call, End from, End to, bool waits)
     {
         if (!call.TryOpen(1, KeyType.List, out var source)) return;
-        if (!source.Existed)
+        if (!source.Existed || !call.MayPop(1, KeyType.List, spare: source.Tree.Count - 1))
         {
-            if (millis == NoWait) call.Reply.Nil();
-            else call.WaitToPop(KeyType.List, firstKey: 1, keys: 1, millis, isNilBulk: true);
+            if (waits) call.WaitToPop(KeyType.List, firstKey: 1, keys: 1, isNilBulk: true);
+            else call.Reply.Nil();
             return;
         }
 

@@ -44,10 +44,10 @@ internal static class SortedPopCommands
     private static void PopOrWait(ref CommandCall call, bool highest)
     {
         int keys = call.Count - 2;
-        if (!call.TryTimeoutSeconds(call.Count - 1, out long millis) || !TryOpenFirst(ref call, 1, keys, out int key, out var set)) return;
-        if (set.Count == 0)
+        if (!call.TryTimeoutSeconds(call.Count - 1) || !TryOpenFirst(ref call, 1, keys, 1, out int key, out var set)) return;
+        if (key == 0)
         {
-            call.WaitToPop(KeyType.SortedSet, 1, keys, millis);
+            call.WaitToPop(KeyType.SortedSet, 1, keys);
             return;
         }
 
@@ -59,12 +59,11 @@ internal static class SortedPopCommands
     private static void PopMany(ref CommandCall call, bool waits)
     {
         int first = waits ? 3 : 2;
-        long millis = 0;
         if (!TryParseMany(ref call, first, out int keys, out bool highest, out long count)) return;
-        if ((waits && !call.TryTimeoutSeconds(1, out millis)) || !TryOpenFirst(ref call, first, keys, out int key, out var set)) return;
-        if (set.Count == 0)
+        if ((waits && !call.TryTimeoutSeconds(1)) || !TryOpenFirst(ref call, first, keys, count, out int key, out var set)) return;
+        if (key == 0)
         {
-            if (waits) call.WaitToPop(KeyType.SortedSet, first, keys, millis);
+            if (waits) call.WaitToPop(KeyType.SortedSet, first, keys);
             else call.Reply.NilArray();
             return;
         }
@@ -91,11 +90,19 @@ internal static class SortedPopCommands
             && (end + 3 == call.Count || call.FailSyntax());
     }
 
-    /// <summary>Opens the first of the keys that exists, or else the last one.</summary>
-    private static bool TryOpenFirst(ref CommandCall call, int first, int keys, out int key, out SortedSet set)
+    /// <summary>Opens the first of the keys from which that many elements may be popped. The key is 0 if there is none.</summary>
+    private static bool TryOpenFirst(ref CommandCall call, int first, int keys, long count, out int key, out SortedSet set)
     {
-        for (key = first; key < first + keys - 1 && !call.Keys.Find(call[key]).Exists; key++) call.Keys.Spend();
-        return SortedSet.TryOpen(ref call, key, out set);
+        for (key = first; key < first + keys; key++)
+        {
+            if (!call.Keys.Find(call[key]).Exists) continue;
+            if (!SortedSet.TryOpen(ref call, key, out set)) return false;
+            if (call.MayPop(key, KeyType.SortedSet, spare: set.Count - count)) return true;
+        }
+
+        key = 0;
+        set = default;
+        return true;
     }
 
     private static void Take(ref CommandCall call, int key, SortedSet set, long count, bool highest, bool inPairs)

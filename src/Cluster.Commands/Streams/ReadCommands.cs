@@ -29,9 +29,9 @@ internal static class ReadCommands
         for (int key = options.FirstKey; key < end; key++)
             served += (inGroup ? ServeGroup(ref call, options, key) : Serve(ref call, options, key)) ? 1 : 0;
         if (served > 0) call.EndArray(mark, served, call.Reply.Protocol == 3 ? '%' : '*');
-        else if (options.TimeoutMillis is not { } millis) call.Reply.NilArray();
-        else if (inGroup) call.WaitInGroup(options.Group, options.FirstKey, options.Keys, millis);
-        else call.WaitToRead(options.FirstKey, options.Keys, millis);
+        else if (!options.Waits) call.Reply.NilArray();
+        else if (inGroup) call.WaitInGroup(options.Group, options.FirstKey, options.Keys);
+        else call.WaitToRead(options.FirstKey, options.Keys);
     }
 
     /// <summary>Checks one stream and its ID.</summary>
@@ -87,6 +87,7 @@ internal static class ReadCommands
         }
 
         long start = stream.CountUpTo(group.LastId), count = Math.Min(options.Count, stream.Length - start);
+        if (count > 0 && !call.MayDeliver(key, options.Group, spare: stream.Length - start - count)) count = 0;
         group.Touch(name, consumer, isActive: count > 0 && !options.NeedsNoAck);
         if (count == 0) return false;
         WriteKey(ref call, key);

@@ -11,7 +11,7 @@ internal struct ReadOptions
     public readonly long Count => _count > 0 ? _count : long.MaxValue;
 
     /// <summary>Null without BLOCK.</summary>
-    public long? TimeoutMillis { get; private set; }
+    public bool Waits { get; private set; }
 
     /// <summary>The argument that names the group; the consumer follows it. 0 for XREAD.</summary>
     public int Group { get; private set; }
@@ -42,8 +42,8 @@ internal struct ReadOptions
             {
                 if (call.Keys.RunningScript != ScriptKind.None)
                     return call.Fail($"ERR {call.Arguments.Text(0)} command is not allowed with BLOCK option from scripts");
-                if (!call.TryTimeoutMillis(++i, out long millis)) return false;
-                TimeoutMillis = millis;
+                if (!call.TryTimeoutMillis(++i)) return false;
+                Waits = true;
             }
             else if (call.HasOption(i, "COUNT"u8))
             {

@@ -95,6 +95,14 @@ internal sealed class ClientSession(long id, EndPoint? remote, EndPoint? local)
         Written[shard] = true;
     }
 
+    /// <summary>Per shard, the leader's term at the first write since the last WAIT that a failover could lose.</summary>
+    private Dictionary<int, long>? _unconfirmedTerms;
+
+    public void WritesUnconfirmed(int shard, long term) => (_unconfirmedTerms ??= []).TryAdd(shard, Math.Max(term, 1));
+
+    /// <summary>Returns 0 if there was no such write.</summary>
+    public long TakeUnconfirmedTerm(int shard) => _unconfirmedTerms is { } terms && terms.Remove(shard, out long term) ? term : 0;
+
     public void WaitsFor(int shard, long lsn)
     {
         _bookmarks ??= [];

@@ -25,7 +25,7 @@ internal sealed partial class RespConnection
 
             var round = _ring[_head % RoundsMax]!;
             for (int i = 0; i < round.Batches; i++) round.Batch(i).RejectReorderedReads();
-            services.Metrics.CommandDurations.RecordSince(round.SubmittedAt, round.Commands);
+            if (!round.Blocks) services.Metrics.CommandDurations.RecordSince(round.SubmittedAt, round.Commands);
             Volatile.Write(ref _replyBytesEach, round.ReplyBytes / round.Commands);
             _window.Complete(round.Cost, round.CostInFlight, round.Millis);
             try

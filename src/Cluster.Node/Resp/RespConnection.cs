@@ -53,11 +53,13 @@ internal sealed partial class RespConnection(RespServices services, ClientSessio
     private volatile bool _readerDone;
     private volatile bool _dropsInput;
 
-    /// <summary>Runs to the end of the input. Commands of a client that has closed its side, or is gone, are still executed.</summary>
+    /// <summary>
+    /// Runs to the end of the input. Commands of a client that has closed its side, or is gone, are still executed up to a blocking one.
+    /// </summary>
     /// <param name="stopping">The node stops: what was submitted is still answered.</param>
     public async Task RunAsync(CancellationToken stopping)
     {
-        using var drain = stopping.UnsafeRegister(static state => ((RespConnection)state!).CancelRead(), this);
+        using var drain = stopping.UnsafeRegister(static state => ((RespConnection)state!).BeginStopping(), this);
         services.Guard.Add(this);
         session.Connection = this;
         var writing = WriteAsync();
@@ -67,6 +69,7 @@ internal sealed partial class RespConnection(RespServices services, ClientSessio
         }
         finally
         {
+            _commands.EndWaits(WaitEnd.ClientGone);
             _received.Release();
             _lane.Charge(-_inputBytes);
             _readerDone = true;
@@ -82,6 +85,7 @@ internal sealed partial class RespConnection(RespServices services, ClientSessio
     private void Abandon()
     {
         _dropsInput = true;
+        _commands.EndWaits(WaitEnd.ClientGone);
         _sink.Close();
         CancelRead();
         _roomAvailable.Set();
@@ -129,13 +133,14 @@ internal sealed partial class RespConnection(RespServices services, ClientSessio
             input.AdvanceTo(buffer.End);
             // On shutdown, commands already received still get replies.
             hasEnded = result.IsCompleted || stopping.IsCancellationRequested;
+            if (result.IsCompleted && _commands.EndWaits(WaitEnd.ClientGone)) return;
         }
     }
 
     /// <summary>True if the reader may wait for input instead of room. The writer cancels that wait when there is room.</summary>
     private bool TryReadAhead()
     {
-        if (!IsOutputStalled || !session.IsKnown || _received.Length >= ReadAheadBytesMax) return false;
+        if (!(IsOutputStalled || WatchesForDisconnect) || !session.IsKnown || _received.Length >= ReadAheadBytesMax) return false;
         Interlocked.Exchange(ref _readsAhead, 1);
         return !HasRoom();
     }

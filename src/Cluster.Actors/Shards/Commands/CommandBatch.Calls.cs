@@ -38,6 +38,11 @@ public sealed partial class CommandBatch
         return bytes[(last.Start + last.Length)..];
     }
 
+    internal bool IsTry(int index) => _commands[index].Kind == CommandKind.Call && (_commands[index].Flags & CommandFlags.Try) != 0;
+
+    /// <summary>The bytes of a reply that has not left yet.</summary>
+    internal Span<byte> EditReply(int index) => MemoryMarshal.AsMemory(BulkMemory(index)).Span;
+
     /// <summary>The reply of a data command.</summary>
     internal void SetResp(int index, ReadOnlySpan<byte> resp, bool hasWritten)
     {

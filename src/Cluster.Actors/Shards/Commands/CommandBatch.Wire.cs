@@ -164,6 +164,8 @@ public sealed partial class CommandBatch
         for (int i = 0; i < Count; i++)
         {
             if (_commands[i].Kind == CommandKind.Call) CheckCall(i);
+            if ((IsTry(i) || _commands[i].Kind == CommandKind.CountReplicas) && (Count > 1 || _commands[i].KeyLength != TryHeader.Bytes))
+                throw new CommandFormatException("a try lacks its header, or is not alone in its batch");
             if (_commands[i].Kind != CommandKind.SetMany) continue;
             for (var pairs = Pairs(i); pairs.Next();)
             {

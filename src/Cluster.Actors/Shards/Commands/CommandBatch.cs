@@ -60,6 +60,9 @@ public sealed partial class CommandBatch
 
     public IBatchOwner? Owner { get; set; }
 
+    /// <summary>Set if its only command may wait. Its connection must have no other batch at that shard.</summary>
+    public BlockedCall? Blocked { get; set; }
+
     /// <summary>The owner's own bookkeeping; shards never look at it.</summary>
     public long OwnerTag { get; set; }
 
@@ -201,6 +204,7 @@ public sealed partial class CommandBatch
         Policy = default;
         Allowance = default;
         Owner = null;
+        Blocked = null;
         OwnerTag = 0;
         Shard = 0;
         Progress = default;

@@ -108,6 +108,15 @@ public enum CommandKind : byte
     /// </summary>
     ReplicationSlot = 206,
 
+    /// <summary>No key → integer: the epoch of the asking node's waiters (<see cref="WaitReply"/>).</summary>
+    CheckWaiters = 207,
+
+    /// <summary>
+    /// A try of WAIT: i64 replicas, and the i64 term of the client's writes that a failover could lose, or 0 → integer: the replicas that
+    /// have the leader's log.
+    /// </summary>
+    CountReplicas = 208,
+
     /// <summary>A cluster-wide request (AdminRequest). The local topology actor handles it, and it is never forwarded as a batch.</summary>
     Order = 210,
 }
@@ -116,7 +125,7 @@ public enum CommandKind : byte
 internal static class CommandKinds
 {
     public static bool IsKnown(CommandKind kind) =>
-        kind is (>= CommandKind.Get and <= CommandKind.Call) or (>= CommandKind.Transfer and <= CommandKind.ReplicationSlot);
+        kind is (>= CommandKind.Get and <= CommandKind.Call) or (>= CommandKind.Transfer and <= CommandKind.CountReplicas);
 
     /// <summary>It may append a record.</summary>
     public static bool IsWrite(CommandKind kind) =>
@@ -147,7 +156,7 @@ internal static class CommandKinds
     {
         CommandKind.Set or CommandKind.GetExpire => (flags & CommandFlags.Expires) != 0 ? sizeof(long) : 0,
         CommandKind.Increment or CommandKind.SetRange or CommandKind.Expire => sizeof(long),
-        CommandKind.GetRange => 2 * sizeof(long),
+        CommandKind.GetRange or CommandKind.CountReplicas => 2 * sizeof(long),
         CommandKind.Transaction => TransactionReader.HeaderBytes,
         CommandKind.Call => sizeof(int),
         CommandKind.Scan => ScanReader.ArgumentBytes,
@@ -195,6 +204,15 @@ public enum CommandFlags : byte
 
     /// <summary>The Call is a script of a client with a cache. The leader reports which keys it reads.</summary>
     ReportsReads = 4,
+
+    /// <summary>The Call may wait. It is alone in its batch, and its key is a <see cref="TryHeader"/>.</summary>
+    Try = 128,
+
+    /// <summary>The client's time is up: the try lets no other waiter go first.</summary>
+    LastTry = 64,
+
+    /// <summary>The try only looks for the record of an earlier attempt. The client's node may set this after the submission.</summary>
+    Withdrawn = 32,
 
     /// <summary>Get answers nil for a key that is no string, as MGET does.</summary>
     AnyType = 1,

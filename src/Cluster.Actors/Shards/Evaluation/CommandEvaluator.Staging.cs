@@ -188,12 +188,13 @@ internal sealed partial class CommandEvaluator
         _reply.Clear();
         BeginCall(batch[index].Flags);
         _nested.RunAs(batch.CallerOf(index));
+        _staged.Keyspace.Wait = batch.IsTry(index) ? _wait.Clear() : null;
         CommandCall.Run(command, arguments, _staged.Keyspace, (batch[index].Flags & CommandFlags.Resp3) != 0 ? 3 : 2, _reply);
         var reply = _reply.Span;
         if (reply.Length > _replyBytesMax) throw ReplyBuffer.TooLarge();
         if (!Limiter.HasRoom(batch, index, reply.Length)) return ReplyDependency.None;
         if (reply[0] == '-') batch.SetDataError(index, reply[1..^2]);
-        else batch.SetResp(index, reply, hasWritten: !_staged.Writes.Operations.IsEmpty);
+        else if (!TrySetWaitReply(batch, index)) batch.SetResp(index, reply, hasWritten: !_staged.Writes.Operations.IsEmpty);
         return ReplyDependency.Look(_staged.Seen);
     }
 

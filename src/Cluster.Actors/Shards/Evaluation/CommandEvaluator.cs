@@ -86,7 +86,7 @@ internal sealed partial class CommandEvaluator
 
             // Commands that the caller rejected beforehand already have a reply, as do those of a run.
             if (batch.IsAnswered(i) || !Limiter.Admits(batch, i)) continue;
-            var own = IsStaged(batch, i) ? EvaluateStaged(batch, i) : EvaluateOne(batch, i);
+            var own = !IsStaged(batch, i) ? EvaluateOne(batch, i) : batch.IsTry(i) ? EvaluateTry(batch) : EvaluateStaged(batch, i);
             if (NeedsWorker) return i;
             if (_wanted is not null)
             {

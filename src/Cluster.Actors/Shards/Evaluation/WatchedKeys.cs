@@ -22,8 +22,11 @@ internal sealed class WatchedKeys
     /// <param name="AbsentSince">The key has not existed from there on, so FLUSHALL has not changed it. Null: it may exist.</param>
     private readonly record struct Entry(Lsn Since, Lsn Changed, Lsn? AbsentSince);
 
+    /// <summary>Blocked clients watch keys too, so every change is passed on to them. Null while the replica does not lead.</summary>
+    public WaitLines? Lines { get; set; }
+
     /// <summary>Nothing is watched, so changes need not be reported.</summary>
-    public bool IsEmpty => _newer.Count == 0 && _older.Count == 0;
+    public bool IsEmpty => _newer.Count == 0 && _older.Count == 0 && Lines is not { HasKeys: true };
 
     /// <param name="last">The newest record of the shard: changes up to there are what the client sees.</param>
     public void Watch(in KeyHash key, Lsn last, bool exists)
@@ -40,11 +43,16 @@ internal sealed class WatchedKeys
 
     public void Changed(in KeyHash key, Lsn lsn)
     {
+        Lines?.Changed(key);
         if (_newer.TryGetValue(key, out var newer)) _newer[key] = newer with { Changed = Lsn.Max(newer.Changed, lsn), AbsentSince = null };
         if (_older.TryGetValue(key, out var older)) _older[key] = older with { Changed = Lsn.Max(older.Changed, lsn), AbsentSince = null };
     }
 
-    public void AllChanged(Lsn lsn) => _allChanged = lsn;
+    public void AllChanged(Lsn lsn)
+    {
+        Lines?.AllChanged();
+        _allChanged = lsn;
+    }
 
     /// <summary>Whether the key is known to be unchanged since that LSN of this leadership.</summary>
     public bool IsUnchanged(in KeyHash key, Lsn since) => IsUnchanged(_newer, key, since) || IsUnchanged(_older, key, since);

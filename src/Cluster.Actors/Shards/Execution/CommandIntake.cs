@@ -15,6 +15,7 @@ internal sealed class CommandIntake(
 
     private readonly Leadership _leadership = context.Leadership;
     private readonly ForwardSender _forwards = proxy.Sender;
+    private readonly BlockedClients _blocked = proxy.Blocked;
     private readonly LargeWrites _large = new(context.Shard, context.Self, context.Peers, context.Settings.LargeBatchBytes);
 
     /// <summary>Taken from the large writes and not submitted yet. Batches remain here only if the log fails in between.</summary>
@@ -28,11 +29,11 @@ internal sealed class CommandIntake(
     {
         if (queue is null) return;
         queue.BeginDrain();
-        if (_leadership.IsLeading && (queue.Count > 0 || _forwards.QueuedCount > 0)) parking.NoteWork(now);
+        if (_leadership.IsLeading && (queue.Count > 0 || _forwards.QueuedCount > 0 || _blocked.HasWork)) parking.NoteWork(now);
         executor.ResumeHeld();
         int taken = 0;
         for (; _leadership.CanAppend && taken < BatchesPerWakeMax && _forwards.TryTakeQueued(out var batch); taken++) Execute(batch);
-        for (; taken < BatchesPerWakeMax && queue.TryTake(out var batch); taken++)
+        for (; taken < BatchesPerWakeMax && _blocked.TryTake(out var batch); taken++)
         {
             batch.TakeSequence(hybrid);
             if (reads.Serves(batch) && reads.TryRead(batch)) continue;
@@ -42,7 +43,8 @@ internal sealed class CommandIntake(
         }
 
         MoveLargeWrites(now);
-        if (queue.Count > 0 || (_leadership.CanAppend && _forwards.CanTakeQueued)) context.Mailbox.Post(Wake.Instance);
+        if (queue.Count > 0 || queue.HasInterrupted || (_leadership.CanAppend && _forwards.CanTakeQueued))
+            context.Mailbox.Post(Wake.Instance);
     }
 
     /// <summary>Takes over a batch that another node has forwarded. Returns false if it is rejected, incomplete or a duplicate.</summary>

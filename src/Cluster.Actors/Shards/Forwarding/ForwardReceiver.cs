@@ -98,6 +98,8 @@ internal sealed class ForwardOrigin(Guid from, int shard, long stream, long term
 {
     private bool _given;
 
+    public Guid From => from;
+
     /// <summary>The node has started a newer stream and repeats its unanswered session writes there.</summary>
     public bool IsOver { get; set; }
 

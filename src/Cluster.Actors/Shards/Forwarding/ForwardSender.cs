@@ -64,6 +64,11 @@ internal sealed class ForwardSender(int shard, Guid self, IShardPeers peers, Sha
 
     public bool CanTakeQueued => _queued.Count > 0 && !IsDraining;
 
+    /// <summary>The presumed leader of <see cref="Term"/>, or null if none is known that accepts commands.</summary>
+    public Guid? Leader => _selfLeads ? self : _usable ? _leader : null;
+
+    public long Term => _term;
+
     private long StreamTerm => _drain?.Term ?? _term;
 
     /// <summary>The nodes to ask while no leader is known.</summary>
@@ -85,6 +90,18 @@ internal sealed class ForwardSender(int shard, Guid self, IShardPeers peers, Sha
         if (!CanTakeQueued) return false;
         batch = _queued.PopFront();
         return true;
+    }
+
+    /// <summary>Completes the queued tries that their clients no longer wait for, unless they may have been appended.</summary>
+    public void RejectWithdrawn()
+    {
+        for (int left = _queued.Count; left > 0; left--)
+        {
+            var batch = _queued.PopFront();
+            bool isTry = batch.Owner is BlockedCall;
+            if (isTry && (batch[0].Flags & CommandFlags.Withdrawn) != 0 && !batch.MayBeAppended) batch.Reject(ShardErrors.Withdrawn);
+            else _queued.PushBack(batch);
+        }
     }
 
     /// <summary>Outdated information is ignored.</summary>

@@ -52,7 +52,7 @@ internal sealed class ShardHost
     public ShardHost(ShardServices services, LocalShard local, IShardMailbox mailbox, IShardJournal journal)
     {
         (_services, _local, _mailbox, _journal) = (services, local, mailbox, journal);
-        _proxy = new ShardProxy(services, local);
+        _proxy = new ShardProxy(services, local, mailbox);
         _proxy.Sender.SetReplicas([.. local.Initial.Voters.Select(voter => voter.Node)]);
         _cell = services.Directory[local.Shard];
         _clock = new MonotonicClock(services.Time);
@@ -149,10 +149,12 @@ internal sealed class ShardHost
                 return true;
         }
 
-        bool handled = _replica?.Handle(message) ?? HandleWithoutReplica(message, _clock.Now);
+        var blocked = _proxy.Blocked;
+        bool handled = blocked.Receive(message) || (_replica?.Handle(message) ?? HandleWithoutReplica(message, _clock.Now));
+        blocked.Settle();
         if (_replica?.Leaving is { } reopening) Reopen(reopening);
-        else if (_replica is not null) DueAt = _replica.DueAt;
-        else if (_phase == Phase.Vacant) DueAt = _proxy.DueAt(_clock.Now);
+        else if (_replica is not null) DueAt = Math.Min(_replica.DueAt, blocked.DueAt);
+        else if (_phase == Phase.Vacant) DueAt = Math.Min(_proxy.DueAt(_clock.Now), blocked.DueAt);
         return handled;
     }
 

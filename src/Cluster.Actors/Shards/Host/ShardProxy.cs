@@ -1,7 +1,7 @@
 namespace Cluster.Actors.Shards;
 
 /// <summary>Serves this node's clients through other nodes while no replica runs here. Its forwarding state outlives replicas.</summary>
-internal sealed class ShardProxy(ShardServices services, LocalShard local)
+internal sealed class ShardProxy(ShardServices services, LocalShard local, IShardMailbox mailbox)
 {
     private readonly ShardCell _cell = services.Directory[local.Shard];
     private readonly ShardQueue? _queue = services.QueueOf(local.Shard);
@@ -11,6 +11,8 @@ internal sealed class ShardProxy(ShardServices services, LocalShard local)
 
     public ForwardReceiver Receiver { get; } = new();
 
+    public BlockedClients Blocked => field ??= new BlockedClients(local.Shard, services, Sender, mailbox);
+
     public long DueAt(long now) => Sender.QueuedCount + Sender.UnansweredCount > 0 ? now + ShardTicker.PollMicros : long.MaxValue;
 
     public void ForwardQueued()
@@ -18,7 +20,7 @@ internal sealed class ShardProxy(ShardServices services, LocalShard local)
         if (_queue is null) return;
         _queue.BeginDrain();
         bool isFenced = _cell.State == ShardState.Fenced;
-        while (_queue.TryTake(out var batch))
+        while (Blocked.TryTake(out var batch))
         {
             // While the replica opens, the leader serves READONLY reads. It cannot answer questions about this replica.
             if (batch.ReadOnly && !batch.HasWrite && !local.IsVacant && (batch.IsAdministrative || isFenced))
@@ -67,6 +69,7 @@ internal sealed class ShardProxy(ShardServices services, LocalShard local)
     public void Stop()
     {
         Sender.CompleteAll();
+        Blocked.Stop();
         while (_queue is not null && _queue.TryTake(out var batch)) batch.Reject(ShardErrors.Stopping);
     }
 }

@@ -71,6 +71,7 @@ internal sealed class EffectExecutor(
         meta?.LeadershipLost();
         parts.Slots.EndLeadership();
         parts.Events.EndLeadership();
+        parts.Waiters.EndLeadership();
         context.Journal.Info(
             $"no longer leads (term {_leadership.Term.Value}): {Leadership.Describe(loss)}; {parts.Waiting.Count} batches were waiting");
         parts.Intake.EndLeadership();
@@ -243,6 +244,7 @@ internal sealed class EffectExecutor(
         parts.Placement.Review(now);
         parts.Freshness.BeginLeading();
         parts.Events.BeginLeading();
+        parts.Waiters.BeginLeading();
         parts.Sweep.Begin();
         parts.Pages.Begin();
         proxy.Receiver.BeginLeading(term.Value);

@@ -53,7 +53,8 @@ internal sealed class ReplicaParts
         Transfer = new LeadershipTransfer(context, services.Directory, Registry, Parking, Executor, proxy.Receiver);
         Placement = new PlacementDriver(context, Transfer, Registry, Parking, services.Transfers.LeadershipThrottle);
         Membership = new Membership(context, Waiting, Parking, executeEffects);
-        var admin = new AdminCommands(announce, Waiting, Bookmarks, Reads, Slots, Transfer, Membership);
+        var admin = new AdminCommands(announce, Waiting, Bookmarks, Reads, Slots, Transfer, Membership, proxy.Blocked);
+        Waiters = new WaitLeadership(context, services.Hybrid, proxy.Blocked, evaluator.Watched, Executor);
         Intake = new CommandIntake(context, services.QueueOf(shard), services.Hybrid, proxy, Executor, Reads, admin, LargeValues, Parking);
     }
 
@@ -116,6 +117,8 @@ internal sealed class ReplicaParts
     public PlacementDriver Placement { get; }
 
     public Membership Membership { get; }
+
+    public WaitLeadership Waiters { get; }
 
     public CommandIntake Intake { get; }
 

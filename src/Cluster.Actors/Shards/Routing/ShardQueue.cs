@@ -9,9 +9,11 @@ namespace Cluster.Actors.Shards;
 public sealed class ShardQueue(int shard, int batchesMax, long bytesMax, TimeProvider time)
 {
     private readonly ConcurrentQueue<CommandBatch> _batches = new();
+    private readonly ConcurrentQueue<BlockedCall> _interrupted = new();
     private readonly MonotonicClock _clock = new(time);
     private Action? _wake;
     private int _count;
+    private int _interruptedCount;
     private long _bytes;
     private int _wakePending;
 
@@ -21,6 +23,8 @@ public sealed class ShardQueue(int shard, int batchesMax, long bytesMax, TimePro
     public bool IsServed => Volatile.Read(ref _wake) is not null;
 
     public int Count => Volatile.Read(ref _count);
+
+    internal bool HasInterrupted => Volatile.Read(ref _interruptedCount) > 0;
 
     /// <summary>
     /// Thread-safe. On true the batch belongs to the shard until <see cref="IBatchOwner.Completed"/>. On false the queue is full or has
@@ -72,6 +76,22 @@ public sealed class ShardQueue(int shard, int batchesMax, long bytesMax, TimePro
 
     /// <summary>The consumer is gone; puts are rejected until the next one attaches. What is queued stays for it.</summary>
     public void Detach(Action wake) => Interlocked.CompareExchange(ref _wake, null, wake);
+
+    /// <summary>Thread-safe. Each call comes at most once, so the connections bound this queue.</summary>
+    internal void Interrupt(BlockedCall call)
+    {
+        _interrupted.Enqueue(call);
+        Interlocked.Increment(ref _interruptedCount);
+        if (Interlocked.Exchange(ref _wakePending, 1) == 0) Volatile.Read(ref _wake)?.Invoke();
+    }
+
+    internal bool TryTakeInterrupted(out BlockedCall call)
+    {
+        call = null!;
+        if (!HasInterrupted || !_interrupted.TryDequeue(out call!)) return false;
+        Interlocked.Decrement(ref _interruptedCount);
+        return true;
+    }
 
     private void RefuseIfAbandoned()
     {

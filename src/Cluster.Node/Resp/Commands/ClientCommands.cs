@@ -12,6 +12,7 @@ internal static class ClientCommands
     {
         if (arguments.Is(1, "SETNAME"u8) && arguments.Count == 3) SetName(router, arguments);
         else if (arguments.Is(1, "SETINFO"u8) && arguments.Count == 4) SetInfo(router, arguments);
+        else if (arguments.Is(1, "UNBLOCK"u8) && arguments.Count is 3 or 4) WaitCommands.Unblock(router, arguments);
         else if (!TrackingCommands.TryAnswer(router, arguments)) Answer(router, arguments);
     }
 

@@ -71,7 +71,7 @@ internal static class ClientList
             ('O', session.IsMonitor),
             ('P', connection is { IsSubscribed: true }),
             ('x', usage.Queued >= 0),
-            ('b', connection is { IsPaused: true }),
+            ('b', connection is { IsBlocked: true }),
             ('t', tracker is not null),
             ('R', tracker is { IsRedirectBroken: true }),
             ('B', tracker is { Mode: TrackingMode.Broadcast }),

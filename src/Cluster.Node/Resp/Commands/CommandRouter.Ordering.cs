@@ -20,13 +20,13 @@ internal sealed partial class CommandRouter
     public void AllAnswered()
     {
         if (_hasReplicaReads) _readKeys!.SetAll(false);
-        _hasReplicaReads = _hasWrites = _changesSubscriptions = false;
+        _hasReplicaReads = _hasWrites = _changesSubscriptions = _hasCommands = false;
     }
 
     /// <summary>Called before each command. True if it may run only after everything before it is answered.</summary>
     public bool MustWait(CommandArguments arguments)
     {
-        if (MustWaitForSubscriptions(arguments)) return true;
+        if (MustWaitToBlock(arguments) || MustWaitForSubscriptions(arguments)) return true;
         if (_hasWrites && arguments.Count == 2 && arguments.Is(0, "CLUSTER"u8) && arguments.Is(1, "BOOKMARK"u8)) return true;
         if (!session.ReadOnly && !_hasReplicaReads) return false;
         if (CommandTable.Find(arguments[0]) is not { } spec || !spec.Accepts(arguments.Count)) return false;

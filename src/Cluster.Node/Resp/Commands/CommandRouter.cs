@@ -200,6 +200,7 @@ internal sealed partial class CommandRouter(RespServices services, ClientSession
 
         _hasWrites |= !read;
         if (!read) session.Writes(shard, Backend!.Router.Shards);
+        if (!read && !session.Policy.WaitsForCommit) session.WritesUnconfirmed(shard, Backend!.Directory[shard].Leadership.Term);
         if (!read && IsNamed) return NamedBatch(shard);
         // A replica could return a value whose invalidation has already been sent.
         bool readOnly = read && session.ReadOnly && session.Tracker is null && ShowsBookmark(shard);

@@ -85,13 +85,16 @@ internal static class CommandTable
         ]),
         .. CommandInfo.InGroup<CommandSpec>(CommandGroup.Generic,
         [
+            new("wait", 3, Blocking | NoMulti | NoScript, NoKey, "numreplicas timeout",
+                "Waits until replicas have this connection's writes.", WaitCommands.Wait),
+            new("waitaof", 4, Blocking | NoMulti | NoScript, NoKey, "numlocal numreplicas timeout",
+                "Like WAIT, and also counts the leader's disk.", WaitCommands.WaitForDisks),
             new(WholeShardCommands.Scan, ScanCommand.Scan),
             new(WholeShardCommands.Keys, ShardWideCommands.Keys),
             new(WholeShardCommands.RandomKey, ShardWideCommands.RandomKey),
         ]),
         .. KeyCommand.All.Select(command => new CommandSpec(command, command.Handler.Invoke)),
-        .. DataCommands.All.Select(command =>
-            new CommandSpec(command, ScriptRouting.HandlerOf(command) ?? ((router, arguments) => router.Call(command, arguments)))),
+        .. DataCommands.All.Select(command => new CommandSpec(command, ScriptRouting.HandlerOf(command) ?? HandlerOf(command))),
     ];
 
     /// <summary>Each command is followed by its subcommands.</summary>
@@ -117,6 +120,10 @@ internal static class CommandTable
         if (arguments.Is(1, "USAGE"u8)) router.Call(ObjectCommands.MemoryUsage, arguments);
         else router.Answer(MemoryCommand.Answer, arguments);
     }
+
+    private static CommandHandler HandlerOf(DataCommand command) => (command.Traits & Blocking) != 0
+        ? (router, arguments) => router.CallOrBlock(command, arguments)
+        : (router, arguments) => router.Call(command, arguments);
 
     private static CommandSpec[] Numbered(CommandSpec[] commands)
     {

@@ -206,7 +206,7 @@ internal static class InfoCommand
                 Line("connected_clients", services.Clients.Count);
                 Line("tracking_clients", services.Tracking.Counts.Clients);
                 Line("maxclients", services.Guard.Limits.ConnectionsMax);
-                Line("blocked_clients", services.Clients.All.Count(session => session.Connection is { IsPaused: true }));
+                Line("blocked_clients", services.Clients.All.Count(session => session.Connection is { IsBlocked: true }));
                 break;
             case "memory":
                 Memory(Line);

@@ -29,6 +29,8 @@ internal sealed partial class ReplyRound(ConnectionLane lane) : IBatchOwner
         Scan,
         Keys,
         RandomKey,
+        Replicas,
+        LocalAndReplicas,
         Late,
     }
 
@@ -91,13 +93,13 @@ internal sealed partial class ReplyRound(ConnectionLane lane) : IBatchOwner
     public long CostInFlight { get; set; }
 
     /// <summary>How long the shards took. Valid once the round is complete.</summary>
-    public long Millis => _completedAt - _submittedAt;
+    public long Millis => Blocks ? 0 : _completedAt - _submittedAt;
 
     public bool IsComplete => Volatile.Read(ref _pending) == 0;
 
     public void Begin(int protocol)
     {
-        WaitsForAnswers = false;
+        WaitsForAnswers = Blocks = false;
         Protocol = protocol;
         Sealed = false;
         ClearStatistics();
@@ -182,6 +184,7 @@ internal sealed partial class ReplyRound(ConnectionLane lane) : IBatchOwner
 
     public void Completed(CommandBatch batch)
     {
+        batch.Blocked?.MarkDone(); // It may have been rejected before it began.
         if (batch.EndsChain) lane.HasChainEnded = true;
         Charge(batch.ReplyLength);
         _completedAt = Environment.TickCount64;
@@ -313,6 +316,12 @@ internal sealed partial class ReplyRound(ConnectionLane lane) : IBatchOwner
         if (plan.Kind == PlanKind.RandomKey)
         {
             WriteRandomKey(ref output, parts);
+            return;
+        }
+
+        if (plan.Kind is PlanKind.Replicas or PlanKind.LocalAndReplicas)
+        {
+            WriteReplicas(ref output, parts, withLocal: plan.Kind == PlanKind.LocalAndReplicas);
             return;
         }
 

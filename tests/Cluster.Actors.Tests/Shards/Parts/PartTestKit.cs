@@ -19,7 +19,7 @@ public abstract class PartTestKit : IDisposable, IBatchOwner
         Node.Local.TryAttach(Node);
         Core = ReplicaParts.StartCore(Node.Services, Node.Local, Now);
         var context = new ReplicaContext(0, Node.Services, Store, Core, Node, Node);
-        var proxy = new ShardProxy(Node.Services, Node.Local);
+        var proxy = new ShardProxy(Node.Services, Node.Local, Node);
         Parts = new ReplicaParts(context, Node.Services, Node.Local, proxy, now => Effects!.Announce(now), now => Effects!.ExecuteAll(now));
         Effects = new EffectExecutor(context, Parts, Node.Local, proxy, meta: null, observer: null);
     }

@@ -1,0 +1,12 @@
+using Cluster.Storage.Time;
+
+namespace Cluster.Actors.Shards;
+
+/// <summary>Gives each leadership empty <see cref="WaitLines"/>, and connects them to the writes and to this node's waiters.</summary>
+internal sealed class WaitLeadership(
+    ReplicaContext context, HybridClock clock, BlockedClients blocked, WatchedKeys watched, BatchExecutor executor)
+{
+    public void BeginLeading() => blocked.Lines = watched.Lines = new WaitLines(context, clock, blocked, () => executor.RunsAlone);
+
+    public void EndLeadership() => blocked.Lines = watched.Lines = null;
+}

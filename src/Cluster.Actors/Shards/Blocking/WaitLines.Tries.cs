@@ -1,0 +1,133 @@
+using System.Buffers.Binary;
+using Cluster.Actors.Shards.Core;
+using Cluster.Storage;
+using Cluster.Storage.Keys;
+
+namespace Cluster.Actors.Shards;
+
+// What a try does to the lines. A try is alone in its batch. It is evaluated and registered in one turn (C22).
+internal sealed partial class WaitLines : IWaitOrder
+{
+    /// <summary>Registering them must not stall the actor.</summary>
+    private const int KeysPerWaiterMax = 10_000;
+
+    /// <summary>Places in all lines of a shard.</summary>
+    private const int PlacesMax = 1 << 20;
+
+    /// <summary>The keys whose elements the current try has left to earlier waiters.</summary>
+    private readonly HashSet<KeyHash> _yielded = [];
+
+    private TryHeader _trying;
+    private long _lastTicket;
+
+    private static ReadOnlySpan<byte> TooManyWaiters => "ERR too many clients wait for keys of this shard"u8;
+
+    public void BeginTry(CommandBatch batch)
+    {
+        ApplyChanges();
+        _yielded.Clear();
+        _trying = TryHeader.Of(batch);
+    }
+
+    public bool MayTake(ReadOnlySpan<byte> key, KeyType type, ReadOnlySpan<byte> group, long spare)
+    {
+        bool gathers = IsGathering();
+        if (!gathers && _keys.Count == 0) return true;
+        var hash = context.Store.HashOf(key);
+        var name = type == KeyType.Stream
+            ? new LineName(WaitKind.Group, type, context.Store.HashOf(group))
+            : new LineName(WaitKind.Pop, type, default);
+        var line = _keys.GetValueOrDefault(hash)?.GetValueOrDefault(name)?.Waiters;
+        // A newcomer may pass if it deprives nobody. Otherwise a line that has once formed would never dissolve under load.
+        if (!gathers && (line is null || (_trying.Ticket == 0 ? spare >= line.Count : line.Min!.Ticket >= _trying.Ticket))) return true;
+        _yielded.Add(hash);
+        return false;
+    }
+
+    /// <summary>Registers the waiter and completes its reply, or removes it. Returns false if the reply tells nothing about keys.</summary>
+    public bool EndTry(CommandBatch batch)
+    {
+        var id = OriginOf(batch);
+        var waiter = _nodes.GetValueOrDefault(id)?.Waiters.GetValueOrDefault(_trying.Id);
+        if (!WaitReply.TryRead(batch, out var reply))
+        {
+            if (waiter is null) return true;
+            foreach (var line in waiter.Lines) line.Served += line.MayServe ? 1 : 0;
+            Remove(waiter);
+            return true;
+        }
+
+        // XREADGROUP writes even if it finds nothing. The consumers of two groups would wake each other for ever.
+        foreach (var key in _changed)
+            if (context.Store.Find(key).Found) _changed.Remove(key);
+        waiter ??= TryRegister(batch, NodeOf(id), reply);
+        if (waiter is null) return true;
+        EndWakeUp(waiter);
+        foreach (var line in waiter.Lines)
+        {
+            (line.MayServe, line.Served) = (_yielded.Contains(line.Key), 0);
+            if (line.MayServe) _toReview.Add(line);
+        }
+
+        (reply with { Ticket = waiter.Ticket, Epoch = waiter.Node.Epoch, IsInconclusive = _yielded.Count > 0 }).WriteTo(batch.EditReply(0));
+        return _yielded.Count == 0;
+    }
+
+    /// <summary>Answers <see cref="CommandKind.CheckWaiters"/> or <see cref="CommandKind.CountReplicas"/>.</summary>
+    public ReplyDependency Answer(CommandBatch batch)
+    {
+        var node = NodeOf(OriginOf(batch));
+        if (batch[0].Kind == CommandKind.CountReplicas) return CountReplicas(batch, node);
+        batch.SetInteger(0, node.Epoch);
+        return ReplyDependency.Look(Lsn.None);
+    }
+
+    private Guid OriginOf(CommandBatch batch) => (batch.Owner as ForwardOrigin)?.From ?? context.Self;
+
+    private Waiter? TryRegister(CommandBatch batch, WaitingNode node, in WaitReply reply)
+    {
+        if (reply.Keys > KeysPerWaiterMax || _places + reply.Keys > PlacesMax)
+        {
+            batch.SetDataError(0, reply.Keys > KeysPerWaiterMax ? "ERR a command may wait for at most 10000 keys"u8 : TooManyWaiters);
+            return null;
+        }
+
+        _lastTicket = Math.Max(_lastTicket + 1, Math.Max(_trying.Ticket, clock.Now));
+        var waiter = node.Waiters[_trying.Id] = new Waiter(node, _trying.Id, _trying.Ticket == 0 ? _lastTicket : _trying.Ticket);
+        var arguments = WaitRequest.Replace(batch.CallArguments(0), batch.ReplyBytes(0)[WaitReply.Bytes..]);
+        var interest = reply.Kind == WaitKind.Group ? context.Store.HashOf(arguments[reply.Group]) : default;
+        for (int key = reply.FirstKey; key < reply.FirstKey + reply.Keys; key++)
+        {
+            if (reply.Kind == WaitKind.Read) interest = context.Store.HashOf(arguments[key + reply.Keys]);
+            Join(waiter, LineOf(context.Store.HashOf(arguments[key]), new LineName(reply.Kind, reply.Type, interest)));
+        }
+
+        return waiter;
+    }
+
+    private ReplyDependency CountReplicas(CommandBatch batch, WaitingNode node)
+    {
+        var (id, lsn) = TryHeader.Of(batch);
+        long wanted = BinaryPrimitives.ReadInt64LittleEndian(batch.Value(0));
+        long wroteInTerm = BinaryPrimitives.ReadInt64LittleEndian(batch.Value(0)[sizeof(long)..]);
+        // Committed writes keep their LSNs under a later leader.
+        lsn = Math.Min(lsn == 0 ? long.MaxValue : lsn, context.Store.LastLsn.Value);
+        bool mayBeLost = wroteInTerm != 0 && wroteInTerm != context.Leadership.Term.Value;
+        int count = mayBeLost ? 0 : ReplicasWith(lsn);
+        Leave(node.Id, id);
+        if (mayBeLost || count >= wanted || (batch[0].Flags & CommandFlags.LastTry) != 0) batch.SetInteger(0, count);
+        else if (_places >= PlacesMax) batch.SetError(0, TooManyWaiters);
+        else
+        {
+            int replicas = (int)Math.Min(wanted, WritePolicy.CountMax);
+            if (!_replicaLines.TryGetValue(replicas, out var line))
+                _replicaLines[replicas] = line = new WaitLine(default, new LineName(WaitKind.Replicas, default, default), replicas);
+            Join(node.Waiters[id] = new Waiter(node, id, lsn), line);
+            new WaitReply(lsn, node.Epoch, IsInconclusive: true, WaitKind.Replicas, default, 0, 0, 0)
+                .WriteTo(batch.SetBulk(0, WaitReply.Bytes));
+            return ReplyDependency.None;
+        }
+
+        return ReplyDependency.Look(Lsn.None) with { Flushed = new Lsn(lsn) };
+    }
+}

@@ -42,7 +42,7 @@ internal ref struct JsonDecoder(LuaStack lua, JsonOptions options, ReadOnlySpan<
     {
         if (token >= Token.T_STRING) return;
         if (token is not (Token.T_OBJ_BEGIN or Token.T_ARR_BEGIN)) throw Unexpected("value", token.ToString());
-        if (++depth > options.DecodeDepthMax || !lua.TryReserve(3))
+        if (++depth > options.DecodeDepthMax || !lua.TryNest(depth))
             throw new LuaException($"Found too many nested data structures ({depth}) at character {_at}");
         lua.PushTable();
         if (token == Token.T_OBJ_BEGIN) ReadObject(depth);

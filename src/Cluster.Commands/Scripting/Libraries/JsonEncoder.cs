@@ -26,7 +26,7 @@ internal readonly struct JsonEncoder(LuaStack lua, JsonOptions options, PairSort
                 WriteString(lua.Bytes(-1));
                 break;
             case LuaType.Table:
-                if (++depth > options.EncodeDepthMax || !lua.TryReserve(3))
+                if (++depth > options.EncodeDepthMax || !lua.TryNest(depth))
                     throw new LuaException($"Cannot serialise, excessive nesting ({depth})");
                 if (ArrayLength() is > 0 and var length) WriteArray(length, depth);
                 else WriteObject(depth);

@@ -99,7 +99,7 @@ internal ref struct PatternMatcher(LuaStack lua, ReadOnlySpan<byte> text, ReadOn
             throw new LuaException("pattern too complex");
         while (at != NoMatch && item < _pattern.Length)
         {
-            Count(1);
+            Count(1 + depth / 8);
             switch (PatternAt(item), PatternAt(item + 1))
             {
                 case ('(', ')'): return Open(at, item + 2, PositionOnly, depth);

@@ -13,6 +13,8 @@ internal readonly unsafe partial struct LuaStack(LuaRuntime runtime, nint thread
     /// <summary>As in Lua 5.1, a library function returns at most this many values.</summary>
     public const int ResultsMax = 8000;
 
+    private const int NestingMax = 2000;
+
     public LuaRuntime Runtime => runtime;
 
     public nint Thread => thread;
@@ -32,8 +34,15 @@ internal readonly unsafe partial struct LuaStack(LuaRuntime runtime, nint thread
 
     public void Pop(int count = 1) => lua_settop(thread, -count - 1);
 
-    /// <summary>A function starts with room for 20 values. Recursive code calls this on each level, to guard both stacks.</summary>
+    /// <summary>A function starts with room for 20 values. This also checks the thread's own stack.</summary>
     public bool TryReserve(int slots) => RuntimeHelpers.TryEnsureSufficientExecutionStack() && lua_checkstack(thread, slots + 8) != 0;
+
+    /// <summary>Enters a level of nested data. Deep levels count as much work, because an exception is slow to unwind them.</summary>
+    public bool TryNest(int depth)
+    {
+        Spend(depth / 16);
+        return depth <= NestingMax && TryReserve(3);
+    }
 
     public void ReserveResults(long count, string error)
     {

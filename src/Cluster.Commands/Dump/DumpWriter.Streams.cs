@@ -25,7 +25,8 @@ public sealed partial class DumpWriter
             rank += WriteNode(stream.Entries.Read(rank, StoredStream.BlockEntries), pack);
         }
 
-        bool isWhole = _earlierParts is null || stream.Groups.Count + stream.Consumers.Count + stream.PendingByGroup.Count <= PartElementsMax;
+        bool isWhole = _earlierParts is null
+            || stream.Groups.Count + stream.Consumers.Count + stream.PendingByGroup.Count <= PartElementsMax;
         WriteCounters(stream, stream.Length - partStart, stream.LastId, isWhole ? stream.Groups.Count : 0);
         foreach (var entry in stream.Groups)
         {

@@ -60,7 +60,10 @@ internal ref struct ListpackReader
         };
         bool isText = first is (>= Listpack.ShortText and < Listpack.Int13) or (>= Listpack.MediumText and <= Listpack.LongText);
         text = isText ? _input.Take((ulong)value) : default;
-        _input.Take((ulong)Listpack.TrailerBytes(1 + more + text.Length));
+        // At two sizes Redis's trailer begins with a zero byte that Valkey leaves out.
+        int size = 1 + more + text.Length, trailerBytes = Listpack.TrailerBytes(size);
+        if (_input.Byte() != 0 && size is 16_383 or 2_097_151) trailerBytes--;
+        _input.Take((ulong)trailerBytes - 1);
         return isText ? null : value;
     }
 }

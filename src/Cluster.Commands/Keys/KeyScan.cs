@@ -1,4 +1,5 @@
 using System.Buffers.Text;
+using System.Text;
 
 namespace Cluster.Commands;
 
@@ -34,7 +35,7 @@ public readonly record struct KeyScan(ulong Cursor, int Count, int PatternAt, Ke
     private KeyScan WithType(ReadOnlySpan<byte> name)
     {
         for (var type = KeyType.String; type <= KeyType.Stream; type++)
-            if (System.Text.Ascii.EqualsIgnoreCase(name, KeyTags.NameBytesOf(type))) return this with { Type = type, IsUnknownType = false };
+            if (Ascii.EqualsIgnoreCase(name, KeyTags.NameBytesOf(type))) return this with { Type = type, IsUnknownType = false };
         return this with { IsUnknownType = true };
     }
 }

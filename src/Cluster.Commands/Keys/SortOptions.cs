@@ -27,7 +27,8 @@ internal struct SortOptions
             else if (call.Is(i, "ALPHA"u8)) options.IsAlphabetic = true;
             else if (call.Is(i, "GET"u8)) (options.GetsAt ??= []).Add(i + 1);
             else if (call.Is(i, "STORE"u8) && mayStore) options.StoreAt = i + 1;
-            else if (call.Is(i, "BY"u8)) (options.ByAt, options.KeepsOrder) = (i + 1, options.KeepsOrder || !call[i + 1].Contains((byte)'*'));
+            else if (call.Is(i, "BY"u8) && call[i + 1].Contains((byte)'*')) options.ByAt = i + 1;
+            else if (call.Is(i, "BY"u8)) options.KeepsOrder = true;
             else if (!call.Is(i, "LIMIT"u8)) return call.FailSyntax();
             else if (!call.TryInteger(i + 1, out options.Offset) || !call.TryInteger(i + 2, out options.Limit)) return false;
         }

@@ -69,6 +69,7 @@ public struct ChangeReader(CommittedRecords records)
         return new Change(
             records.Shard, record.Lsn, record.Term, record.Timestamp,
             operation.Kind == KeyOperationKind.Put ? ChangeKind.Put : ChangeKind.Delete,
-            bytes.Slice(key, operation.Key.Length), value, expiresAt, EndsRecord: !TrySkipHidden(record.Payload), KeyTags.TypeOf(operation.Tag));
+            bytes.Slice(key, operation.Key.Length), value, expiresAt,
+            EndsRecord: !TrySkipHidden(record.Payload), KeyTags.TypeOf(operation.Tag));
     }
 }

@@ -25,6 +25,9 @@ internal readonly struct ScanRoute(CommandRouter router)
         return (at, StartOf(at.Shard + 1, at.Scope));
     }
 
+    /// <summary>The shards of a whole scan that begins now.</summary>
+    public int[] AllShards() => [.. Enumerable.Range(0, Directory.Shards).Where(First().Scope == 0 ? static _ => true : Includes)];
+
     private ScanCursor First()
     {
         if (!router.Session.HasNodeScope) return default;

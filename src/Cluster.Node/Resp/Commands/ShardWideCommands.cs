@@ -29,12 +29,10 @@ internal static class ShardWideCommands
         router.Round.EndAllOk();
     }
 
-    /// <summary>A client that asks every node, as for DBSIZE, gets the keys of the shards that this one leads.</summary>
     public static void Keys(CommandRouter router, CommandArguments arguments)
     {
         if (router.TryCollect(WholeShardCommands.Keys, arguments)) return;
-        var shards = Enumerable.Range(0, router.Backend!.Router.Shards);
-        router.Round.AddKeys(arguments[1], [.. router.Session.CountsPerNode ? shards.Where(router.Leads) : shards], KeysTimeMax);
+        router.Round.AddKeys(arguments[1], new ScanRoute(router).AllShards(), KeysTimeMax);
     }
 
     public static void RandomKey(CommandRouter router, CommandArguments arguments)

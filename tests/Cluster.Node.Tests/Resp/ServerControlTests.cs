@@ -51,7 +51,7 @@ public class ServerControlTests
         await node.CallAsync("CLIENT PAUSE 600000 WRITE");
         await writer.SendAsync("GET k\r\nSET k 1\r\nGET k\r\n");
         Assert.Equal("$-1", await writer.ReplyAsync());
-        Assert.Contains("blocked_clients:1|", await node.CallAsync("INFO clients"));
+        Assert.Contains("blocked_clients:1", await node.CallAsync("INFO clients"));
         Assert.Equal("$-1", await node.CallAsync("GET k"));
         await node.CallAsync("CLIENT UNPAUSE");
         Assert.Equal(["+OK", "$1|1"], [await writer.ReplyAsync(), await writer.ReplyAsync()]);

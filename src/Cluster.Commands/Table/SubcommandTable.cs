@@ -49,7 +49,6 @@ public static class SubcommandTable
                 "Turns invalidations for client-side caching on or off."),
             new("trackinginfo", 2, None, "", "Describes this connection's client-side caching."),
             new("unblock", -3, Admin, "client-id [TIMEOUT | ERROR]", "Ends the wait of a blocked connection."),
-            new("unblock", -3, Admin, "client-id [TIMEOUT | ERROR]", "Ends the blocking command of a connection."),
             new("unpause", 2, Admin, "", "Ends CLIENT PAUSE.")),
         Of("cluster", CommandGroup.Cluster,
             new("addvoter", 4, Admin, "shard node", "Adds a replica to a shard."),

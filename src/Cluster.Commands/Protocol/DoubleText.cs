@@ -12,7 +12,7 @@ public static class DoubleText
 
     private const NumberStyles Styles = NumberStyles.AllowLeadingSign | NumberStyles.AllowDecimalPoint | NumberStyles.AllowExponent;
 
-    /// <summary>Accepts `inf` and `infinity`. Rejects spaces, NaN, and numbers that overflow or underflow to zero.</summary>
+    /// <summary>Accepts `inf`, `infinity` and hexadecimal integers. Rejects spaces, NaN, overflow, and underflow to zero.</summary>
     public static bool TryParse(ReadOnlySpan<byte> text, out double value)
     {
         value = 0;
@@ -20,6 +20,13 @@ public static class DoubleText
         if (Ascii.EqualsIgnoreCase(unsigned, "inf"u8) || Ascii.EqualsIgnoreCase(unsigned, "infinity"u8))
         {
             value = text[0] == '-' ? double.NegativeInfinity : double.PositiveInfinity;
+            return true;
+        }
+
+        if (unsigned is [(byte)'0', (byte)'x' or (byte)'X', .. var digits] && digits is [.., not 0]
+            && ulong.TryParse(digits, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out ulong whole))
+        {
+            value = text[0] == '-' ? -(double)whole : whole;
             return true;
         }
 

@@ -53,7 +53,7 @@ public sealed class ListCommandTests
     [InlineData("BLPOP none 0", "*-1")]
     [InlineData("BLMOVE none l LEFT LEFT 0", "$-1")]
     [InlineData("BLPOP l -1", "-ERR timeout is negative")]
-    [InlineData("BLPOP l 1e30", "-ERR timeout is out of range")]
+    [InlineData("BLPOP l 0x7FFFFFFFFFFFFF", "-ERR timeout is out of range")]
     [InlineData("BLPOP l soon", "-ERR timeout is not a float or out of range")]
     public void A_read_or_a_refused_write_replies_as_in_Redis_and_writes_nothing(string command, string reply)
     {

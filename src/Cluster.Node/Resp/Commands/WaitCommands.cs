@@ -14,7 +14,7 @@ internal static class WaitCommands
             AskLeaders(router, replicas, millis, withLocal: false);
     }
 
-    /// <summary>WAITAOF numlocal numreplicas timeout. A replica counts only what is durable, so it differs from WAIT in its reply.</summary>
+    /// <summary>WAITAOF numlocal numreplicas timeout. WAIT counts only durable records too, so only the reply differs.</summary>
     public static void WaitForDisks(CommandRouter router, CommandArguments arguments)
     {
         if (!TryInteger(router, arguments[1], out long local)) return;

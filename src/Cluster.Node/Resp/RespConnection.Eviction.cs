@@ -32,6 +32,7 @@ internal sealed partial class RespConnection
         _readsAtTick = reads;
         Volatile.Write(ref _flushesAtTick, flushes);
         if (_sink.IsFlushing) _roomAvailable.Set(); // the reader may read ahead now
+        WakeForPassingPushes();
         if (EvictedBecause is not null && isStalled) Abandon();
         return _stalledTicks = isStalled ? _stalledTicks + 1 : 0;
     }

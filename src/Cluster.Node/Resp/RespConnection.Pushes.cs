@@ -76,7 +76,11 @@ internal sealed partial class RespConnection
     private async ValueTask SendPushesAsync(PushQueue pushes, bool flushes)
     {
         bool hasWritten = false;
-        while (pushes.TryTake(_head, out var segment))
+        // A blocked command may wait for ever, so pushes pass it.
+        long rounds = _head < Volatile.Read(ref _tail) && _ring[_head % RoundsMax] is { Blocks: true, IsComplete: false } && IsBlocked
+            ? _head + 1
+            : _head;
+        while (pushes.TryTake(rounds, out var segment))
         {
             await _sink.WriteAsync(segment.Bytes.AsMemory(0, segment.Length)).ConfigureAwait(false);
             pushes.Release(segment);
@@ -84,6 +88,12 @@ internal sealed partial class RespConnection
         }
 
         if (hasWritten && flushes) await _sink.FlushAsync().ConfigureAwait(false);
+    }
+
+    /// <summary>Once per tick. Nothing else wakes the writer for a push that came just before its command began to wait.</summary>
+    private void WakeForPassingPushes()
+    {
+        if (IsBlocked && Volatile.Read(ref _pushes) is { Bytes: > 0 }) _lane.Completed.Set();
     }
 
     private void EndPushes()

@@ -43,6 +43,19 @@ public sealed class PublishSubscribeTests : NodeClients
     }
 
     [Fact]
+    public async Task A_blocked_client_gets_its_messages()
+    {
+        var subscriber = await ConnectAsync("HELLO 3", "SUBSCRIBE a");
+        await subscriber.SendAsync("BLPOP jobs 0\r\n");
+        Assert.True(SpinWait.SpinUntil(
+            () => Main.Services.Clients.All.Any(client => client.Connection is { IsBlocked: true }), TimeSpan.FromSeconds(20)));
+        await RunAsync(Main, "PUBLISH a m");
+        Assert.Equal(["message a m"], await WordsAsync(subscriber));
+        await RunAsync(Main, "RPUSH jobs j");
+        Assert.Equal(["jobs j"], await WordsAsync(subscriber));
+    }
+
+    [Fact]
     public async Task A_message_is_not_sent_before_the_write_that_precedes_it_is_committed()
     {
         var subscriber = await ConnectAsync("SUBSCRIBE done");

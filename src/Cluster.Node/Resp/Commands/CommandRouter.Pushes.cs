@@ -45,7 +45,8 @@ internal sealed partial class CommandRouter
 
     private void Track(Tracker tracker, CommandSpec spec, CommandArguments arguments)
     {
-        if (tracker.TracksReads && (spec.Traits & CommandTraits.ReadOnly) != 0 && spec.Group != CommandGroup.Scripting)
+        // The reply of a blocked read may follow its invalidation, so it cannot be cached.
+        if (tracker.TracksReads && (spec.Traits & CommandTraits.ReadOnly) != 0 && spec.Group != CommandGroup.Scripting && !_round.Blocks)
             foreach (int key in KeysOf(spec, arguments)) services.Tracking.Remember(tracker, arguments[key]);
         if (Transaction is not { IsOpen: true } && spec.Name != "client") tracker.IsReversed = false;
     }

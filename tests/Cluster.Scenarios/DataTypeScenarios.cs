@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using Cluster.Scenarios.Clients;
 using Cluster.Scenarios.Harness;
 using Cluster.Storage.Tests.Archive;
@@ -15,6 +16,13 @@ public class DataTypeScenarios(ITestOutputHelper output)
     private static readonly string[] Unordered =
         ["HGETALL", "HKEYS", "HVALS", "HRANDFIELD", "SMEMBERS", "SINTER", "SUNION", "SDIFF", "SPOP", "SRANDMEMBER", "KEYS"];
 
+    /// <summary>Valkey has reworded these errors. Ours are those of Redis 7.2.</summary>
+    private static readonly (string Valkey, string Redis)[] Rewordings =
+    [
+        (@"ERR member \S* does not exist", "ERR could not decode requested zset member"),
+        ("ERR Command arguments must", "ERR Lua redis lib command arguments must"),
+    ];
+
     [ToolFact("valkey-server")]
     public async Task Random_commands_on_all_types_get_the_replies_of_Valkey()
     {
@@ -30,7 +38,8 @@ public class DataTypeScenarios(ITestOutputHelper output)
         int seeds = Scale.Long ? 200 : 8;
         for (int seed = 1; seed <= seeds; seed++) Compare(seed, port, cluster.All[seed % 3].RespPort, differences);
         output.WriteLine($"{seeds * CommandsPerSeed} commands, {differences.Count} differences");
-        Assert.True(differences.Count == 0, string.Join('\n', differences.GroupBy(text => text.Split(' ')[0]).SelectMany(all => all.Take(3))));
+        var samples = differences.GroupBy(text => text.Split(' ')[0]).SelectMany(ofCommand => ofCommand.Take(4));
+        Assert.True(differences.Count == 0, string.Join('\n', samples));
     }
 
     /// <summary>Odd seeds speak RESP3.</summary>
@@ -45,7 +54,8 @@ public class DataTypeScenarios(ITestOutputHelper output)
             Assert.Equal("+OK", connection.Call("FLUSHALL"));
         }
 
-        for (int sent = 0, before = differences.Count; sent < CommandsPerSeed && differences.Count == before;)
+        bool haveDiverged = false;
+        for (int sent = 0; sent < CommandsPerSeed && !haveDiverged;)
         {
             int count = Math.Min(random.Next(1, 60), CommandsPerSeed - sent);
             string[][] pipeline = [.. Enumerable.Range(0, count).Select(_ => generator.Next())];
@@ -55,14 +65,16 @@ public class DataTypeScenarios(ITestOutputHelper output)
             foreach (string[] command in pipeline)
             {
                 string expected = Normal(command, peer.Receive()), actual = Normal(command, here.Receive());
-                if (expected != actual && differences.Count == before)
-                    differences.Add($"{Cut(string.Join(' ', command))} (seed {seed})\n  peer: {Cut(expected)}\n  here: {Cut(actual)}");
+                if (expected == actual || haveDiverged) continue;
+                differences.Add($"{Cut(string.Join(' ', command))} (seed {seed})\n  peer: {Cut(expected)}\n  here: {Cut(actual)}");
+                haveDiverged = expected[0] != '-' || actual[0] != '-';
             }
         }
     }
 
-    private static string Normal(string[] command, string reply) =>
-        Unordered.Contains(command[0]) ? string.Join('|', reply.Split('|').Order(StringComparer.Ordinal)) : reply;
+    private static string Normal(string[] command, string reply) => Unordered.Contains(command[0])
+        ? string.Join('|', reply.Split('|').Order(StringComparer.Ordinal))
+        : Rewordings.Aggregate(reply, (text, rewording) => Regex.Replace(text, rewording.Valkey, rewording.Redis));
 
     private static string Cut(string text) => text.Length <= 300 ? text : $"{text[..200]}…{text[^100..]}";
 }

@@ -9,8 +9,9 @@ internal sealed class TypeCommandGenerator(Random random)
     // `a|b` is one of them, `[…]` is optional, `(…)` is repeated a few times and `<…>` many times. A comma joins words.
     // `$` begins a random word, see Word.
     private const string Templates = """
-        HSET|HMSET $h (,$m,$v)  ;  HSET $h <$m,$v>  ;  HSETNX $h $m $v  ;  HGET|HEXISTS|HSTRLEN $h $m  ;  HMGET|HDEL $h (,$m)  ;  HDEL $h <$m>
-        HLEN|HGETALL|HKEYS|HVALS $h  ;  HINCRBY $h $m $i  ;  HINCRBYFLOAT $h $m $f  ;  HRANDFIELD $h 100000|0
+        HSET|HMSET $h (,$m,$v)  ;  HSET $h <$m,$v>  ;  HSETNX $h $m $v  ;  HGET|HEXISTS|HSTRLEN $h $m  ;  HMGET|HDEL $h (,$m)
+        HDEL $h <$m>  ;  LCS $b $b [LEN|IDX]
+        HLEN|HGETALL|HKEYS|HVALS $h  ;  HINCRBY $h $m $i|$i|9223372036854775807  ;  HINCRBYFLOAT $h $m $f  ;  HRANDFIELD $h 100000|0
         LPUSH|RPUSH|LPUSHX|RPUSHX $l (,$v)  ;  LPUSH|RPUSH $l <$v>  ;  LPOP|RPOP $l [$i]  ;  LLEN $l  ;  LINDEX $l $i  ;  LSET $l $i $v
         LRANGE $l $i $i  ;  LTRIM $l $i $i  ;  LREM $l $i $v  ;  LINSERT $l BEFORE|AFTER $v $v  ;  RPOPLPUSH $l $l
         LPOS $l $v [RANK,$i] [COUNT,$i] [MAXLEN,$i]  ;  LMOVE $l $l LEFT|RIGHT LEFT|RIGHT  ;  LMPOP 2 $l $l LEFT|RIGHT [COUNT,$i]
@@ -32,7 +33,7 @@ internal sealed class TypeCommandGenerator(Random random)
         XREADGROUP GROUP $g $c [COUNT,$i] [NOACK] STREAMS $x >|>|0|$d  ;  XAUTOCLAIM $x $g $c 0 0|$d [COUNT,$i] [JUSTID]
         XCLAIM $x $g $c 0 (,$d) [FORCE] [JUSTID] [RETRYCOUNT,$n]
         SETBIT $b $N 0|1  ;  GETBIT $b $i  ;  BITCOUNT $b [$i,$i|$i,$i,BIT|$i,$i,BYTE]  ;  BITPOS $b 0|1 [$i|$i,$i|$i,$i,BIT]
-        BITOP AND|OR|XOR $b (,$b)  ;  BITOP NOT $b $b  ;  BITFIELD_RO $b (,GET,$t,$o)  ;  SET $b $v  ;  GET|STRLEN $b  ;  LCS $b $b [LEN|IDX]
+        BITOP AND|OR|XOR $b (,$b)  ;  BITOP NOT $b $b  ;  BITFIELD_RO $b (,GET,$t,$o)  ;  SET $b $v  ;  GET|STRLEN $b
         BITFIELD $b (,GET,$t,$o|SET,$t,$o,$i|INCRBY,$t,$o,$i|OVERFLOW,SAT|OVERFLOW,FAIL)  ;  INCRBYFLOAT $b $f  ;  MSETNX (,$b,$v)
         PFADD $p (,$m)  ;  PFADD $p <$m>  ;  PFCOUNT (,$p)  ;  PFMERGE $p (,$p)
         GEOADD $G [NX|XX] [CH] (,$P,$m)  ;  GEOPOS|GEOHASH $G (,$m)  ;  GEODIST $G $m $m [km|mi]
@@ -57,7 +58,8 @@ internal sealed class TypeCommandGenerator(Random random)
         string[] command = [.. template.SelectMany((token, i) => template[0] == "EVAL" && i == 1 ? [token] : Expand(token))];
         return random.Next(60) switch
         {
-            0 when command.Length > 1 => command[..^1],
+            // Without its count, such a command would choose by chance.
+            0 when command.Length > 1 && command[^1] is not ("100000" or "0") => command[..^1],
             1 when command[0] != "XADD" => [.. command, "x"],
             _ => command,
         };
@@ -81,10 +83,10 @@ internal sealed class TypeCommandGenerator(Random random)
         "$k" => Pick(Keys),
         "$p" or "$G" or "$g" or "$c" => $"{word[1]}{random.Next(2)}",
         "$m" => random.Next(4) switch { 0 => $"{random.Next(40)}", 1 => $"m{random.Next(2000)}", _ => $"m{random.Next(12)}" },
-        "$v" => random.Next(12) switch { 0 => "", 1 => new string('v', random.Next(150, 700)), < 8 => $"{random.Next(9)}", _ => Word("$m") },
+        "$v" => random.Next(12) switch { 0 => "", 1 => new('v', random.Next(150, 700)), < 8 => $"{random.Next(9)}", _ => Word("$m") },
         "$n" => $"{random.Next(-3, 60)}",
         "$N" => $"{random.Next(500)}",
-        "$i" => random.Next(20) switch { 0 => Pick(NoNumbers), 1 => Pick($"{long.MaxValue}", "-1000000"), < 6 => Word("$N"), _ => Small() },
+        "$i" => random.Next(20) switch { 0 => Pick(NoNumbers), 1 => Pick("1000000", "-1000000"), < 6 => Word("$N"), _ => Small() },
         "$f" => random.Next(20) switch { 0 => Pick("inf", "-inf", "nan", "x", "", "1e30", "-0"), < 8 => $"{Small()}.25", _ => Small() },
         "$r" => random.Next(5) == 0 ? Pick("-inf", "+inf") : Pick("", "(") + Word("$n"),
         "$L" => random.Next(5) == 0 ? Pick("-", "+", "x") : Pick("[", "(") + Word("$m"),

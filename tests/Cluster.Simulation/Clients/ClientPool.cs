@@ -251,6 +251,8 @@ internal sealed class ClientPool
         PlanBackground(meanMicros);
         if (_random.Pick(_world.Nodes).Process is not { } process)
             return;
+        if (_random.Chance(0.3))
+            SendBlocking(process, _keys[_random.Below(_world.DataShards) * KeysPerShard + (int)KeyWorkload.Queue]);
         if (_random.Chance(0.015))
             SendBulk(process, _random.Pick(_bulkKeys));
         var operation = NewOperation(_random.Pick(_fillerKeys), OperationKind.Set);
@@ -265,6 +267,23 @@ internal sealed class ClientPool
         if (_random.Chance(0.2))
             Read(process, shard, fromReplica: true);
     });
+
+    private void SendBlocking(NodeProcess process, HistoryKey key)
+    {
+        if (key.IsFull || key.Workload is not (KeyWorkload.Queue or KeyWorkload.SortedSet))
+            return;
+        var (connection, batch, operation) = (new Connection(_world, process), CommandBatch.Rent(), NewOperation(key, OperationKind.Pop));
+        key.Add(operation);
+        batch.Session = connection.Session;
+        CollectionCodec.AddBlocking(batch, operation, process.Router.QueueOf(key.Shard), millis: _random.Between(50, 3000));
+        _world.Trace(process.Node, $"client blocks: {operation}");
+        var call = batch.Blocked!;
+        new ClientBatch(_world, connection, key.Shard, batch, replies =>
+        {
+            Complete(operation, OutcomeOf(operation, replies, 0), replies, 0);
+            _world.Coverage.WaitersServed += operation.Result != 0 && call.Tries > 1 ? 1 : 0;
+        }).Send();
+    }
 
     private void SendBulk(NodeProcess process, HistoryKey key)
     {

@@ -67,6 +67,14 @@ internal static class CollectionCodec
         };
     }
 
+    /// <summary>The Pop of a queue or sorted set that waits for an element. It is alone in its batch.</summary>
+    public static void AddBlocking(CommandBatch batch, Operation operation, ShardQueue queue, long millis)
+    {
+        string seconds = (millis / 1000.0).ToString(CultureInfo.InvariantCulture);
+        Call(batch, operation.History.Workload == KeyWorkload.Queue ? "BLPOP" : "BZPOPMIN", KeyOf(operation.Key), seconds);
+        batch.Blocked = new BlockedCall(queue, millis);
+    }
+
     /// <summary>A list with many pages and a time to live. No history follows it; it gives the sweeps and the workers their work.</summary>
     public static void AddBulk(CommandBatch batch, int key, int elements, long livesFor)
     {

@@ -59,7 +59,7 @@ public sealed class Tree
         return Found;
     }
 
-    /// <summary>Up to <paramref name="count"/> entries from that rank on, upwards or downwards. The tree must not change meanwhile.</summary>
+    /// <summary>Up to <paramref name="count"/> entries from that rank on, up or down. The tree must not change meanwhile.</summary>
     public Enumerator Read(long rank, long count = long.MaxValue, bool backwards = false) => new(this, rank, count, backwards);
 
     public Enumerator GetEnumerator() => Read(0);

@@ -9,6 +9,6 @@ public interface IShardCommands
     /// <summary>Whether the script's user may run the command. <see cref="Run"/> checks that by itself.</summary>
     bool Allows(CommandInfo command, CommandArguments arguments);
 
-    /// <summary>Appends the command's reply in that protocol. The caller has checked the arity. A key of another shard is an error.</summary>
+    /// <summary>Appends the reply in that protocol. The caller has checked the arity. A key of another shard is an error.</summary>
     void Run(CommandInfo command, CommandArguments arguments, int protocol, ReplyBuffer reply);
 }

@@ -59,7 +59,7 @@ public sealed class Keyspace
         for (; checkpoints > 0; checkpoints--) Staged.Checkpoint();
     }
 
-    /// <summary>An empty buffer that is the caller's until the command ends. A script's buffers end with each command that it calls.</summary>
+    /// <summary>An empty buffer that is the caller's until the command ends, or until a script calls its next command.</summary>
     public ByteBuffer RentBuffer()
     {
         if (_buffersUsed == _buffers.Count) _buffers.Add(new ByteBuffer());

@@ -2,7 +2,7 @@ using static Cluster.Commands.Tests.TestKeys;
 
 namespace Cluster.Commands.Tests;
 
-/// <summary>Tables and trees beside .NET's collections. Each grows to several levels and shrinks to nothing, in commands of any length.</summary>
+/// <summary>Tables and trees beside .NET's collections. Each grows to several levels and shrinks to nothing.</summary>
 public class CollectionModelTests
 {
     private const int Steps = 40_000;

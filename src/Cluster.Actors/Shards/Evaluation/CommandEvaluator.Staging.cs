@@ -42,7 +42,8 @@ internal sealed partial class CommandEvaluator
 
     public void LogFault(IShardJournal journal)
     {
-        if (Fault is not null) journal.Error(Fault, "a command has failed and changed nothing; its key may be damaged: run `cluster verify`");
+        if (Fault is not null)
+            journal.Error(Fault, "a command has failed and changed nothing; its key may be damaged: run `cluster verify`");
         Fault = null;
     }
 

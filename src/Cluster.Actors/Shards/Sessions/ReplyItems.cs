@@ -40,7 +40,8 @@ internal static class ReplyItems
     /// Appends a reply. One above <paramref name="bytesMax"/> is shortened, but still exceeds it.
     /// <paramref name="skipped"/> counts the commands since the previous item.
     /// </summary>
-    public static void Write(PooledBytes to, int skipped, in Reply reply, ReadOnlySpan<byte> bytes, int bytesMax = SessionLimits.ReplyBytesMax)
+    public static void Write(
+        PooledBytes to, int skipped, in Reply reply, ReadOnlySpan<byte> bytes, int bytesMax = SessionLimits.ReplyBytesMax)
     {
         var kind = reply.Kind switch
         {

@@ -7,7 +7,8 @@ internal static class ExpiredKeys
 {
     /// <summary>Appends the delete of an expired key (S11). It is no client's write, so it has no stamp.</summary>
     /// <param name="head">The start of the key's value if it has pages, which are then left to the page sweep. Otherwise empty.</param>
-    public static AppendResult AppendExpiry(this ShardStore store, Term term, long timestamp, ReadOnlySpan<byte> key, ReadOnlySpan<byte> head)
+    public static AppendResult AppendExpiry(
+        this ShardStore store, Term term, long timestamp, ReadOnlySpan<byte> key, ReadOnlySpan<byte> head)
     {
         if (head.IsEmpty) return store.AppendDelete(term, timestamp, session: default, key);
         const int markerBytes = PageKey.Bytes + PageRange.Bytes;

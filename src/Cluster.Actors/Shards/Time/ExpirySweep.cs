@@ -105,7 +105,8 @@ internal sealed class ExpiryRead(ShardStore store, List<ValueLocation> places, T
                 var outcome = store.ReadKey(place, key, out int length);
                 if (length > key.Length) outcome = store.ReadKey(place, key = new byte[length], out length);
                 byte[]? head = KeyTags.HasPages(place.Tag) ? new byte[PageRange.HeadBytes] : null;
-                if (outcome == ValueReadOutcome.Copied && head is not null) outcome = store.ReadFromDisk(place, key.AsSpan(0, length), head);
+                if (outcome == ValueReadOutcome.Copied && head is not null)
+                    outcome = store.ReadFromDisk(place, key.AsSpan(0, length), head);
                 if (outcome == ValueReadOutcome.Copied) Keys.Add((key.AsSpan(0, length).ToArray(), place, head));
             }
         }

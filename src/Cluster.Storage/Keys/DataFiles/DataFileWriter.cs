@@ -140,7 +140,8 @@ internal sealed class DataFileWriter : IDisposable
         var length = DataEntry.LengthOf(kind, key.Length);
         if (_indexLength + length > _index.Length)
             Grow(ref _index, _indexLength, _indexLength + length);
-        DataEntry.Write(_index.AsSpan(_indexLength), kind, key, operationLength == 0 ? 0 : _valuesLength, operationLength, lsn, expiresAt, tag);
+        DataEntry.Write(
+            _index.AsSpan(_indexLength), kind, key, operationLength == 0 ? 0 : _valuesLength, operationLength, lsn, expiresAt, tag);
         _indexLength += length;
         if (_sectionEntries++ == 0)
             _sectionFirst = lsn;

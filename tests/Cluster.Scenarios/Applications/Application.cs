@@ -1,0 +1,58 @@
+namespace Cluster.Scenarios.Applications;
+
+/// <summary>What a library does with an item, and so what it can promise when its own connection breaks.</summary>
+internal enum Promise
+{
+    /// <summary>Every accepted item can be read back.</summary>
+    Stored,
+
+    /// <summary>A job stays on the server until it has run.</summary>
+    AtLeastOnce,
+
+    /// <summary>BRPOP removes a job before the worker has it, so a broken connection loses the job on its way.</summary>
+    Popped,
+
+    /// <summary>A message reaches only those who are subscribed at that time.</summary>
+    AtMostOnce,
+}
+
+/// <summary>A program that uses one library as its manual says. docs/applications.md lists the versions.</summary>
+/// <param name="KeepsResults">The program answers <c>get</c>.</param>
+/// <param name="KnowsClusters">The library works with three shards and a slot map.</param>
+internal sealed record Application(string Name, Promise Promise, string[] Command, bool KeepsResults = true, bool KnowsClusters = false)
+{
+    /// <summary>An interpreter that has Celery and Django.</summary>
+    public static readonly string Python = Environment.GetEnvironmentVariable("CLUSTER_APPLICATIONS_PYTHON") ?? "python3";
+
+    public static readonly Application Django = new("Django", Promise.Stored, Script(Python, "django_cache.py"));
+
+    private static readonly Application[] All =
+    [
+        new("IDistributedCache", Promise.Stored, DotNet("distributed-cache"), KnowsClusters: true),
+        new("HybridCache", Promise.Stored, DotNet("hybrid-cache"), KnowsClusters: true),
+        new("Data Protection", Promise.Stored, DotNet("data-protection"), KnowsClusters: true),
+        new("RedLock.net", Promise.Stored, DotNet("redlock"), KnowsClusters: true),
+        new("SignalR", Promise.AtMostOnce, DotNet("signalr"), KeepsResults: false, KnowsClusters: true),
+        new("Hangfire", Promise.AtLeastOnce, DotNet("hangfire"), KnowsClusters: true),
+        new("BullMQ", Promise.AtLeastOnce, Script("node", "bullmq-jobs.js"), KnowsClusters: true),
+        new("connect-redis", Promise.Stored, Script("node", "express-sessions.js")),
+        new("Socket.IO", Promise.AtMostOnce, Script("node", "socket-io-rooms.js"), KeepsResults: false),
+        new("Sidekiq", Promise.Popped, Script("ruby", "sidekiq_jobs.rb"), KeepsResults: false),
+        new("Celery", Promise.Popped, Script(Python, "celery_jobs.py")),
+        Django,
+    ];
+
+    /// <summary>All, or those that CLUSTER_APPLICATIONS names, separated by commas.</summary>
+    public static Application[] Selected => Environment.GetEnvironmentVariable("CLUSTER_APPLICATIONS") is { } names
+        ? [.. names.Split(',').Select(name => All.Single(application => application.Name == name))]
+        : All;
+
+    private static string[] Script(string interpreter, string file) =>
+        [interpreter, Path.Combine(AppContext.BaseDirectory, "Applications", "Programs", file)];
+
+    private static string[] DotNet(string name)
+    {
+        var tests = new DirectoryInfo(AppContext.BaseDirectory);
+        return [Path.Combine(tests.Parent!.Parent!.FullName, "Cluster.Applications", tests.Name, "Cluster.Applications"), name];
+    }
+}

@@ -1,0 +1,44 @@
+"""This process sends tasks through the writer's node. It starts a worker that uses the reader's node."""
+import os
+import subprocess
+import sys
+
+from celery import Celery, chord
+
+from scenario import expect, report, serve, value_of
+
+url = f"redis://127.0.0.1:{sys.argv[1] if __name__ == '__main__' else os.environ['WORKER_PORT']}/0"
+app = Celery("celery_jobs", broker=url, backend=url)
+app.conf.update(task_acks_late=True, worker_prefetch_multiplier=1, result_backend_always_retry=True, broker_channel_error_retry=True)
+
+
+@app.task(name="run", bind=True)
+def run(task, item):
+    if item % 7 == 0 and task.request.retries == 0:
+        raise task.retry(countdown=0.2)
+    report("delivered", item)
+    return value_of(item)
+
+
+@app.task(name="total")
+def total(numbers):
+    return sum(numbers)
+
+
+def put(item):
+    run.apply_async([item], task_id=value_of(item), countdown=1 if item % 5 == 0 else None)
+
+
+def tour(number):
+    parts = [total.s([number, part]) for part in range(3)]
+    expect("the result of a chord", 3 * number + 3, chord(parts)(total.s()).get(timeout=30))
+    if not app.control.ping(timeout=10, limit=1):
+        raise TimeoutError("no worker answers")
+
+
+if __name__ == "__main__":
+    worker = subprocess.Popen(
+        [sys.executable, "-m", "celery", "--quiet", "--app", "celery_jobs", "worker", "--concurrency", "2", "--hostname", "worker@test"],
+        cwd=os.path.dirname(__file__), env={**os.environ, "WORKER_PORT": sys.argv[2]}, stdin=subprocess.DEVNULL)
+    serve(put=put, get=lambda item: app.AsyncResult(value_of(item)).get(timeout=1), tour=tour)
+    worker.kill()

@@ -75,6 +75,18 @@ public sealed class GoldenFolderTests : IDisposable
         Assert.Equal("NEW", await client.CallAsync("GET order"));
     }
 
+    [Fact]
+    public async Task Collections_scripts_and_functions_of_version_1_read_as_they_were_written()
+    {
+        using var node = NodeProcess.StartNode(Extract("collection-v1", "node"));
+        using var client = await LineClient.ConnectAsync((await node.ReadyAsync()).Resp);
+        foreach (string line in File.ReadLines(Repository.Path("tests", "fixtures", "collection-v1", "replies.txt")))
+        {
+            string command = line.Split(" => ")[0];
+            Assert.Equal(line, $"{command} => {await client.CallAsync(command)}");
+        }
+    }
+
     private string Extract(string fixture, string name)
     {
         string to = Directory.CreateDirectory(Path.Combine(_folder.Path, name)).FullName;

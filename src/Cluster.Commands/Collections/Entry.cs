@@ -45,7 +45,7 @@ public readonly ref struct Entry
     {
         var to = keys.Scratch;
         bool hasOwnPage = value.Length > InlineValueBytesMax;
-        keys.Spend(1 + (key.Length + value.Length) / 256);
+        keys.NoteEntry(key.Length + value.Length);
         to.Clear();
         to.AppendVarint(key.Length);
         to.AppendVarint(2L * value.Length + (hasOwnPage ? 1 : 0));

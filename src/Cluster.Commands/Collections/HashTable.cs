@@ -177,6 +177,7 @@ public sealed class HashTable
         uint added = _pages.Buckets++;
         var (from, to) = (Bucket(ParentOf(added)), Bucket(added));
         var bytes = from.Span;
+        _keys.Spend(bytes.Length / 128);
         int kept = 0;
         for (int offset = 0, end; offset < bytes.Length; offset = end)
         {

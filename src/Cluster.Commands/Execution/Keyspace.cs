@@ -14,12 +14,16 @@ public sealed class Keyspace
 
     private const int KeptMax = 16;
 
+    /// <summary>Several times what a record or a reply holds. Changed pages stay in memory until their command ends.</summary>
+    private const long EntryBytesMax = 384L << 20;
+
     private readonly List<Collection> _open = [];
     private readonly Dictionary<int, Collection> _byName = [];
     private readonly Stack<Collection> _spare = [];
     private readonly List<ByteBuffer> _buffers = [];
     private int _buffersUsed;
     private long _steps;
+    private long _entryBytes;
     private volatile ScriptKind _runningScript;
 
     public Keyspace(IStagedKeys staged, IShardCommands commands)
@@ -190,6 +194,7 @@ public sealed class Keyspace
 
         _open.Clear();
         _byName.Clear();
+        _entryBytes = 0;
         if (_open.Capacity > 1024)
         {
             _open.Capacity = 0;
@@ -197,6 +202,13 @@ public sealed class Keyspace
         }
 
         ReturnBuffers();
+    }
+
+    /// <summary>Counts a new entry of any open collection.</summary>
+    internal void NoteEntry(long bytes)
+    {
+        Spend(1 + bytes / 256);
+        if ((_entryBytes += bytes) > EntryBytesMax) throw new CommandLimitException("ERR the command needs too much memory");
     }
 
     private void ReturnBuffers()

@@ -80,6 +80,27 @@ public sealed class CollectionTests : ShardTestKit
         Assert.Equal(":2000", await reader.Call(0, "llen", "list"));
     }
 
+    [Theory, InlineData(false), InlineData(true)]
+    public async Task Pipelines_that_take_many_turns_are_answered_in_order(bool atLeader)
+    {
+        using var shards = await Start(nodes: 3, s => s with { ActorStepsMax = 10_000 });
+        var leader = await LeaderOf(shards);
+        var node = shards.Nodes.First(node => node == leader == atLeader);
+        var (writer, reader) = (node.Client(), node.Client());
+        writer.Session = new ConnectionSession();
+        reader.ReadOnly = true;
+        await writer.Call(0, ["rpush", "list", .. Enumerable.Repeat("e", 2000)]);
+        await UntilHolds(async () => Assert.Equal(":2000", await reader.Call(0, "llen", "list")));
+        var writes = Enumerable.Range(0, 10).Select(_ => writer.Submit(0, b =>
+        {
+            for (int i = 0; i < 10; i++) AddCall(b, "lrem", "list", "0", "absent");
+            AddCall(b, "rpush", "list", "e");
+        })).ToList();
+        var reads = Enumerable.Range(0, 30).Select(_ => reader.Call(0, "lpos", "list", "absent")).ToList();
+        Assert.Equal(Enumerable.Range(2001, 10).Select(length => $":{length}"), (await Task.WhenAll(writes)).Select(replies => replies[^1]));
+        Assert.All(await Task.WhenAll(reads), reply => Assert.Equal("$-1", reply));
+    }
+
     [Fact]
     public async Task Pops_in_flight_at_a_dead_leader_return_every_long_element_once()
     {

@@ -29,6 +29,14 @@ internal sealed partial class CommandEvaluator
     /// <summary>The last evaluation stopped at a command that takes too long for the actor.</summary>
     public bool NeedsWorker { get; private set; }
 
+    /// <summary>The last evaluation stopped because the steps of this turn are spent.</summary>
+    public bool NeedsTurn { get; private set; }
+
+    /// <inheritdoc cref="StagedKeys.TurnSteps"/>
+    public long TurnSteps { get => _staged.TurnSteps; set => _staged.TurnSteps = value; }
+
+    public bool IsTurnSpent => TurnSteps > StepsMax;
+
     /// <summary>The command at which the last evaluation stopped may run on a worker.</summary>
     public bool MayUseWorker { get; private set; }
 
@@ -96,6 +104,9 @@ internal sealed partial class CommandEvaluator
         _replyBytesMax = batch.Owner is ForwardOrigin ? ForwardedReplyBytesMax - batch.ExpectedReplyBytes : TransactionReplyBytesMax;
     }
 
+    private bool MustWaitForTurn(CommandBatch batch, int index) =>
+        batch[index].Kind is CommandKind.Transaction or CommandKind.Call && !batch.IsAnswered(index) && Finished?.Index != index;
+
     private bool IsStaged(CommandBatch batch, int index)
     {
         var kind = batch[index].Kind;
@@ -115,6 +126,7 @@ internal sealed partial class CommandEvaluator
         if (Finished is { } finished && finished.Index == index && finished.KeysVersion == _store.KeysVersion)
         {
             var looked = watches.And(ReplyDependency.Look(Lsn.None));
+            if (!Limiter.HasRoom(batch, index, finished.StandIn.ReplyLength)) return ReplyDependency.None;
             batch.CopyReply(index, finished.StandIn, 0);
             return batch.IsRefused(index) ? ReplyDependency.None : AppendStaged(batch, index, finished.Evaluator, looked);
         }

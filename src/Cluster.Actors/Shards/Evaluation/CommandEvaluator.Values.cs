@@ -58,6 +58,7 @@ internal sealed partial class CommandEvaluator
         var outcome = ValueReadOutcome.AnotherKey;
         if (length >= 0 && _staged.IsOpen)
         {
+            if (_hasCalled) Keyspace.Spend(length / 1024);
             if (_staged.TryCopy(key, lookup.Location, 0, _value.Reserve(length))) return true;
         }
         else if (length >= 0)

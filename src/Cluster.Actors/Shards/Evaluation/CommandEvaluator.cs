@@ -37,7 +37,7 @@ internal sealed partial class CommandEvaluator
     public int Shards { get => _staged.Shards; init => _staged.Shards = value; }
 
     /// <inheritdoc cref="ShardSettings.ActorStepsMax"/>
-    public long StepsMax { init => _staged.StepsMax = value; }
+    public long StepsMax { get => _staged.StepsMax; init => _staged.StepsMax = value; }
 
     /// <summary>Cluster time. It stands still within a staged evaluation.</summary>
     private long Now => _staged.IsOpen ? _staged.ClusterTime : _clock.Now;
@@ -56,14 +56,14 @@ internal sealed partial class CommandEvaluator
 
     /// <summary>
     /// Evaluates the commands from <paramref name="from"/> and adds their dependencies. Returns the index of the first command that needs
-    /// values (<see cref="TakeWanted"/>) or a worker, or the command count.
+    /// values (<see cref="TakeWanted"/>), a worker or another turn, or the command count.
     /// </summary>
     /// <param name="fetched">Values read for this batch. Only those that are still current are used.</param>
     public int Evaluate(CommandBatch batch, int from, Term term, ValueFetch? fetched, ref ReplyDependency dependency)
     {
         if (from == 0) batch.NoteDispatch();
         Cold.Clear();
-        HasExpired = NeedsWorker = MayUseWorker = false;
+        HasExpired = NeedsWorker = NeedsTurn = MayUseWorker = false;
         _term = term;
         _policy = batch.Policy.Or(_defaultPolicy);
         _fetched = fetched;
@@ -79,8 +79,10 @@ internal sealed partial class CommandEvaluator
         if (from == 0) Limiter.Begin(batch);
         if (Impossible is not null) RefuseImpossible(batch, from);
 
-        for (int i = from, triedUntil = from; i < batch.Count; i++)
+        // A run that has used up the last turn would use up this one too.
+        for (int i = from, triedUntil = from == 0 ? 0 : from + RunCommandsMax; i < batch.Count; i++)
         {
+            if (NeedsTurn = IsTurnSpent && MustWaitForTurn(batch, i)) return i;
             if (i >= triedUntil && (triedUntil = EndOfRun(batch, i)) > i + 1 && TryEvaluateRun(batch, i, triedUntil, ref dependency))
                 i = triedUntil - 1;
 
@@ -362,6 +364,7 @@ internal sealed partial class CommandEvaluator
     private void StageString(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long expiresAt)
     {
         _staged.Release(key);
+        Keyspace.Spend(value.Length / 1024);
         _staged.Writes.Put(key, value, expiresAt);
     }
 

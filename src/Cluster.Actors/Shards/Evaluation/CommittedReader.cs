@@ -45,12 +45,13 @@ internal static class CommittedReader
     /// <summary>
     /// Evaluates reads from memory and adds the rest to <paramref name="cold"/>. Writes are rejected. Keys expired at
     /// <paramref name="now"/> (cluster time) are hidden, but are counted until the leader deletes them.
-    /// Returns false, with no replies, if a data command needs the disk or takes long. The leader must serve the batch then.
+    /// Returns false, with no replies, if data commands need the disk or take long. The leader must serve the batch then.
     /// </summary>
     public static bool TryEvaluate(
         ShardStore store, CommandEvaluator evaluator, CommandBatch batch, List<ColdValue> cold, long now, HybridClock clock)
     {
         var limiter = evaluator.Limiter;
+        long steps = evaluator.TurnSteps;
         cold.Clear();
         limiter.Begin(batch);
         for (int i = 0; i < batch.Count; i++)
@@ -86,7 +87,7 @@ internal static class CommittedReader
                     batch.SetInteger(i, CommandEvaluator.TimeLeft(store.FindCommitted(batch.Key(i)), batch[i].Flags, now, clock));
                     break;
                 case CommandKind.Call when !batch[i].IsWrite:
-                    if (evaluator.TryReadCommitted(batch, i, now)) break;
+                    if (evaluator.TurnSteps - steps <= evaluator.StepsMax && evaluator.TryReadCommitted(batch, i, now)) break;
                     ColdValue.Release(cold);
                     batch.ClearReplies();
                     return false;

@@ -55,6 +55,9 @@ internal sealed partial class StagedKeys : IStagedKeys
 
     public long StepsMax { get; set; } = long.MaxValue;
 
+    /// <summary>The steps of all commands since it was last set.</summary>
+    public long TurnSteps { get; set; }
+
     public bool IsOpen { get; private set; }
 
     /// <summary>The newest pending record that it has read, or none.</summary>
@@ -174,6 +177,7 @@ internal sealed partial class StagedKeys : IStagedKeys
     public void Checkpoint()
     {
         if (StopReason is { } reason) throw new CommandLimitException(reason);
+        TurnSteps += Keyspace.StepsPerCheckpoint;
         if ((_steps += Keyspace.StepsPerCheckpoint) > StepsMax && _view != KeyView.Frozen) throw new CommandInterruptedException();
     }
 

@@ -3,8 +3,8 @@ using Cluster.Actors.Shards.Core;
 namespace Cluster.Actors.Shards;
 
 /// <summary>
-/// Evaluates the batches that a leader has accepted. A batch is held while it needs a value from disk or while writes are throttled.
-/// Later batches of its lane are held behind it. All batches are held while a long command runs alone (C19).
+/// Evaluates the batches that a leader has accepted. A batch is held while it needs a value from disk or another turn, or while writes are
+/// throttled. Later batches of its lane are held behind it. All batches are held while a long command runs alone (C19).
 /// </summary>
 internal sealed class BatchExecutor(
     ReplicaContext context, CommandEvaluator evaluator, WaitingBatches waiting, ColdReads coldReads, WriteThrottle throttle,
@@ -42,6 +42,11 @@ internal sealed class BatchExecutor(
     public bool HasHeld => _held.Count > 0;
 
     public bool HasUnanswered => waiting.Count + _held.Count > 0 || coldReads.HasLeaderReads;
+
+    /// <summary>Data commands wait for <see cref="BeginTurn"/>, so that the actor gets to its other messages.</summary>
+    public bool IsTurnSpent => evaluator.IsTurnSpent;
+
+    public void BeginTurn() => evaluator.TurnSteps = 0;
 
     public void Execute(CommandBatch batch)
     {
@@ -163,7 +168,7 @@ internal sealed class BatchExecutor(
         return _held.IsFirst(batch) ? null : batch;
     }
 
-    private ReadOnlySpan<byte> HoldReason => RunsAlone ? ShardErrors.LongCommand : throttle.Reason;
+    private ReadOnlySpan<byte> HoldReason => RunsAlone || IsTurnSpent ? ShardErrors.LongCommand : throttle.Reason;
 
     private void AbandonLongCommand()
     {
@@ -227,6 +232,7 @@ internal sealed class BatchExecutor(
 
     private void Fetch(HeldBatch held)
     {
+        if (evaluator.NeedsTurn) return;
         var wanted = evaluator.TakeWanted();
         _held.SetFetch(held, null);
         if (wanted is null || (evaluator.MayUseWorker && held.Attempts >= DataFetchesMax))
@@ -255,7 +261,7 @@ internal sealed class BatchExecutor(
 
     private void ResumeLane(object lane)
     {
-        while (!RunsAlone && _held.FirstReady(lane) is { } held && (!held.Batch.HasWrite || throttle.MayWrite()))
+        while (!RunsAlone && !IsTurnSpent && _held.FirstReady(lane) is { } held && (!held.Batch.HasWrite || throttle.MayWrite()))
             Resume(held, finished: null);
     }
 

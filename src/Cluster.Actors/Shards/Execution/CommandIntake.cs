@@ -25,9 +25,11 @@ internal sealed class CommandIntake(
 
     public bool HasWaiting => _forwards.QueuedCount + _forwards.UnansweredCount + _large.Count > 0;
 
+    /// <summary>While the turn is spent it does nothing. The replica calls it again when the next one begins.</summary>
     public void Drain(long now)
     {
-        if (queue is null) return;
+        if (queue is null || executor.IsTurnSpent) return;
+        executor.BeginTurn();
         queue.BeginDrain();
         if (_leadership.IsLeading && (queue.Count > 0 || _forwards.QueuedCount > 0 || _blocked.HasWork)) parking.NoteWork(now);
         executor.ResumeHeld();
@@ -36,10 +38,10 @@ internal sealed class CommandIntake(
         for (; taken < BatchesPerWakeMax && _blocked.TryTake(out var batch); taken++)
         {
             batch.TakeSequence(hybrid);
-            if (reads.Serves(batch) && reads.TryRead(batch)) continue;
-            if (!_large.Takes(batch) || (_large.Count == 0 && context.Core.Configuration.Voters.Length == 1)) Submit(batch);
-            else if (_large.IsFull) batch.Reject(ShardErrors.LargeValuesWait);
-            else _large.Add(batch);
+            bool isLocal = reads.Serves(batch);
+            if (!isLocal || !reads.TryRead(batch)) Admit(batch);
+            // Local reads cannot be held, so they wait in the queue.
+            if (isLocal && executor.IsTurnSpent) break;
         }
 
         MoveLargeWrites(now);
@@ -137,6 +139,13 @@ internal sealed class CommandIntake(
     {
         _large.TakeAll(_arrived);
         while (_arrived.TryDequeue(out var batch)) _forwards.Enqueue(batch);
+    }
+
+    private void Admit(CommandBatch batch)
+    {
+        if (!_large.Takes(batch) || (_large.Count == 0 && context.Core.Configuration.Voters.Length == 1)) Submit(batch);
+        else if (_large.IsFull) batch.Reject(ShardErrors.LargeValuesWait);
+        else _large.Add(batch);
     }
 
     private void Submit(CommandBatch batch)

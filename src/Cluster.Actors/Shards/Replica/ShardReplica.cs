@@ -100,6 +100,7 @@ internal sealed class ShardReplica
         bool handled = Route(message, now);
         _effects.Announce(now);
         _effects.Settle(now);
+        if (_parts.Executor.IsTurnSpent) PostEndBurst();
         if (message is ShardInbound) _parts.Receiver.EndAnswer(now);
         else if (message is ShardTick && _parts.Parking.LeaderMayPark(now) && IsIdle) Park(now);
         return handled;
@@ -132,7 +133,11 @@ internal sealed class ShardReplica
     private void AcceptForward(Guid from, ForwardRequest request, long now)
     {
         _parts.Parking.Unpark(now);
-        if (!_parts.Intake.TryAccept(from, request, _parts.Transfer.IsAnnounced, now)) return;
+        if (_parts.Intake.TryAccept(from, request, _parts.Transfer.IsAnnounced, now)) PostEndBurst();
+    }
+
+    private void PostEndBurst()
+    {
         if (!_endBurstPosted) _context.Mailbox.Post(EndBurst.Instance);
         _endBurstPosted = true;
     }
@@ -161,6 +166,9 @@ internal sealed class ShardReplica
                 break;
             case EndBurst:
                 _endBurstPosted = false;
+                bool wasSpent = _parts.Executor.IsTurnSpent;
+                _parts.Executor.BeginTurn();
+                if (wasSpent) _parts.Intake.Drain(now);
                 break;
             case ShardTick:
                 Tick(now);

@@ -63,6 +63,7 @@ public abstract class PartTestKit : IDisposable, IBatchOwner
     /// <summary>Also completes the saves and flushes that the turn started.</summary>
     protected void EndTurn()
     {
+        Parts.Executor.BeginTurn();
         Effects.Announce(Now);
         Effects.Settle(Now);
         while (Node.Mailbox.TryDequeue(out object? message))

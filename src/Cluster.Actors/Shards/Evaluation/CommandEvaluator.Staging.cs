@@ -223,13 +223,18 @@ internal sealed partial class CommandEvaluator
 
         // A page for the replies must not share a record with the system keys of stored scripts.
         bool isSystem = SystemKeys.Contains(writes.Bytes.Slice(writes.Operations[0].KeyOffset, writes.Operations[0].KeyLength));
-        var session = from._hasCalled && !isSystem ? WriteWithLongReplies(batch, index, writes) : Write(batch, index);
+        // A read has only deleted expired keys. That is no client's write, so it has no stamp, no policy and no unknown outcome.
+        bool isWrite = batch[index].IsWrite;
+        var session = !isWrite ? default : from._hasCalled && !isSystem ? WriteWithLongReplies(batch, index, writes) : Write(batch, index);
         var result = _store.AppendKeys(_term, _store.Stamp(_clock), session, writes.Bytes, writes.Operations);
-        if (!Appended(batch, index, result)) return ReplyDependency.None;
+        if (isWrite || !result.Appended) Appended(batch, index, result);
+        if (!result.Appended) return ReplyDependency.None;
         // In this order, so that a key which a script has read and then written is invalidated.
         Events?.Add(result.Lsn, batch.Stamp.Id, from._staged.Events);
         NoteChanges(batch, writes.Bytes, writes.Operations, result.Lsn);
-        return dependency.And(ReplyDependency.BlindWrite(result.Lsn, _policy));
+        // S11: under every policy, the reply waits until the delete of an expired key is committed.
+        var seen = from._staged.HasExpired || !isWrite ? dependency.And(ReplyDependency.Look(result.Lsn)) : dependency;
+        return isWrite ? seen.And(ReplyDependency.BlindWrite(result.Lsn, _policy)) : seen;
     }
 
     /// <summary>An interrupted command starts again, so the next fetch must hold what it has read from the last one too.</summary>

@@ -63,6 +63,9 @@ internal sealed partial class StagedKeys : IStagedKeys
     /// <summary>The newest pending record that it has read, or none.</summary>
     public Lsn Seen { get; private set; }
 
+    /// <summary>The writes include the delete of an expired key.</summary>
+    public bool HasExpired { get; private set; }
+
     /// <summary>After an interruption: the value that was not in memory. Null if the command ran out of steps.</summary>
     public ValueFetch? Missing { get; set; }
 
@@ -84,7 +87,7 @@ internal sealed partial class StagedKeys : IStagedKeys
 
     public void Close()
     {
-        (IsOpen, _fetched) = (false, null);
+        (IsOpen, HasExpired, _fetched) = (false, false, null);
         Keyspace.Abandon();
         Writes.Clear();
         Events.Clear();
@@ -99,6 +102,7 @@ internal sealed partial class StagedKeys : IStagedKeys
         {
             if (KeyTags.HasPages(lookup.Tag)) DiscardPages(key, lookup);
             Writes.Remove(key);
+            HasExpired = true;
             Notify(KeyEvent.Expired, "expired"u8, key);
         }
 

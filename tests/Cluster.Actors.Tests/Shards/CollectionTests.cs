@@ -97,7 +97,8 @@ public sealed class CollectionTests : ShardTestKit
             AddCall(b, "rpush", "list", "e");
         })).ToList();
         var reads = Enumerable.Range(0, 30).Select(_ => reader.Call(0, "lpos", "list", "absent")).ToList();
-        Assert.Equal(Enumerable.Range(2001, 10).Select(length => $":{length}"), (await Task.WhenAll(writes)).Select(replies => replies[^1]));
+        var lengths = (await Task.WhenAll(writes)).Select(replies => replies[^1]);
+        Assert.Equal(Enumerable.Range(2001, 10).Select(length => $":{length}"), lengths);
         Assert.All(await Task.WhenAll(reads), reply => Assert.Equal("$-1", reply));
     }
 

@@ -5,7 +5,9 @@ const { writer, reader, isCluster, valueOf, delivered, noticed, expect, serve } 
 
 function at(node) {
   const options = { maxRetriesPerRequest: null };
-  const connection = isCluster ? new Redis.Cluster([node], { redisOptions: options }) : new Redis({ ...node, ...options });
+  const connection = isCluster
+    ? new Redis.Cluster([node], { redisOptions: options, slotsRefreshTimeout: 10000 })
+    : new Redis({ ...node, ...options });
   return { connection: connection.on('error', noticed), prefix: '{bull}' };
 }
 

@@ -108,6 +108,17 @@ public sealed class BlockingTests : NodeClients
     public async Task A_node_alone_has_its_own_disk_and_no_replica() =>
         Assert.Equal(["+OK", ":0", ":0", ":1 :0"], await RunAsync(Main, "SET k v", "WAIT 0 0", "WAIT 1 10", "WAITAOF 1 0 0"));
 
+    [Fact]
+    public async Task A_client_that_has_lost_the_right_to_its_key_leaves_the_element_to_the_next()
+    {
+        await RunAsync(Main, "ACL SETUSER app on nopass +@all ~*");
+        var denied = await BlockAsync("AUTH app any\r\nBLPOP k 0");
+        var next = await BlockAsync("BLPOP k 0");
+        await RunAsync(Main, "ACL SETUSER app resetkeys", "RPUSH k secret");
+        Assert.Equal(["+OK", "-NOPERM No permissions to access a key"], await WordsAsync(denied, 2));
+        Assert.Equal(["k secret"], await WordsAsync(next));
+    }
+
     /// <summary>Another client, which waits in that command.</summary>
     private async Task<RespClient> BlockAsync(string command)
     {

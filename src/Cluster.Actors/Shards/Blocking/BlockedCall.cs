@@ -21,7 +21,8 @@ public enum WaitEnd
 /// </summary>
 /// <param name="timeoutMillis">0 for ever.</param>
 /// <param name="sibling">The same command's call at another shard. The public members cover it too.</param>
-public sealed class BlockedCall(ShardQueue queue, long timeoutMillis, BlockedCall? sibling = null) : IBatchOwner
+public sealed class BlockedCall(ShardQueue queue, long timeoutMillis, BlockedCall? sibling = null, IWaitingClient? client = null)
+    : IBatchOwner
 {
     /// <summary>About 70 years. A longer timeout is none, so that a deadline cannot overflow.</summary>
     private const long TimeoutMillisMax = 1L << 41;
@@ -94,4 +95,7 @@ public sealed class BlockedCall(ShardQueue queue, long timeoutMillis, BlockedCal
 
     /// <summary>Returns true the first time.</summary>
     internal bool MarkWaiting() => !_isWaiting && (_isWaiting = true);
+
+    /// <summary>The error if the client has lost the right to its command.</summary>
+    internal string? Refusal() => Batch![0].Kind == CommandKind.Call ? client?.RefusalOf(Batch.CallArguments(0)) : null;
 }

@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using System.Text;
 
 namespace Cluster.Actors.Shards;
 
@@ -123,6 +124,16 @@ internal sealed partial class BlockedClients
         else if (call.EndedBy == WaitEnd.ClientGone) batch.SetError(0, "UNBLOCKED the client has closed its side of the connection"u8);
         else if (call.EndedBy == WaitEnd.NodeStops) batch.SetError(0, ShardErrors.Stopping);
         else batch.SetResp(0, (batch[0].Flags & CommandFlags.Resp3) != 0 ? "_\r\n"u8 : "*-1\r\n"u8, hasWritten: false);
+        Finish(call, mayBeRegistered: true);
+        return true;
+    }
+
+    /// <summary>Ends a call that its client may not repeat. An unknown outcome of its last try remains the reply.</summary>
+    private bool TryRefuse(BlockedCall call)
+    {
+        if (call.Refusal() is not { } error) return false;
+        if (IsUnknown(call.Failed)) call.Batch!.AdoptReplies(call.Failed!);
+        else call.Batch!.SetError(0, Encoding.Latin1.GetBytes(error));
         Finish(call, mayBeRegistered: true);
         return true;
     }

@@ -218,6 +218,7 @@ internal sealed partial class BlockedClients(int shard, ShardServices services, 
         {
             var call = queue.Dequeue();
             if (call is not { IsDue: true, Try: null, Batch: not null } || (IsOver(call) && Conclude(call))) continue;
+            if (TryRefuse(call)) continue;
             batch = BeginTry(call);
             return true;
         }

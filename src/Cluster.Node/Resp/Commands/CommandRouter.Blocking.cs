@@ -3,7 +3,7 @@ using Cluster.Actors.Shards;
 namespace Cluster.Node.Resp;
 
 // A command that may wait has a round of its own (docs/design/blocking.md). So earlier replies are sent, and later commands do not run.
-internal sealed partial class CommandRouter
+internal sealed partial class CommandRouter : IWaitingClient
 {
     /// <summary>One bit for each first letter of a blocking command. Most commands need no second lookup.</summary>
     private static readonly uint BlockingInitials = CommandTable.All
@@ -30,7 +30,7 @@ internal sealed partial class CommandRouter
     public void Block(int batch, long timeoutMillis)
     {
         var queue = Backend!.Router.QueueOf(_round.ShardOf(batch));
-        var call = _round.Batch(batch).Blocked = new BlockedCall(queue, timeoutMillis, _round.Blocks ? _blocked : null);
+        var call = _round.Batch(batch).Blocked = new BlockedCall(queue, timeoutMillis, _round.Blocks ? _blocked : null, this);
         Interlocked.Exchange(ref _blocked, call);
         _round.Blocks = true;
         _round.SealUntilAnswered();
@@ -52,6 +52,14 @@ internal sealed partial class CommandRouter
         int batches = _round.Batches;
         Call(command, arguments);
         if (timeout is { } millis && _round.Batches > batches) Block(batches, millis);
+    }
+
+    /// <summary>The reader runs no command meanwhile, so only the user's rules can change.</summary>
+    string? IWaitingClient.RefusalOf(CommandArguments command)
+    {
+        if (session.User.Restrictions?.Check(CommandTable.Find(command[0])!, command, []) is not { } denial) return null;
+        Log(denial, command);
+        return "NOPERM " + denial.Describe(session.User.Rules.Name, command, namesObject: false);
     }
 
     private static uint InitialOf(ReadOnlySpan<byte> name) => name.IsEmpty ? 0 : 1U << (name[0] & 31);

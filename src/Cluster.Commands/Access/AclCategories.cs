@@ -42,15 +42,20 @@ public static class AclCategories
     {
         var traits = command.Traits;
         var categories = ByTopic(command) | ((traits & CommandTraits.Fast) != 0 ? AclCategory.Fast : AclCategory.Slow);
-        // A script reads and writes only through the commands that it calls, and those are checked. FUNCTION LOAD itself writes.
-        bool runsScript = command.Group == CommandGroup.Scripting && !command.Name.Contains('|');
-        if ((traits & CommandTraits.Write) != 0 && !runsScript) categories |= AclCategory.Write;
-        if ((traits & CommandTraits.ReadOnly) != 0 && !runsScript) categories |= AclCategory.Read;
+        if (WritesItself(command)) categories |= AclCategory.Write;
+        if ((traits & CommandTraits.ReadOnly) != 0 && command.Group != CommandGroup.Scripting) categories |= AclCategory.Read;
         if ((traits & CommandTraits.Admin) != 0) categories |= AclCategory.Admin | AclCategory.Dangerous;
         if ((traits & CommandTraits.Dangerous) != 0) categories |= AclCategory.Dangerous;
         if ((traits & CommandTraits.Blocking) != 0 && command.Keys != KeyPositions.NoKey) categories |= AclCategory.Blocking;
         return categories;
     }
+
+    /// <summary>
+    /// Whether Redis calls it a write. Here scripts and their messages are writes too, because only a leader can run them. But a script
+    /// changes keys only through the commands that it calls, and those are checked. FUNCTION LOAD itself writes.
+    /// </summary>
+    public static bool WritesItself(CommandInfo command) =>
+        command.IsWrite && command.Group != CommandGroup.PubSub && (command.Group != CommandGroup.Scripting || command.Name.Contains('|'));
 
     private static AclCategory ByTopic(CommandInfo command) => command.Name switch
     {

@@ -15,8 +15,9 @@ internal static class NodeCommands
             new("echo", 2, Fast, NoKey, "message", "Returns the message.", Ping),
             new("select", 2, Fast, NoKey, "index", "Accepts database 0.", Select),
             new("wait", 3, None, NoKey, "numreplicas timeout", "Returns 0: the script's writes are not replicated yet.", Wait),
-            new("time", 1, Fast, NoKey, "", "Returns the time at which the script began.", Time),
         ]),
+        .. CommandInfo.InGroup<DataCommand>(CommandGroup.Server,
+            [new("time", 1, Fast, NoKey, "", "Returns the time at which the script began.", Time)]),
     ]);
 
     private static readonly string[] Refused =

@@ -167,4 +167,29 @@ public class AccessControlTests
         Assert.Equal(line, other.All[0].ToString());
         Assert.NotNull(other.Authenticate("app"u8, "p"u8));
     }
+
+    [Theory]
+    [InlineData("+@write", "PUBLISH news x", false)]
+    [InlineData("+@all -@write", "PUBLISH news x", true)]
+    [InlineData("+@connection", "TIME", false)]
+    public async Task A_command_has_the_same_categories_in_a_script(string rules, string command, bool isAllowed)
+    {
+        await using var node = new OneNode();
+        var app = await node.ConnectAsAppAsync($"&* {rules} +eval");
+        string direct = await app.CallAsync(command.Split(' '));
+        string scripted = await app.CallAsync(["EVAL", "return redis.call(unpack(ARGV))", "0", .. command.Split(' ')]);
+        Assert.Equal((isAllowed, isAllowed), (direct[0] != '-', scripted[0] != '-'));
+    }
+
+    [Theory]
+    [InlineData("eval")]
+    [InlineData("evalsha")]
+    [InlineData("fcall")]
+    public async Task A_command_that_runs_a_script_is_not_described_as_a_write(string command)
+    {
+        await using var client = new RespClient(new FakeShards());
+        string[] words = (await client.CallAsync("COMMAND", "INFO", command)).Split('|');
+        Assert.Contains("+@scripting", words);
+        Assert.Empty(words.Intersect(["+write", "+@write"]));
+    }
 }

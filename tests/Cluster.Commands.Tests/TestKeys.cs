@@ -110,6 +110,10 @@ internal sealed class TestKeys : IStagedKeys, IShardCommands
 
     public void Checkpoint() => AtCheckpoint?.Invoke();
 
+    public void CheckClock()
+    {
+    }
+
     public void NotifyFlushed() => Events.Add("flushed");
 
     public void Notify(KeyEvent kind, ReadOnlySpan<byte> name, ReadOnlySpan<byte> key) => Events.Add($"{Text(name)} {Text(key)}");

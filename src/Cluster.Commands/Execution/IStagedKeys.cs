@@ -54,6 +54,9 @@ public interface IStagedKeys
     /// <summary>Reports another <see cref="Keyspace.StepsPerCheckpoint"/> steps of work, so that a long command can be stopped.</summary>
     void Checkpoint();
 
+    /// <summary>Like <see cref="Checkpoint"/>, for work whose steps cannot be counted. It goes by the time that has passed.</summary>
+    void CheckClock();
+
     /// <summary>Stages the message that makes clients drop their whole caches.</summary>
     void NotifyFlushed();
 

@@ -17,6 +17,9 @@ internal sealed class ScriptEngine : IDisposable
     /// <summary>About a fifth of a second.</summary>
     private const long LoadStepsMax = 2_000_000;
 
+    /// <summary>The hook ticks every 1,000 instructions.</summary>
+    private const int StepsPerTick = 100;
+
     private readonly LuaRuntime _runtime;
     private readonly RedisLibrary _redis = new();
     private readonly FunctionRegistration _registration = new();
@@ -35,7 +38,8 @@ internal sealed class ScriptEngine : IDisposable
         Libraries = new ScriptCache<CompiledCode>(CompiledMax, CompiledBytesMax, code => Forget(code.Number));
         LuaSandbox.Install(Lua,
         [
-            ("base", BaseLibrary.Functions), ("string", StringLibrary.Functions), ("patterns", PatternLibrary.Functions),
+            ("base", [.. BaseLibrary.Functions, ("tick", Tick)]),
+            ("string", StringLibrary.Functions), ("patterns", PatternLibrary.Functions),
             ("table", TableLibrary.Functions), ("math", _math.Functions), ("bit", BitLibrary.Functions),
             ("cjson", _json.Functions), ("cmsgpack", new MessagePackLibrary(sorter).Functions), ("redis", _redis.Functions),
             ("struct", StructLibrary.Functions), ("registration", _registration.Functions),
@@ -206,6 +210,14 @@ internal sealed class ScriptEngine : IDisposable
         Lua.PushCopy(-2);
         Lua.SetItem(-2, number);
         Lua.Pop(2);
+    }
+
+    /// <summary>One instruction can scan a large table or string, so their number does not bound the time.</summary>
+    private int Tick(LuaStack lua)
+    {
+        lua.Spend(StepsPerTick);
+        _keys?.Staged.CheckClock();
+        return 0;
     }
 
     private void Spend(long steps)

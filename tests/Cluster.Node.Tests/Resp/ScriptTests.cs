@@ -126,6 +126,18 @@ public sealed class ScriptTests : IAsyncLifetime
         Assert.Equal(notBusy, await _other.CallAsync("SCRIPT", "KILL"));
     }
 
+    [Theory]
+    [InlineData("local t = {} for i = 1, 2^17 do t[i] = i end for i = 1, 2^17 do t[i] = nil end local f = pairs(t) while true do f(t) end")]
+    [InlineData("local a = ('\\0'):rep(1e6) local b = a .. 'x' while a < b do end")]
+    [InlineData("local a, t = ('\\0'):rep(1e6), {} for i = 1, 500 do t[i] = a end while true do table.sort(t) end")]
+    public async Task A_script_with_slow_instructions_leaves_the_actor_and_can_be_killed(string script)
+    {
+        await _client.SendAsync(RespClient.Encode("EVAL", script, "1", Keys[1]));
+        Assert.True(SpinWait.SpinUntil(() => _live.Backend.Directory.Scripts.Oldest()?.Duration.TotalMilliseconds > 1, 10_000));
+        Assert.Equal("+OK", await _other.CallAsync("SCRIPT", "KILL"));
+        Assert.Equal("-ERR Script killed by user with SCRIPT KILL...", await _client.ReplyAsync());
+    }
+
     private static string HashOf(string script) => Encoding.ASCII.GetString(ScriptHash.Of(Encoding.ASCII.GetBytes(script)));
 
     private RespClient Connect()

@@ -27,6 +27,9 @@ internal sealed partial class StagedKeys : IStagedKeys
     /// <summary>The bytes that one evaluation may read on the actor. It blocks the shard meanwhile.</summary>
     private const long ReadBytesMax = 1L << 30;
 
+    /// <summary>Several times what <see cref="StepsMax"/> takes, so the steps decide unless they miss most of the work.</summary>
+    private const long ActorMicrosMax = 100_000;
+
     private readonly ShardStore _store;
     private readonly HybridClock _clock;
     private KeyView _view;
@@ -183,6 +186,12 @@ internal sealed partial class StagedKeys : IStagedKeys
         if (StopReason is { } reason) throw new CommandLimitException(reason);
         TurnSteps += Keyspace.StepsPerCheckpoint;
         if ((_steps += Keyspace.StepsPerCheckpoint) > StepsMax && _view != KeyView.Frozen) throw new CommandInterruptedException();
+    }
+
+    public void CheckClock()
+    {
+        if (StopReason is { } reason) throw new CommandLimitException(reason);
+        if (_view != KeyView.Frozen && _clock.Now - ClusterTime > ActorMicrosMax) throw new CommandInterruptedException();
     }
 
     public void NotifyFlushed() => Events.NoteFlush();

@@ -5,8 +5,8 @@ namespace Cluster.Commands.Scripting;
 /// <summary>The basic functions of Lua 5.1 that differ from those of 5.4, and what sandbox.lua needs from its host.</summary>
 internal static class BaseLibrary
 {
-    /// <summary>The hook ticks every 1,000 instructions.</summary>
-    private const int StepsPerTick = 100;
+    /// <summary>Lua orders strings piece by piece between their zero bytes, which is slow if they have many.</summary>
+    private const int OrderedBytesPerStep = 16;
 
     public static readonly (string, LuaFunction)[] Functions =
     [
@@ -17,15 +17,15 @@ internal static class BaseLibrary
         ("gcinfo", lua => lua.Push(lua.Runtime.MemoryBytes / 1024)),
         ("compile", Compile),
         ("numberText", lua => LuaNumbers.PushText(lua, lua.Number(1))),
-        ("tick", Tick),
+        ("chargeOrdering", ChargeOrdering),
 
         // The runtime does the check before every call.
         ("stopIfAborted", _ => 0),
     ];
 
-    private static int Tick(LuaStack lua)
+    private static int ChargeOrdering(LuaStack lua)
     {
-        lua.Spend(StepsPerTick);
+        lua.Spend(lua.Bytes(1).Length / OrderedBytesPerStep);
         return 0;
     }
 

@@ -12,7 +12,7 @@ internal static class LuaSandbox
     [
         LuaSlot.Raiser, LuaSlot.Format, LuaSlot.ReadOnlyTables, LuaSlot.ErrorHandler, LuaSlot.ToText, LuaSlot.Modulo,
         LuaSlot.ScriptEnvironment, LuaSlot.ScriptGlobals, LuaSlot.LibraryEnvironment, LuaSlot.LoadingGlobals, LuaSlot.FunctionGlobals,
-        LuaSlot.Index,
+        LuaSlot.Index, LuaSlot.Ordered,
     ];
 
     public static void Install(LuaStack lua, (string Name, (string, LuaFunction)[] Functions)[] libraries)
@@ -47,7 +47,8 @@ internal static class LuaSandbox
             lua.SetEnvironment(-2);
             lua.Push(LuaSlot.ToText);
             lua.Push(LuaSlot.Modulo);
-            return lua.TryCall(2, 1);
+            lua.Push(LuaSlot.Ordered);
+            return lua.TryCall(3, 1);
         }
         catch (LuaException error)
         {

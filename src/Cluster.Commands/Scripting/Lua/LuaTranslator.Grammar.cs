@@ -156,19 +156,21 @@ internal sealed partial class LuaTranslator
         {
             var (operation, leftEnd) = (_token, _previousEnd);
             Advance();
-            int rightStart = _token.Start;
+            var right = _token;
             bool isRightText = Expression(priority.Right);
             var symbol = _lexer.TextOf(operation);
             if (symbol is "..")
             {
                 if (!isText) WrapInCall($" {ToText}(", start, leftEnd);
-                if (!isRightText) WrapInCall($" {ToText}(", rightStart, _previousEnd);
+                if (!isRightText) WrapInCall($" {ToText}(", right.Start, _previousEnd);
             }
             else if (symbol is "%")
             {
                 Replace(operation.Start, operation.End, ",");
                 WrapInCall($" {Modulo}(", start, _previousEnd);
             }
+            else if (symbol is "<" or ">" or "<=" or ">=" && (right.Kind != TokenKind.Number || right.End != _previousEnd))
+                WrapInCall($" {Ordered}(", right.Start, _previousEnd);
 
             isText = symbol is "..";
         }

@@ -6,7 +6,7 @@ namespace Cluster.Commands.Scripting;
 /// <summary>
 /// Turns Lua 5.1 source into Lua 5.4 source with the same meaning and the same line numbers (docs/decisions/0003-lua.md).
 /// It parses the grammar of 5.1, so newer syntax is an error, and collects edits to the text.
-/// The result is a chunk that takes the helpers for `..` and `%` and returns the script as a function.
+/// The result is a chunk that takes the helpers for `..`, `%` and `<` and returns the script as a function.
 /// </summary>
 internal sealed partial class LuaTranslator
 {
@@ -14,6 +14,7 @@ internal sealed partial class LuaTranslator
 
     private const string ToText = "text__";
     private const string Modulo = "modulo__";
+    private const string Ordered = "ordered__";
     private const int DepthMax = 190;
 
     private readonly string _source;
@@ -55,7 +56,7 @@ internal sealed partial class LuaTranslator
     {
         // Of two calls that open at one position, the outer one was added later.
         _edits.Sort((a, b) => (a.Start, (int)a.Kind, b.Order).CompareTo((b.Start, (int)b.Kind, a.Order)));
-        var text = new StringBuilder($"local {ToText}, {Modulo} = ... return function(...) ");
+        var text = new StringBuilder($"local {ToText}, {Modulo}, {Ordered} = ... return function(...) ");
         int copied = 0;
         foreach (var edit in _edits)
         {
@@ -94,7 +95,7 @@ internal sealed partial class LuaTranslator
     private void Variable()
     {
         var name = _lexer.TextOf(_token);
-        if (name is "goto" or "_ENV" or ToText or Modulo) Replace(_token.Start, _token.End, $"{name}_5_1");
+        if (name is "goto" or "_ENV" or ToText or Modulo or Ordered) Replace(_token.Start, _token.End, $"{name}_5_1");
         Name();
     }
 

@@ -34,9 +34,10 @@ internal enum LuaSlot
     LoadingGlobals = -11,
     FunctionGlobals = -12,
     Index = -13,
+    Ordered = -14,
 
     /// <summary>A table of the compiled scripts and libraries, by number.</summary>
-    Compiled = -14,
+    Compiled = -15,
 }
 
 /// <summary>Takes its arguments from the stack, pushes its results and returns their number.</summary>

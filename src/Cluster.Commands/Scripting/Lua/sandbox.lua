@@ -91,6 +91,12 @@ local function modulo(a, b)
   return a % b
 end
 
+-- Ordering two long strings can take as long as a million instructions. It ends with the shorter one, so either may be charged.
+local function ordered(value)
+  if type(value) == "string" and #value > 256 then host.base.chargeOrdering(value) end
+  return value
+end
+
 local stringMetatable = metatableOf("")
 for event, operation in next, {
   __add = function(a, b) return a + b end,
@@ -202,7 +208,7 @@ strings.gfind = strings.gmatch
 local tables = merge(host.table)
 
 -- The comparison is always Lua code, so that the hook runs.
-local function isLess(a, b) return a < b end
+local function isLess(a, b) return a < ordered(b) end
 function tables.sort(items, order)
   expect(items, "table", 1, "sort")
   if contents[items] then error(READ_ONLY, 2) end
@@ -303,4 +309,5 @@ end })
 debug.sethook(host.base.tick, "", INSTRUCTIONS_PER_TICK)
 
 return raiser, string.format, contents, errorHandler, toText, modulo,
-  scriptEnvironment, scriptGlobals, libraryEnvironment, loadingGlobals, functionGlobals, function(fields, key) return fields[key] end
+  scriptEnvironment, scriptGlobals, libraryEnvironment, loadingGlobals, functionGlobals, function(fields, key) return fields[key] end,
+  ordered

@@ -39,6 +39,7 @@ public sealed class CollectionTests : ShardTestKit
     {
         using var shards = await Start(nodes: 3);
         var client = shards.Nodes[0].Client();
+        client.Session = new ConnectionSession();
         foreach (int elements in (int[])[3, 2000]) await FillAndRemove(shards, client, elements, removal);
     }
 
@@ -67,7 +68,7 @@ public sealed class CollectionTests : ShardTestKit
     [Fact]
     public async Task A_READONLY_read_of_a_collection_is_answered_whether_or_not_it_needs_the_leader()
     {
-        using var shards = await Start(nodes: 3, s => s with { ActorStepsMax = 10_000 });
+        using var shards = await Start(nodes: 3, actorStepsMax: 10_000);
         var leader = await LeaderOf(shards);
         await leader.Client().Call(0, Fill("list", 2000));
         var follower = shards.Nodes.First(node => node != leader);
@@ -106,7 +107,7 @@ public sealed class CollectionTests : ShardTestKit
     public async Task Pops_in_flight_at_a_dead_leader_return_every_long_element_once()
     {
         const int elements = 600;
-        using var shards = await Start(nodes: 3, s => s with { WriteTimeout = TimeSpan.FromSeconds(18) });
+        using var shards = await Start(nodes: 3);
         var leader = await LeaderOf(shards);
         var client = shards.Nodes.First(node => node != leader).Client();
         client.Session = new ConnectionSession();
@@ -130,7 +131,7 @@ public sealed class CollectionTests : ShardTestKit
     [Fact]
     public async Task The_next_leader_repeats_the_long_reply_of_a_named_pop()
     {
-        using var shards = await Start(nodes: 3, s => s with { WriteTimeout = TimeSpan.FromSeconds(18) });
+        using var shards = await Start(nodes: 3);
         var leader = await LeaderOf(shards);
         await leader.Client().Call(0, Fill("list", 3));
         Assert.True(NamedWrite.TryReadId(Bytes(NamedWrite.NewId(new(TimeProvider.System))), new(TimeProvider.System), out var session));
@@ -151,9 +152,9 @@ public sealed class CollectionTests : ShardTestKit
     private static string[] Fill(string key, int elements) =>
         ["rpush", key, .. Enumerable.Range(0, elements).Select(number => number + new string('e', 300))];
 
-    private async Task<TestShards> Start(int nodes, Func<ShardSettings, ShardSettings>? settings = null)
+    private async Task<TestShards> Start(int nodes, long actorStepsMax = 200_000)
     {
-        var shards = new TestShards(Sys, nodes, settings);
+        var shards = new TestShards(Sys, nodes, s => s with { WriteTimeout = TimeSpan.FromSeconds(18), ActorStepsMax = actorStepsMax });
         shards.StartAll();
         await shards.Nodes[0].Client().SetUntilAcknowledged(0, "first", "1");
         return shards;

@@ -3,7 +3,7 @@ using Xunit;
 
 namespace Cluster.Node.Tests;
 
-/// <summary>Imports point down only: Node → Actors → Storage; the replication core knows neither Akka nor files nor clocks.</summary>
+/// <summary>Imports point down only: Node → Actors → Commands → Storage. The replication core knows no Akka, files or clocks.</summary>
 public class ArchitectureTests
 {
     /// <summary>Beyond the runtime: the client of S3 and the curve of age, which the archive needs.</summary>
@@ -14,10 +14,14 @@ public class ArchitectureTests
                 or "K4os.Compression.LZ4" or "K4os.Hash.xxHash"));
 
     [Fact]
-    public void Actors_reference_Storage_and_Akka_only() =>
+    public void Commands_reference_only_Storage_and_Lua() =>
+        Assert.DoesNotContain(References(typeof(Keyspace)), name => !IsRuntime(name) && name is not ("Cluster.Storage" or "KeraLua"));
+
+    [Fact]
+    public void Actors_reference_Commands_Storage_and_Akka_only() =>
         Assert.DoesNotContain(References(typeof(Actors.Shards.ShardRouter)),
-            name => !IsRuntime(name) && name is not ("Cluster.Storage" or "Cluster.Persistence" or "Hyperion" or "Google.Protobuf")
-                && name.Split('.')[0] != "Akka");
+            name => !IsRuntime(name) && name.Split('.')[0] != "Akka"
+                && name is not ("Cluster.Commands" or "Cluster.Storage" or "Cluster.Persistence" or "Hyperion" or "Google.Protobuf"));
 
     [Fact]
     public void The_persistence_plugin_references_only_Storage_and_Akka_Persistence() => Assert.Equal(

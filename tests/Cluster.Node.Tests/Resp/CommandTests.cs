@@ -26,7 +26,10 @@ public class CommandTests
         { "EXISTS a a", ":0" },
         { "MGET a b", "*2|$-1|$-1" },
         { "MSET a 1 b", "-ERR wrong number of arguments for 'mset' command" },
-        { "MSET a 1 b 2 c 3", "-CROSSSLOT Keys in request don't belong to the same shard" },
+        {
+            "MSET a 1 b 2 c 3",
+            "-CROSSSLOT Keys in request don't belong to the same shard: give them a common {tag}, or use cluster.shards = 1"
+        },
         { "MSET {t}a 1 {t}b 2", "+OK" },
         { "DBSIZE", ":0" },
         { "FLUSHALL", "+OK" },

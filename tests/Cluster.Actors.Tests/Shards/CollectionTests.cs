@@ -84,7 +84,7 @@ public sealed class CollectionTests : ShardTestKit
     [Theory, InlineData(false), InlineData(true)]
     public async Task Pipelines_that_take_many_turns_are_answered_in_order(bool atLeader)
     {
-        using var shards = await Start(nodes: 3, s => s with { ActorStepsMax = 10_000 });
+        using var shards = await Start(nodes: 3, actorStepsMax: 10_000);
         var leader = await LeaderOf(shards);
         var node = shards.Nodes.First(node => node == leader == atLeader);
         var (writer, reader) = (node.Client(), node.Client());

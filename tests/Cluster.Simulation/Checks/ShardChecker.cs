@@ -43,6 +43,7 @@ internal sealed class ShardChecker(SimulatedWorld world, ShardGroup shard)
         {
             _committedIn.Add(before._committedIn[(int)lsn.Value]);
             Sessions.Committed(Committed[lsn]);
+            _pages.Committed(Committed[lsn]);
             shard.Slots.Apply(Committed[lsn]);
         }
     }

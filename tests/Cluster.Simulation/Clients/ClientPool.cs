@@ -270,7 +270,8 @@ internal sealed class ClientPool
 
     private void SendBlocking(NodeProcess process, HistoryKey key)
     {
-        if (key.IsFull || key.Workload is not (KeyWorkload.Queue or KeyWorkload.SortedSet))
+        // An excluded node serves another lineage, which the key's history does not describe.
+        if (!process.Node.IsCurrent || key.IsFull || key.Workload is not (KeyWorkload.Queue or KeyWorkload.SortedSet))
             return;
         var (connection, batch, operation) = (new Connection(_world, process), CommandBatch.Rent(), NewOperation(key, OperationKind.Pop));
         key.Add(operation);

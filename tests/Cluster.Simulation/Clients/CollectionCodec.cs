@@ -88,7 +88,8 @@ internal static class CollectionCodec
         var history = operation.History;
         if (operation.Kind == OperationKind.Push)
             return history.Workload == KeyWorkload.Stream ? 1 : long.Parse(reply[1..^2], CultureInfo.InvariantCulture);
-        var values = reply.Split("\r\n").Where(static line => line.StartsWith('<')).Select(ValueOf).ToList();
+        // A blocking pop also returns the key, whose first byte may be a `<`.
+        var values = reply.Split("\r\n").Where(line => line.StartsWith('<') && line != KeyOf(operation.Key)).Select(ValueOf).ToList();
         if (history.Workload is KeyWorkload.Hash or KeyWorkload.Set)
             values.Sort();
         return operation.Kind == OperationKind.Pop ? values.SingleOrDefault() : history.States.NumberOf([.. values]);

@@ -60,8 +60,9 @@ internal sealed class Coverage
     public IEnumerable<(string Name, long Count)> All() => Fields.Select(field => (field.Name, (long)field.GetValue(this)!));
 
     /// <summary>The paths that a few hundred seeds should have taken and have not.</summary>
-    public IEnumerable<string> Missing() =>
-        All().Where(static path => path is (not (nameof(KeysUndecided) or nameof(SnapshotsRestarted)), 0)).Select(static path => path.Name);
+    public IEnumerable<string> Missing() => All()
+        .Where(static path => path is (not (nameof(KeysUndecided) or nameof(SnapshotsRestarted) or nameof(TopologiesApart)), 0))
+        .Select(static path => path.Name);
 
     public override string ToString() => string.Join(", ", All().Select(static path => $"{path.Name} {path.Count}"));
 

@@ -166,8 +166,15 @@ public sealed class ArchiveOutageScenarios(ITestOutputHelper output) : IDisposab
             Directory.Move(mount + "-gone", mount);
             await ArchiveCommand.HasCaughtUpAsync(node);
 
+            // The outage may have begun before the first lease with the shards' positions was written.
+            var (code, text) = (0, "");
+            await Poll.UntilAsync("a lease records the positions", async () =>
+            {
+                (code, text) = await ArchiveCommand.RunAsync(node.Log, "verify", "--from", url);
+                return text.Contains("no lease records", StringComparison.Ordinal) ? text : null;
+            });
+
             // A declared gap is not damage, but a restore must not cross it unnoticed.
-            var (code, text) = await ArchiveCommand.RunAsync(node.Log, "verify", "--from", url);
             Assert.True(code == 0 && text.Contains("were never archived", StringComparison.Ordinal), text);
             string refused = Path.Combine(_folder.Path, "refused");
             (code, text) = await ArchiveCommand.RunAsync(node.Log, "restore", "--from", url, "--to", refused, "--time", inHole);

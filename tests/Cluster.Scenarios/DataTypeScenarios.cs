@@ -16,9 +16,13 @@ public class DataTypeScenarios(ITestOutputHelper output)
     private static readonly string[] Unordered =
         ["HGETALL", "HKEYS", "HVALS", "HRANDFIELD", "SMEMBERS", "SINTER", "SUNION", "SDIFF", "SPOP", "SRANDMEMBER", "KEYS"];
 
-    /// <summary>Valkey has reworded these errors. Ours are those of Redis 7.2.</summary>
+    private static readonly string? OtherPeer = Environment.GetEnvironmentVariable("CLUSTER_PEER");
+
+    /// <summary>Valkey has reworded two errors; ours are those of Redis 7.2. A score of -0 reads as 0 here.</summary>
     private static readonly (string Valkey, string Redis)[] Rewordings =
     [
+        (@"\$2\|-0(?=\||$)", "$$1|0"),
+        (@",-0(?=\||$)", ",0"),
         (@"ERR member \S* does not exist", "ERR could not decode requested zset member"),
         ("ERR Command arguments must", "ERR Lua redis lib command arguments must"),
     ];
@@ -31,7 +35,7 @@ public class DataTypeScenarios(ITestOutputHelper output)
         await cluster.IsWholeAsync();
         int port = Ports.Take();
         using var folder = new Folder();
-        string program = Environment.GetEnvironmentVariable("CLUSTER_PEER") ?? "valkey-server";
+        string program = OtherPeer ?? "valkey-server";
         using var peer = new ChildProcess(program, "--bind", "127.0.0.1", "--port", $"{port}", "--save", "", "--dir", folder.Path);
         await Poll.UntilAsync("the peer is ready", async () => (await peer.LineAsync()).Contains("Ready to accept") ? null : "starting");
         var differences = new List<string>();
@@ -65,12 +69,29 @@ public class DataTypeScenarios(ITestOutputHelper output)
             foreach (string[] command in pipeline)
             {
                 string expected = Normal(command, peer.Receive()), actual = Normal(command, here.Receive());
-                if (expected == actual || haveDiverged) continue;
+                if (expected == actual || haveDiverged || (OtherPeer is null && HasChangedInValkey(command, expected, actual))) continue;
                 differences.Add($"{Cut(string.Join(' ', command))} (seed {seed})\n  peer: {Cut(expected)}\n  here: {Cut(actual)}");
                 haveDiverged = expected[0] != '-' || actual[0] != '-';
             }
         }
     }
+
+    /// <summary>Reads that Valkey 9 answers otherwise than Redis 7.2. A run beside Redis 7.2 compares them too.</summary>
+    private static bool HasChangedInValkey(string[] command, string expected, string actual) => command[0] switch
+    {
+        // It checks the arguments before the key, and accepts a range without an end.
+        "BITCOUNT" or "BITPOS" => expected[0] == '-' || actual[0] == '-',
+        // A negative offset need not give an empty range.
+        "ZRANGE" or "ZRANGEBYSCORE" or "ZREVRANGEBYSCORE" or "ZRANGEBYLEX" or "ZREVRANGEBYLEX" =>
+            actual == "*0" && command.SkipWhile(word => word != "LIMIT").Skip(1).FirstOrDefault() is ['-', ..],
+        // It does not take an empty element for 0.
+        "SORT" => expected.StartsWith("-ERR One or more scores", StringComparison.Ordinal) && !command.Contains("STORE"),
+        // It estimates a group's position after deletions in another way.
+        "XINFO" => WithoutEstimates(expected) == WithoutEstimates(actual),
+        _ => false,
+    };
+
+    private static string WithoutEstimates(string groups) => Regex.Replace(groups, @"\|(entries-read|lag)\|[^|]*", "");
 
     private static string Normal(string[] command, string reply) => Unordered.Contains(command[0])
         ? string.Join('|', reply.Split('|').Order(StringComparer.Ordinal))

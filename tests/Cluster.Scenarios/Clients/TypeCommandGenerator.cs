@@ -39,7 +39,7 @@ internal sealed class TypeCommandGenerator(Random random)
         GEOADD $G [NX|XX] [CH] (,$P,$m)  ;  GEOPOS|GEOHASH $G (,$m)  ;  GEODIST $G $m $m [km|mi]
         GEOSEARCH $G FROMLONLAT,$P|FROMMEMBER,$m BYRADIUS,$N,km|BYBOX,$N,$N,km ASC|DESC [COUNT,$n] [WITHDIST] [WITHHASH]
         TYPE|PERSIST|EXPIRETIME $k  ;  EXISTS|MGET (,$k)  ;  DEL $k  ;  RENAME|RENAMENX $k $k  ;  COPY $k $k [REPLACE]  ;  DBSIZE
-        KEYS *|l?  ;  EXPIREAT $k 8000000000|8000000001|8000000002|1  ;  SORT $l|$s|$z [ALPHA] [DESC] [LIMIT,$i,$i] [STORE,$l]
+        KEYS *|l?  ;  EXPIREAT $k 8000000000|8000000001|8000000002|1  ;  SORT $l|$s|$z [ALPHA|ALPHA,STORE,$l] [DESC] [LIMIT,$i,$i]
         EVAL return{redis.call('type',KEYS[1]),redis.pcall('llen',KEYS[1])} 1 $k
         EVAL return{redis.pcall('zadd',KEYS[1],ARGV[1],ARGV[2]),redis.pcall('zscore',KEYS[1],ARGV[2])} 1 $z $f $m
         """;

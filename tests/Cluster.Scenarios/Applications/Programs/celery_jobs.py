@@ -2,14 +2,18 @@
 import os
 import subprocess
 import sys
+import threading
+import time
 
 from celery import Celery, chord
+from redis import RedisError
 
 from scenario import expect, report, serve, value_of
 
 url = f"redis://127.0.0.1:{sys.argv[1] if __name__ == '__main__' else os.environ['WORKER_PORT']}/0"
 app = Celery("celery_jobs", broker=url, backend=url)
 app.conf.update(task_acks_late=True, worker_prefetch_multiplier=1, result_backend_always_retry=True, broker_channel_error_retry=True)
+app.conf.broker_transport_options = {"visibility_timeout": 30, "unacked_mutex_expire": 10}
 
 
 @app.task(name="run", bind=True)
@@ -36,7 +40,19 @@ def tour(number):
         raise TimeoutError("no worker answers")
 
 
+def restore_held_tasks():
+    """A worker that loses its connection leaves its tasks unacknowledged. By itself, Celery looks for them only every 100 s."""
+    qos = app.connection_for_write().default_channel.qos
+    while True:
+        time.sleep(2)
+        try:
+            qos.restore_visible(num=100, interval=1)
+        except RedisError as error:
+            print(f"restoring has failed: {error}", file=sys.stderr)
+
+
 if __name__ == "__main__":
+    threading.Thread(target=restore_held_tasks, daemon=True).start()
     worker = subprocess.Popen(
         [sys.executable, "-m", "celery", "--quiet", "--app", "celery_jobs", "worker", "--concurrency", "2", "--hostname", "worker@test"],
         cwd=os.path.dirname(__file__), env={**os.environ, "WORKER_PORT": sys.argv[2]}, stdin=subprocess.DEVNULL)

@@ -89,6 +89,18 @@ public class ClientLimitTests
     }
 
     [Theory]
+    [InlineData("SUBSCRIBE")]
+    [InlineData("PSUBSCRIBE")]
+    [InlineData("SSUBSCRIBE")]
+    public async Task A_subscription_that_meets_LOADING_closes_its_connection(string command)
+    {
+        await using var client = new RespClient(_shards);
+        client.Services.Backend = null;
+        Assert.StartsWith("-LOADING", await client.CallAsync(command, "a"));
+        await client.Ended;
+    }
+
+    [Theory]
     [InlineData("POST / HTTP/1.1\r\n")]
     [InlineData("PUT / HTTP/1.1\r\nHost: localhost\r\n")]
     [InlineData("GET / HTTP/1.1\r\nhost:localhost\r\n")]

@@ -250,6 +250,8 @@ internal sealed partial class CommandRouter(RespServices services, ClientSession
         if (spec.Name == "watch") (Transaction ??= new ClientTransaction()).HasFailedWatch = true;
         if ((spec.Traits & CommandTraits.Write) != 0) services.Metrics.FailedWrites.Count("LOADING"u8);
         Fail(services.Loading);
+        // Libraries restore their subscriptions after a reconnect, but not after an error.
+        session.Closing |= spec.Name is "subscribe" or "psubscribe" or "ssubscribe";
     }
 
     private void Unknown(CommandArguments arguments)

@@ -11,11 +11,8 @@ namespace Cluster.Applications;
 /// <summary>The writer enqueues jobs, and the reader is the server that runs them.</summary>
 internal sealed class HangfireApplication : IApplication
 {
-    /// <summary>
-    /// A job that was fetched this long ago runs again. The library releases a job's lock with WATCH, which a change of leader fails.
-    /// The job then waits up to 30 s for that lock.
-    /// </summary>
-    private static readonly TimeSpan Interrupted = TimeSpan.FromSeconds(50);
+    /// <summary>A job that was fetched this long ago runs again.</summary>
+    private static readonly TimeSpan Interrupted = TimeSpan.FromSeconds(20);
 
     private readonly RedisStorage _writer;
     private readonly RedisStorage _reader;

@@ -1,3 +1,4 @@
+using Cluster.Actors.Shards;
 using Cluster.Simulation.Clients;
 using Cluster.Simulation.World;
 
@@ -6,6 +7,7 @@ namespace Cluster.Simulation.Checks;
 /// <summary>
 /// Checks committed key changes against what clients sent. A value is committed intact and at most once.
 /// S11: a key expires by a record of its leader, and not early. That record enters the key's history as a compare-and-delete.
+/// C14: a transaction's record follows the record that its WATCH named, and none between them changes its key.
 /// </summary>
 internal sealed class WriteChecker(SimulatedWorld world)
 {
@@ -39,6 +41,23 @@ internal sealed class WriteChecker(SimulatedWorld world)
         if (!_applied.Add(operation) && !isRepair)
             world.Fail($"record {record.Lsn} applies a write for the second time: {operation}");
         operation.CommittedAt ??= world.Loop.Now;
+        if (operation is { Kind: OperationKind.CompareAndSet, Watch: { } watch })
+            Guarded(record, operation, watch);
+    }
+
+    /// <summary>The history of values cannot show a change that was undone, such as a key that was set and deleted.</summary>
+    private void Guarded(SeenRecord record, Operation transaction, WatchToken watch)
+    {
+        var watched = record.Previous;
+        for (; watched.Lsn.Value > watch.Lsn; watched = watched.Previous)
+        {
+            if (watched.Change?.Key == transaction.Key)
+                world.Fail($"record {record.Lsn} applies a transaction although record {watched.Lsn} changed its key: {transaction}");
+        }
+
+        if (watched.Lsn.Value != watch.Lsn || watched.Term.Value != watch.Term)
+            world.Fail($"record {record.Lsn} applies a transaction whose {watch} is not in its log: {transaction}");
+        world.Coverage.WatchesInherited += record.Term.Value != watch.Term ? 1 : 0;
     }
 
     private void Expired(SeenRecord record, HistoryKey key)

@@ -171,7 +171,7 @@ internal sealed class ClientPool
         if (operation.Kind != OperationKind.Get && ShardChecker.MayLose(replies.Policy, _world.Shards[replies.Shard].Records.MostVoters))
             return Outcome.Unknown;
 
-        // A transaction may abort although the value is unchanged, for example after a failover.
+        // A transaction may abort although the value is unchanged, for example after a change that was undone.
         return operation.Kind == OperationKind.CompareAndSet && replies.ReplyTo(index).Kind == ReplyKind.Nil
             ? Outcome.Rejected
             : Outcome.Ok;

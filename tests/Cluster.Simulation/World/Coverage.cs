@@ -14,7 +14,7 @@ internal sealed class Coverage
     // Clients.
     public long Operations, Succeeded, Rejected, Unknown, Transactions, Expiries, ReplicaReads, ReadRounds, LeaseReads;
     public long AcknowledgedQuorum, AcknowledgedLocal, AcknowledgedAckN, AcknowledgedAll, AcknowledgedRegions, PoliciesImpossible;
-    public long SessionRetries, SessionRepeats, SessionGaps;
+    public long SessionRetries, SessionRepeats, SessionGaps, WatchesInherited;
 
     // Forwarding, held batches and large values.
     public long Forwards, ForwardsRetried, ForwardsRejected, ForwardsStale, ForwardsDrained;

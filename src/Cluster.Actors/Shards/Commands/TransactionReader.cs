@@ -3,8 +3,8 @@ using System.Buffers.Binary;
 namespace Cluster.Actors.Shards;
 
 /// <summary>A key's version at WATCH. The client's node keeps it until EXEC.</summary>
-/// <param name="Term">The issuing leader's term. No other leader knows whether the key has changed since.</param>
-/// <param name="Lsn">The WATCH saw every change up to this LSN.</param>
+/// <param name="Term">The issuing leader's term, which is also that of the record at the LSN.</param>
+/// <param name="Lsn">The WATCH saw the key as it is at this LSN.</param>
 public readonly record struct WatchToken(long Term, long Lsn)
 {
     public const int Bytes = 16;

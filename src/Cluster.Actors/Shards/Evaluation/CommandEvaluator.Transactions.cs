@@ -8,6 +8,7 @@ namespace Cluster.Actors.Shards;
 internal sealed partial class CommandEvaluator
 {
     private readonly WatchedKeys _watched = new();
+    private InheritedWatches? _inherited;
     private Term _watchedTerm;
 
     public WatchedKeys Watched => _watched;
@@ -22,9 +23,11 @@ internal sealed partial class CommandEvaluator
 
         // Delete an expired key before watching it, or the deletion would count as a change.
         if (!TryFind(batch, index, out var lookup)) return Failed(lookup);
-        _watched.Watch(_store.HashOf(batch.Key(index)), _store.LastLsn, lookup.Found);
-        new WatchToken(_term.Value, _store.LastLsn.Value).Write(batch.SetBulk(index, WatchToken.Bytes));
-        // The token reveals no data, and is useless if this replica is no longer the leader.
+        // A record of this term that includes the key's last change. It is committed if possible, so that the next leader has it too.
+        var position = Lsn.Max(Lsn.Max(_store.CommitLsn, _store.Terms.Last.First), lookup.PendingLsn);
+        _watched.Watch(_store.HashOf(batch.Key(index)), position, lookup.Found);
+        new WatchToken(_term.Value, position.Value).Write(batch.SetBulk(index, WatchToken.Bytes));
+        // The token reveals no data. That of a deposed leader is older than it could be, which can only abort the transaction.
         return ReplyDependency.None;
     }
 
@@ -38,6 +41,8 @@ internal sealed partial class CommandEvaluator
     private bool AreWatchesUnchanged(CommandBatch batch, int index, ref ReplyDependency dependency)
     {
         bool isUnchanged = true;
+        var inherited = _inherited ??= new InheritedWatches(_store);
+        inherited.Clear();
         try
         {
             for (var reader = new TransactionReader(batch.Value(index)); reader.NextWatch();)
@@ -50,8 +55,10 @@ internal sealed partial class CommandEvaluator
                     return false;
                 }
 
-                var (term, lsn) = reader.Token;
-                isUnchanged &= term == _term.Value && _watched.IsUnchanged(_store.HashOf(reader.Key), new Lsn(lsn));
+                var (key, token) = (_store.HashOf(reader.Key), reader.Token);
+                isUnchanged &= token.Term == _term.Value
+                    ? _watched.IsUnchanged(key, new Lsn(token.Lsn))
+                    : inherited.TryAdd(key, token, lookup);
                 dependency = dependency.And(ReplyDependency.Look(lookup.PendingLsn));
             }
         }
@@ -60,6 +67,12 @@ internal sealed partial class CommandEvaluator
             batch.SetError(index, "ERR the transaction is malformed"u8);
             dependency = ReplyDependency.None;
             return false;
+        }
+
+        if (isUnchanged)
+        {
+            isUnchanged = inherited.AreUnchanged(out long steps);
+            TurnSteps += steps;
         }
 
         if (!isUnchanged) batch.SetNil(index);

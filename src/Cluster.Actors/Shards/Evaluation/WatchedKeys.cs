@@ -5,8 +5,7 @@ namespace Cluster.Actors.Shards;
 
 /// <summary>
 /// Tracks changes to watched keys during one leadership. Clients never report the end of a watch, so entries last one to two minutes, in
-/// two generations of at most 65,536 keys. An unknown key counts as changed, so a late EXEC, or one after a failover, aborts. Owned by the
-/// shard's actor.
+/// two generations of at most 65,536 keys. An unknown key counts as changed, so a late EXEC aborts. Owned by the shard's actor.
 /// Invariant: an entry has the latest change of its key after its <see cref="Entry.Since"/>.
 /// </summary>
 internal sealed class WatchedKeys
@@ -28,17 +27,17 @@ internal sealed class WatchedKeys
     /// <summary>Nothing is watched, so changes need not be reported.</summary>
     public bool IsEmpty => _newer.Count == 0 && _older.Count == 0 && Lines is not { HasKeys: true };
 
-    /// <param name="last">The newest record of the shard: changes up to there are what the client sees.</param>
-    public void Watch(in KeyHash key, Lsn last, bool exists)
+    /// <param name="position">No record after it has changed the key so far.</param>
+    public void Watch(in KeyHash key, Lsn position, bool exists)
     {
         if (_newer.TryGetValue(key, out var entry))
         {
-            if (!exists) _newer[key] = entry with { AbsentSince = entry.AbsentSince ?? last };
+            if (!exists) _newer[key] = entry with { AbsentSince = entry.AbsentSince ?? position };
             return;
         }
 
         if (_newer.Count >= GenerationKeysMax) Rotate();
-        _newer.Add(key, new Entry(last, Lsn.None, exists ? null : last));
+        _newer.Add(key, new Entry(position, Lsn.None, exists ? null : position));
     }
 
     public void Changed(in KeyHash key, Lsn lsn)

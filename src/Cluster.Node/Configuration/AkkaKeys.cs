@@ -12,7 +12,7 @@ internal static class AkkaKeys
         "akka.actor.serialization-settings.", "akka.actor.mailbox.", "akka.actor.default-dispatcher.", "akka.actor.internal-dispatcher.",
         "akka.actor.default-blocking-io-dispatcher.", "akka.coordinated-shutdown.phases.", "akka.cluster.role.",
         "akka.remote.default-remote-dispatcher.", "akka.remote.dot-netty.ssl.", "akka.remote.dot-netty.tcp.ssl.", "akka.remote.sockets.",
-        "akka.persistence.", "akka.test.",
+        "akka.actor.shard-dispatcher.", "akka.persistence.", "akka.test.",
     ];
 
     private static readonly Lazy<Config> References = new(() => ConfigurationFactory.Default()

@@ -4,6 +4,7 @@ using Akka.Actor;
 using Cluster.Actors;
 using Cluster.Actors.Archive;
 using Cluster.Actors.Membership;
+using Cluster.Actors.Dispatch;
 using Cluster.Actors.Peers;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
@@ -109,7 +110,7 @@ internal sealed class HostedShards : NodeShards
             SlotPolicies = SlotPolicies,
             Regions = NodeRegions.Of(topology.Nodes),
         };
-        return ShardActor.Props(services, LocalShardOf(shard, topology.BirthOf(shard)));
+        return ShardActor.Props(services, LocalShardOf(shard, topology.BirthOf(shard))).WithDispatcher(ShardExecutor.DispatcherId);
     }
 
     /// <summary>Flushes and closes the replicas. Call only after the last ActorSystem has ended.</summary>

@@ -1,18 +1,19 @@
 using System.Threading.Tasks.Sources;
+using Cluster.Actors.Dispatch;
 
 namespace Cluster.Node.Resp;
 
 /// <summary>
 /// An allocation-free auto-reset event for one waiter. Several calls of <see cref="Set"/> before a wait count as one. The waiter resumes on
-/// the thread pool, never inline.
+/// the loop, or without one in the thread pool, and never inline.
 /// </summary>
-internal sealed class AsyncSignal : IValueTaskSource
+internal sealed class AsyncSignal(WorkLoop? loop = null) : IValueTaskSource, IThreadPoolWorkItem
 {
     private const int Idle = 0;
     private const int Signaled = 1;
     private const int Waiting = 2;
 
-    private ManualResetValueTaskSourceCore<bool> _core = new() { RunContinuationsAsynchronously = true };
+    private ManualResetValueTaskSourceCore<bool> _core = new() { RunContinuationsAsynchronously = loop is null };
     private int _state;
 
     public void Set()
@@ -28,24 +29,31 @@ internal sealed class AsyncSignal : IValueTaskSource
                     break;
                 default:
                     if (Interlocked.CompareExchange(ref _state, Idle, Waiting) != Waiting) break;
-                    _core.SetResult(true);
+                    if (loop is null) _core.SetResult(true);
+                    else loop.Post(this);
                     return;
             }
         }
     }
 
-    public ValueTask WaitAsync()
+    public ValueTask WaitAsync() => TryBeginWait(out short token) ? new ValueTask(this, token) : ValueTask.CompletedTask;
+
+    /// <summary>Returns false, and resets the signal, if it is set.</summary>
+    public bool TryBeginWait(out short token)
     {
         _core.Reset();
-        if (Interlocked.CompareExchange(ref _state, Waiting, Idle) == Idle) return new ValueTask(this, _core.Version);
-        Volatile.Write(ref _state, Idle);
-        return ValueTask.CompletedTask;
+        token = _core.Version;
+        if (Interlocked.CompareExchange(ref _state, Waiting, Idle) == Idle) return true;
+        Interlocked.Exchange(ref _state, Idle);
+        return false;
     }
+
+    public ValueTaskSourceStatus GetStatus(short token) => _core.GetStatus(token);
+
+    public void OnCompleted(Action<object?> continuation, object? state, short token, ValueTaskSourceOnCompletedFlags flags) =>
+        _core.OnCompleted(continuation, state, token, flags);
 
     void IValueTaskSource.GetResult(short token) => _core.GetResult(token);
 
-    ValueTaskSourceStatus IValueTaskSource.GetStatus(short token) => _core.GetStatus(token);
-
-    void IValueTaskSource.OnCompleted(Action<object?> continuation, object? state, short token, ValueTaskSourceOnCompletedFlags flags) =>
-        _core.OnCompleted(continuation, state, token, flags);
+    void IThreadPoolWorkItem.Execute() => _core.SetResult(true);
 }

@@ -1,7 +1,9 @@
+using Cluster.Actors.Dispatch;
+
 namespace Cluster.Node.Resp;
 
 /// <summary>State shared by one connection's rounds. Shards identify the connection by this object. Thread-safe.</summary>
-internal sealed class ConnectionLane(ClientGuard? guard)
+internal sealed class ConnectionLane(ClientGuard? guard, WorkLoop? loop = null)
 {
     /// <summary>The node's counter changes in steps of 64 KiB, so small commands never touch it.</summary>
     private const long StepMask = ~0xFFFFL;
@@ -10,7 +12,7 @@ internal sealed class ConnectionLane(ClientGuard? guard)
     private volatile bool _hasChainEnded;
 
     /// <summary>Wakes the connection's writer.</summary>
-    public AsyncSignal Completed { get; } = new();
+    public AsyncSignal Completed { get; } = new(loop);
 
     /// <summary>A shard has stopped evaluating the connection's batches. No round begins until all earlier ones are written.</summary>
     public bool HasChainEnded { get => _hasChainEnded; set => _hasChainEnded = value; }

@@ -1,4 +1,5 @@
 using System.IO.Pipelines;
+using Cluster.Actors.Dispatch;
 using Cluster.Actors.Shards;
 
 namespace Cluster.Node.Resp;
@@ -12,7 +13,7 @@ namespace Cluster.Node.Resp;
 /// I2 The connection ends only after every submitted batch has completed.
 /// I3 Once a chain has ended, no round is submitted until the ring is empty. Only the writer submits then: deferred commands, in order.
 /// </summary>
-internal sealed partial class RespConnection(RespServices services, ClientSession session, IDuplexPipe transport)
+internal sealed partial class RespConnection(RespServices services, ClientSession session, IDuplexPipe transport, WorkLoop? loop = null)
 {
     /// <summary>Rounds that may wait for their replies: enough to keep a pipelining client and the log's group commit busy.</summary>
     private const int RoundsMax = 8;
@@ -36,7 +37,7 @@ internal sealed partial class RespConnection(RespServices services, ClientSessio
     private readonly ReceiveBuffer _received = new();
     private readonly CommandRouter _commands = new(services, session);
     private readonly ReplyRound?[] _ring = new ReplyRound?[RoundsMax];
-    private readonly ConnectionLane _lane = new(services.Guard);
+    private readonly ConnectionLane _lane = new(services.Guard, loop);
     private readonly ReplySink _sink = new(transport.Output, services.Metrics);
     private readonly PipelineWindow _window = new(services.WriteTimeout);
     private readonly AsyncSignal _roomAvailable = new();
@@ -50,6 +51,10 @@ internal sealed partial class RespConnection(RespServices services, ClientSessio
     private int _readsAhead;
     private bool _waitsForAnswers;
     private bool _hasParsedCommand;
+
+    /// <summary>The client has sent a command that waits for a file, perhaps in a transaction. Its commands run off the loop now.</summary>
+    private bool _mayBlock;
+
     private volatile bool _readerDone;
     private volatile bool _dropsInput;
 
@@ -105,6 +110,7 @@ internal sealed partial class RespConnection(RespServices services, ClientSessio
         {
             // A node that stops finishes a short pipeline, but not the backlog of a bulk loader.
             if (stopping.IsCancellationRequested && (_sink.IsClosed || _received.Length > PipelineWindow.BytesAtStart)) return;
+            if (_mayBlock) await WorkLoop.LeaveAsync();
             bool lacksRoom;
             lock (_submitting)
             {
@@ -128,6 +134,7 @@ internal sealed partial class RespConnection(RespServices services, ClientSessio
             _reads++;
             _readAt = Environment.TickCount64;
             var buffer = result.Buffer;
+            await WorkLoop.SpendAsync(_received.Length + buffer.Length);
             services.Metrics.Received(buffer.Length);
             _received.Append(buffer);
             input.AdvanceTo(buffer.End);
@@ -190,6 +197,7 @@ internal sealed partial class RespConnection(RespServices services, ClientSessio
         {
             var arguments = new CommandArguments(_received.Unread, _parser.Arguments);
             if (services.Pause.IsActive && arguments.Count > 0 && (isPaused = Pauses(arguments))) break;
+            if (!_mayBlock && (_mayBlock = AclCommand.UsesFile(arguments))) break;
             if (arguments.Count > 0 && _commands.MustWait(arguments))
             {
                 round.SealUntilAnswered();

@@ -1,3 +1,4 @@
+using Cluster.Actors.Dispatch;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.Extensions.Logging;
@@ -23,8 +24,9 @@ internal sealed class RespConnectionHandler(RespServices services, ILoggerFactor
                 ?? CancellationToken.None;
             await services.Admission.WaitAsync(AdmissionWaitMax, stopping)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            var client = new RespConnection(services, session, connection.Transport);
+            var client = new RespConnection(services, session, connection.Transport, connection.Features.Get<WorkLoop>());
             await client.RunAsync(stopping).ConfigureAwait(false);
+            await WorkLoop.LeaveAsync(); // The log may block.
             if (client.EvictedBecause is not { } reason) return;
             _log.LogWarning("closed the connection of {Client}: {Reason}", session.Remote, reason);
             if (client.IsAbandoned) connection.Abort();

@@ -25,6 +25,33 @@ public class ProcessLimitTests
         }
     }
 
+    [Fact]
+    public async Task A_command_that_waits_for_a_file_does_not_stop_other_clients()
+    {
+        using var folder = new TemporaryFolder();
+        string users = Path.Combine(folder.Path, "users.acl"), rules = "user default on nopass ~* &* +@all\n";
+        await File.WriteAllTextAsync(users, rules);
+        using var node = NodeProcess.StartNode(Path.Combine(folder.Path, "data"), $"cluster.resp.acl-file=\"{users}\"");
+        var ready = await node.ReadyAsync();
+        using var loader = await LineClient.ConnectAsync(ready.Resp);
+        Assert.Equal("+PONG", await loader.CallAsync("PING"));
+        using (var making = System.Diagnostics.Process.Start("mkfifo", [users + ".pipe"])) await making.WaitForExitAsync();
+        File.Move(users + ".pipe", users, overwrite: true);
+
+        // Opening a pipe waits for a writer, and none comes.
+        var loading = loader.CallAsync("ACL LOAD");
+        for (int i = 0; i < 2 * Environment.ProcessorCount; i++)
+        {
+            using var other = await LineClient.ConnectAsync(ready.Resp);
+            Assert.Equal("+PONG", await other.CallAsync("PING"));
+            Assert.Equal("+OK", await other.CallAsync("SET k v"));
+        }
+
+        Assert.False(loading.IsCompleted);
+        node.Kill();
+        Assert.Equal("closed", await loading);
+    }
+
     [Theory]
     [InlineData(400, 90, 12)]
     [InlineData(1024, 499, 71)]

@@ -53,7 +53,7 @@ internal sealed class Listeners : IAsyncDisposable
         var transports = new ClientTransports(clientGate, httpGate, logs);
         var kestrel = new KestrelServerOptions { AddServerHeader = false };
         var tlsServices = settings.RespTls || settings.EnableSsl ? AddTlsServices(kestrel, logs) : null;
-        kestrel.Listen(new ClientEndPoint(respAddress), listen =>
+        kestrel.Listen(new ClientEndPoint(respAddress, settings.RespTls), listen =>
         {
             respOptions = listen;
             listen.Use(clientGate.Wrap);
@@ -82,12 +82,13 @@ internal sealed class Listeners : IAsyncDisposable
         catch (Exception e) when (e is IOException or SocketException)
         {
             server.Dispose();
+            transports.Dispose();
             tlsServices?.Dispose();
             throw Occupied(e, settings);
         }
 
         var ticks = new Timer(_ => Tick(resp), null, ClientGuard.TickInterval, ClientGuard.TickInterval);
-        IDisposable?[] owned = [topology, slots, archive, ticks, tlsServices];
+        IDisposable?[] owned = [topology, slots, archive, ticks, tlsServices, transports];
         return new Listeners(server, transports, owned, respOptions!.IPEndPoint!.Port, httpOptions!.IPEndPoint!.Port);
     }
 

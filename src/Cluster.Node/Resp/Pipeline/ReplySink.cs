@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.IO.Pipelines;
+using Cluster.Actors.Dispatch;
 using Cluster.Actors.PubSub;
 
 namespace Cluster.Node.Resp;
@@ -54,6 +55,7 @@ internal sealed class ReplySink(PipeWriter output, RespMetrics metrics)
     public async ValueTask FlushAsync()
     {
         if (Unconfirmed is not null) await ConfirmAsync().ConfigureAwait(false);
+        await WorkLoop.SpendAsync(output.UnflushedBytes);
         if (_isClosed) return;
         metrics.Sent(output.UnflushedBytes);
         _flushes++;

@@ -1,0 +1,42 @@
+using System.Runtime.CompilerServices;
+
+namespace Cluster.Actors.Dispatch;
+
+/// <summary>A thread that runs short pieces of work for many connections. Nothing may block on it.</summary>
+public abstract class WorkLoop
+{
+    /// <summary>What one piece of work may handle on a loop, in bytes. Every step counts as at least <see cref="StepBytes"/>.</summary>
+    private const long BudgetBytes = 32 << 10;
+
+    private const long StepBytes = 2 << 10;
+
+    [ThreadStatic]
+    private static WorkLoop? _current;
+
+    private long _spentBytes;
+
+    /// <summary>The loop that the calling thread runs.</summary>
+    public static WorkLoop? Current { get => _current; protected set => _current = value; }
+
+    /// <summary>Continues in the thread pool if the caller is on a loop. Work that may take long does this first.</summary>
+    public static ConfiguredTaskAwaitable LeaveAsync() => LeaveIf(Current is not null);
+
+    /// <summary>Before a step that handles these bytes. Work that exceeds its budget continues in the thread pool.</summary>
+    public static ConfiguredTaskAwaitable SpendAsync(long bytes) =>
+        LeaveIf(Current is { } loop && (loop._spentBytes += Math.Max(bytes, StepBytes)) > BudgetBytes);
+
+    /// <summary>Any thread. The work runs behind all that the loop has ready.</summary>
+    public abstract void Post(IThreadPoolWorkItem work);
+
+    /// <summary>On the loop's thread. It takes one turn of an actor per pass, so further shards run on other cores.</summary>
+    public abstract bool TryAdopt(IThreadPoolWorkItem turn);
+
+    protected void Execute(IThreadPoolWorkItem work)
+    {
+        _spentBytes = 0;
+        work.Execute();
+    }
+
+    private static ConfiguredTaskAwaitable LeaveIf(bool leaves) =>
+        Task.CompletedTask.ConfigureAwait(leaves ? ConfigureAwaitOptions.ForceYielding : ConfigureAwaitOptions.None);
+}

@@ -1,0 +1,92 @@
+using System.Buffers;
+using System.IO.Pipelines;
+using System.Net.Sockets;
+using System.Threading.Tasks.Sources;
+using Cluster.Actors.Dispatch;
+using Cluster.Node.Resp;
+
+namespace Cluster.Node.Hosting;
+
+/// <summary>
+/// The input of a <see cref="LoopConnection"/>. A read is one call of recv and may return no bytes. Its reader must consume all of them.
+/// Invariant: while the socket may hold input or its end, the signal is set or an edge is still to come.
+/// </summary>
+internal sealed class SocketInput(Socket socket, WorkLoop loop) : PipeReader, IValueTaskSource<ReadResult>
+{
+    private const int BufferBytes = 64 << 10;
+
+    private readonly AsyncSignal _readable = new(loop);
+    private byte[]? _buffer;
+    private int _length;
+    private int _isCanceled;
+    private volatile bool _isExceptional;
+
+    public void OnEvent(uint flags)
+    {
+        if ((flags & Epoll.Exceptional) != 0) _isExceptional = true;
+        if ((flags & (Epoll.Readable | Epoll.Exceptional)) != 0) _readable.Set();
+    }
+
+    public override ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken = default)
+    {
+        if (cancellationToken.CanBeCanceled) throw new NotSupportedException("use CancelPendingRead");
+        return _readable.TryBeginWait(out short token) ? new ValueTask<ReadResult>(this, token) : new ValueTask<ReadResult>(Receive());
+    }
+
+    public override bool TryRead(out ReadResult result) => throw new NotSupportedException("use ReadAsync");
+
+    public override void AdvanceTo(SequencePosition consumed) => AdvanceTo(consumed, consumed);
+
+    public override void AdvanceTo(SequencePosition consumed, SequencePosition examined)
+    {
+        if (_buffer is null) return;
+        if (consumed.GetInteger() != _length) throw new InvalidOperationException("the reader must consume all that it has read");
+        ArrayPool<byte>.Shared.Return(_buffer);
+        _buffer = null;
+    }
+
+    public override void CancelPendingRead()
+    {
+        Volatile.Write(ref _isCanceled, 1);
+        _readable.Set();
+    }
+
+    /// <summary>The connection closes the socket.</summary>
+    public override void Complete(Exception? exception = null)
+    {
+    }
+
+    ReadResult IValueTaskSource<ReadResult>.GetResult(short token) => Receive();
+
+    ValueTaskSourceStatus IValueTaskSource<ReadResult>.GetStatus(short token) => _readable.GetStatus(token);
+
+    void IValueTaskSource<ReadResult>.OnCompleted(
+        Action<object?> continuation, object? state, short token, ValueTaskSourceOnCompletedFlags flags) =>
+        _readable.OnCompleted(continuation, state, token, flags);
+
+    private ReadResult Receive()
+    {
+        bool isCanceled = Volatile.Read(ref _isCanceled) == 1 && Interlocked.Exchange(ref _isCanceled, 0) == 1;
+        byte[] buffer = ArrayPool<byte>.Shared.Rent(BufferBytes);
+        SocketError error;
+        try
+        {
+            _length = socket.Receive(buffer, SocketFlags.None, out error);
+        }
+        catch (ObjectDisposedException)
+        {
+            error = SocketError.OperationAborted;
+        }
+
+        if (error == SocketError.Success && _length > 0)
+        {
+            if (_length == buffer.Length || _isExceptional) _readable.Set();
+            return new ReadResult(new ReadOnlySequence<byte>(_buffer = buffer, 0, _length), isCanceled, isCompleted: false);
+        }
+
+        ArrayPool<byte>.Shared.Return(buffer);
+        if (error == SocketError.WouldBlock) return new ReadResult(default, isCanceled, isCompleted: false);
+        _readable.Set();
+        return new ReadResult(default, isCanceled, isCompleted: true);
+    }
+}

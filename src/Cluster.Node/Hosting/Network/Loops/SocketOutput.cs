@@ -1,0 +1,106 @@
+using System.Buffers;
+using System.IO.Pipelines;
+using System.Net.Sockets;
+using Cluster.Node.Resp;
+
+namespace Cluster.Node.Hosting;
+
+/// <summary>
+/// The output of a <see cref="LoopConnection"/>. A flush sends on the caller's thread, and ends when the kernel has all bytes.
+/// One that has to wait for the client goes on in the thread pool.
+/// </summary>
+internal sealed class SocketOutput(Socket socket) : PipeWriter
+{
+    private const int SmallestBytes = 4096;
+
+    private readonly AsyncSignal _writable = new();
+    private byte[] _buffer = [];
+    private int _sent;
+    private int _written;
+    private int _isCanceled;
+    private bool _isBroken;
+
+    public override bool CanGetUnflushedBytes => true;
+
+    public override long UnflushedBytes => _written - _sent;
+
+    public void OnEvent(uint flags)
+    {
+        if ((flags & (Epoll.Writable | Epoll.Exceptional)) != 0) _writable.Set();
+    }
+
+    public override Memory<byte> GetMemory(int sizeHint = 0) => WithRoomFor(sizeHint).AsMemory(_written);
+
+    public override Span<byte> GetSpan(int sizeHint = 0) => WithRoomFor(sizeHint).AsSpan(_written);
+
+    public override void Advance(int bytes) => _written += bytes;
+
+    public override ValueTask<FlushResult> FlushAsync(CancellationToken cancellationToken = default)
+    {
+        if (cancellationToken.CanBeCanceled) throw new NotSupportedException("use CancelPendingFlush");
+        return TrySend() ? new ValueTask<FlushResult>(new FlushResult(isCanceled: false, _isBroken)) : SendLaterAsync();
+    }
+
+    public override void CancelPendingFlush()
+    {
+        Volatile.Write(ref _isCanceled, 1);
+        _writable.Set();
+    }
+
+    /// <summary>Sends as much of the rest as the kernel takes at once.</summary>
+    public override void Complete(Exception? exception = null)
+    {
+        if (!TrySend()) Release();
+    }
+
+    private async ValueTask<FlushResult> SendLaterAsync()
+    {
+        do
+        {
+            if (Interlocked.Exchange(ref _isCanceled, 0) == 1) return new FlushResult(isCanceled: true, isCompleted: false);
+            await _writable.WaitAsync().ConfigureAwait(false);
+        }
+        while (!TrySend());
+
+        return new FlushResult(isCanceled: false, _isBroken);
+    }
+
+    /// <summary>Returns false if the socket's buffer is full. Bytes for a client that has gone are dropped.</summary>
+    private bool TrySend()
+    {
+        while (_sent < _written && !_isBroken)
+        {
+            SocketError error;
+            try
+            {
+                _sent += socket.Send(_buffer.AsSpan(_sent, _written - _sent), SocketFlags.None, out error);
+            }
+            catch (ObjectDisposedException)
+            {
+                error = SocketError.OperationAborted;
+            }
+
+            if (error == SocketError.WouldBlock) return false;
+            _isBroken = error != SocketError.Success;
+        }
+
+        Release();
+        return true;
+    }
+
+    private byte[] WithRoomFor(int sizeHint)
+    {
+        int needed = checked(_written + Math.Max(1, sizeHint));
+        if (needed <= _buffer.Length) return _buffer;
+        byte[] larger = ArrayPool<byte>.Shared.Rent(Math.Max(needed, SmallestBytes));
+        _buffer.AsSpan(0, _written).CopyTo(larger);
+        if (_buffer.Length > 0) ArrayPool<byte>.Shared.Return(_buffer);
+        return _buffer = larger;
+    }
+
+    private void Release()
+    {
+        if (_buffer.Length > 0) ArrayPool<byte>.Shared.Return(_buffer);
+        (_buffer, _sent, _written) = ([], 0, 0);
+    }
+}

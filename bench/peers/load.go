@@ -1,6 +1,6 @@
 // Load for servers that replicate: the same clients, keys, values and clock for RESP servers and for etcd.
 //
-//	load resp -addr host:port[,host:port…] -clients 50 -pipeline 16 -op set|get -wait 1 -aware
+//	load resp -addr host:port[,host:port…] -clients 50 -pipeline 16 -op set|hset|get -wait 1 -aware
 //	load etcd -addr host:port[,host:port…] -clients 64 -op set|get
 //
 // Prints one line: operations/s, median and 99th percentile of a round trip in ms, errors. A round trip is one write of `pipeline`
@@ -28,6 +28,7 @@ type settings struct {
 	clients   int
 	pipeline  int
 	get       bool
+	hash      bool
 	wait      int
 	aware     bool
 	keys      int
@@ -42,7 +43,7 @@ func main() {
 	addresses := flags.String("addr", "127.0.0.1:6379", "servers, by comma")
 	clients := flags.Int("clients", 50, "connections")
 	pipeline := flags.Int("pipeline", 1, "operations per round trip")
-	op := flags.String("op", "set", "set or get")
+	op := flags.String("op", "set", "set, hset or get; etcd answers hset with a put")
 	wait := flags.Int("wait", 0, "WAIT for so many replicas behind each SET")
 	aware := flags.Bool("aware", false, "each client to a node that leads its keys")
 	keys := flags.Int("keys", 100000, "how many keys")
@@ -50,7 +51,7 @@ func main() {
 	seconds := flags.Float64("seconds", 3, "measured time")
 	warm := flags.Float64("warm", 1, "time before, not measured")
 	flags.Parse(os.Args[2:])
-	s := settings{strings.Split(*addresses, ","), *clients, *pipeline, *op == "get", *wait, *aware, *keys, []byte(strings.Repeat("x", *bytes))}
+	s := settings{strings.Split(*addresses, ","), *clients, *pipeline, *op == "get", *op == "hset", *wait, *aware, *keys, []byte(strings.Repeat("x", *bytes))}
 
 	var connect func(s settings, number int) (client, error)
 	switch os.Args[1] {

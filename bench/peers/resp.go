@@ -77,7 +77,11 @@ func (c *respClient) round(random *rand.Rand) (int, error) {
 		if c.get {
 			c.add("GET", key(number))
 		} else {
-			c.add("SET", key(number), string(c.value))
+			if c.hash {
+				c.add("HSET", "{"+key(number)+"}", "field", string(c.value)) // in the slot of the string
+			} else {
+				c.add("SET", key(number), string(c.value))
+			}
 			if c.wait > 0 {
 				c.add("WAIT", strconv.Itoa(c.wait), "0")
 			}

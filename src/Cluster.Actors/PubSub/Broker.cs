@@ -51,8 +51,8 @@ public sealed partial class Broker
             long receivers = DeliverLocally(kind, channel, payload);
             foreach (var peer in _peers)
             {
-                long count = peer.IsReachable ? peer.CountReceivers(kind, channel) : 0;
-                if (count == 0 && peer.AreSubscribersKnown) continue;
+                long count = peer.CountReceivers(kind, channel, out bool mayHaveMore);
+                if (count == 0 && !mayHaveMore) continue;
                 peer.Send(EntryKind.Message, fields, channel, payload);
                 receivers += count;
                 isCongested |= peer.IsCongested;
@@ -68,11 +68,8 @@ public sealed partial class Broker
         lock (Lock)
         {
             long count = CountSubscribers(kind, channel, onAllNodes: false);
-            foreach (var peer in _peers) count += peer.IsReachable ? peer.CountReceivers(kind, channel) : 0;
-            if (kind != TopicKind.Channel) return count;
-            foreach (var (pattern, subscribers) in _subscribers.All(TopicKind.Pattern))
-                if (GlobPattern.Matches(pattern, channel)) count += subscribers.Count;
-            return count;
+            foreach (var peer in _peers) count += peer.CountReceivers(kind, channel, out _);
+            return kind == TopicKind.Channel ? count + CountPatternReceivers(channel) : count;
         }
     }
 
@@ -149,10 +146,7 @@ public sealed partial class Broker
     {
         var message = new Message(channel, payload);
         long receivers = _subscribers[kind].TryGetValue(channel, out var direct) ? Deliver(direct, kind, channel, ref message) : 0;
-        if (kind != TopicKind.Channel) return receivers;
-        foreach (var (pattern, subscribers) in _subscribers.All(TopicKind.Pattern))
-            if (GlobPattern.Matches(pattern, channel)) receivers += Deliver(subscribers, TopicKind.Pattern, pattern, ref message);
-        return receivers;
+        return kind == TopicKind.Channel ? receivers + DeliverToPatterns(ref message) : receivers;
     }
 
     /// <summary>Begins a stream with everything that a peer must know of this node.</summary>

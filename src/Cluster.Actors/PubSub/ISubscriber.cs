@@ -27,4 +27,7 @@ public interface ISubscriber
     /// <summary>Called on any thread, under the broker's lock. It must neither wait nor call the broker.</summary>
     /// <param name="topic">The channel or pattern that the client has subscribed to.</param>
     void Deliver(TopicKind kind, ReadOnlySpan<byte> topic, ref Message message);
+
+    /// <summary>Its patterns take too long for a message, which it may miss. Called like <see cref="Deliver"/>, maybe repeatedly.</summary>
+    void EndAsTooCostly();
 }

@@ -52,12 +52,22 @@ internal sealed partial class PeerBroker
         }
     }
 
-    internal long CountReceivers(TopicKind kind, ReadOnlySpan<byte> channel)
+    /// <param name="mayHaveMore">Its subscribers are not all known, or matching their patterns here takes too long.</param>
+    internal long CountReceivers(TopicKind kind, ReadOnlySpan<byte> channel, out bool mayHaveMore)
     {
+        mayHaveMore = !AreSubscribersKnown;
+        if (!IsReachable) return 0;
         long count = Subscribers[kind].TryGetValue(channel, out int direct) ? direct : 0;
         if (kind != TopicKind.Channel) return count;
+        long steps = Broker.PatternStepsMax;
         foreach (var (pattern, subscribers) in Subscribers.All(TopicKind.Pattern))
-            if (GlobPattern.Matches(pattern, channel)) count += subscribers;
+        {
+            bool matches = GlobPattern.Matches(pattern, channel, ref steps);
+            if (steps < 0) break;
+            if (matches) count += subscribers;
+        }
+
+        mayHaveMore |= steps < 0;
         return count;
     }
 

@@ -24,5 +24,7 @@ public sealed partial class PeerLinkTests
         public TaskCompletionSource<byte[]> Payload { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
         public void Deliver(TopicKind kind, ReadOnlySpan<byte> topic, ref Message message) => Payload.SetResult(message.SharePayload());
+
+        public void EndAsTooCostly() => Payload.TrySetCanceled();
     }
 }

@@ -34,6 +34,19 @@ public sealed class BrokerTests
     }
 
     [Fact]
+    public void A_costly_pattern_on_another_node_ends_only_its_own_subscriber()
+    {
+        var costly = new Client();
+        _b.Subscribe(costly, TopicKind.Pattern, Encoding.ASCII.GetBytes($"*{new string('?', 1000)}b*"));
+        _b.Subscribe(_client, TopicKind.Pattern, "a*"u8);
+        Exchange();
+        Publish(new string('a', 60_000), "1");
+        Exchange();
+        Assert.Equal(["ended"], costly.Seen);
+        Assert.Equal(["1"], _client.Seen);
+    }
+
+    [Fact]
     public void A_message_without_subscribers_stays_on_its_node()
     {
         Assert.Equal(0, Publish("news", "1"));
@@ -186,6 +199,8 @@ public sealed class BrokerTests
 
         public void Deliver(TopicKind kind, ReadOnlySpan<byte> topic, ref Message message) =>
             Seen.Add(Encoding.ASCII.GetString(message.Payload));
+
+        public void EndAsTooCostly() => Seen.Add("ended");
 
         public void Changed(int shard, Guid writer, KeyList keys)
         {

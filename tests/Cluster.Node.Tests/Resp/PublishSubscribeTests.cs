@@ -118,6 +118,19 @@ public sealed class PublishSubscribeTests : NodeClients
         Assert.Equal([":1"], await RunAsync(Main, "PUBLISH a last"));
     }
 
+    [Theory]
+    [InlineData(1, 1000)]
+    [InlineData(100, 1)]
+    public async Task A_subscriber_whose_patterns_take_too_long_loses_its_connection_and_the_others_lose_nothing(int patterns, int width)
+    {
+        var costly = await ConnectAsync([.. Enumerable.Range(0, patterns).Select(i => $"PSUBSCRIBE *{new string('?', width)}{i}b*")]);
+        var modest = await ConnectAsync("PSUBSCRIBE *?z*");
+        string channel = new string('a', 60_000) + "z";
+        Assert.Equal(":1", await Main.CallAsync("PUBLISH", channel, "m"));
+        Assert.Equal([$"pmessage *?z* {channel} m"], await WordsAsync(modest));
+        await costly.Ended.WaitAsync(TimeSpan.FromSeconds(20));
+    }
+
     [Fact]
     public async Task Reset_returns_a_connection_to_its_first_state()
     {

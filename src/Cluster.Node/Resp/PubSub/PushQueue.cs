@@ -24,6 +24,7 @@ internal sealed class PushQueue(RespConnection connection, ConnectionLane lane, 
     private long _after;
     private long _bytes;
     private bool _isClosed;
+    private string? _droppedBecause;
 
     /// <summary>The memory of the pushes that are not yet written.</summary>
     public long Bytes => Volatile.Read(ref _bytes);
@@ -34,11 +35,7 @@ internal sealed class PushQueue(RespConnection connection, ConnectionLane lane, 
     {
         _lock.Enter();
         if (!_isClosed && _bytes + bytes > services.Guard.Limits.PushBytesMax)
-        {
-            Close();
-            // Closing may continue the connection on this thread, which holds the broker's lock.
-            ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
-        }
+            Drop("the client reads its messages too slowly (cluster.resp.max-push-buffer)");
 
         if (_isClosed)
         {
@@ -49,6 +46,20 @@ internal sealed class PushQueue(RespConnection connection, ConnectionLane lane, 
         _after = connection.RoundsBegun;
         if (_open.After != _after) Seal();
         return true;
+    }
+
+    /// <summary>Takes no further push, and ends the connection soon.</summary>
+    public void Drop(string reason)
+    {
+        lock (_lock)
+        {
+            if (_isClosed) return;
+            Close();
+            _droppedBecause = reason;
+        }
+
+        // Closing may continue the connection on this thread, which holds the broker's lock.
+        ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
     }
 
     public void End(ref RespOutput output)
@@ -109,8 +120,7 @@ internal sealed class PushQueue(RespConnection connection, ConnectionLane lane, 
 
     Memory<byte> IBufferWriter<byte>.GetMemory(int sizeHint) => Room(sizeHint);
 
-    void IThreadPoolWorkItem.Execute() =>
-        connection.Drop("the client reads its messages too slowly (cluster.resp.max-push-buffer)");
+    void IThreadPoolWorkItem.Execute() => connection.Drop(_droppedBecause!);
 
     private Memory<byte> Room(int bytes)
     {

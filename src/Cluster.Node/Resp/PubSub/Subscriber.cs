@@ -62,6 +62,8 @@ internal sealed class Subscriber(Broker broker, ClientSession session, Connectio
             foreach (byte[] name in Names(kind)) Remove(kind, name);
     }
 
+    public void EndAsTooCostly() => _pushes.Drop("the client's patterns take too long to match");
+
     public void Deliver(TopicKind kind, ReadOnlySpan<byte> topic, ref Message message)
     {
         if (!_pushes.TryBegin(message.Channel.Length + message.Payload.Length)) return;

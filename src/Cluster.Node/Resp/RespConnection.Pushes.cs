@@ -25,6 +25,9 @@ internal sealed partial class RespConnection
 
     public Subscriber SubscriberAt(Broker broker) => Subscriber ??= new Subscriber(broker, session, _lane);
 
+    /// <summary>Counts memory that the node holds for this client. Any thread.</summary>
+    public void Charge(long bytes) => _lane.Charge(bytes);
+
     /// <summary>For a late command: no reply is sent, and its round does not end, until the other nodes have caught up.</summary>
     public void AwaitPeers(Broker broker) => _sink.Unconfirmed = broker;
 

@@ -14,6 +14,17 @@ public sealed class TrackingTests : NodeClients
     }
 
     [Fact]
+    public async Task Prefixes_count_as_the_memory_of_their_client_until_tracking_ends()
+    {
+        long Held() => Main.Services.Clients.All.Sum(client => client.Connection!.HeldBytes);
+        await RunAsync(Main, "HELLO 3");
+        for (int i = 0; i < 1000; i++) await RunAsync(Main, $"CLIENT TRACKING ON BCAST PREFIX {i}:{new string('p', 1000)}");
+        Assert.InRange(Held(), 1_000_000, 2_000_000);
+        await RunAsync(Main, "CLIENT TRACKING OFF");
+        Assert.InRange(Held(), 0, 500_000);
+    }
+
+    [Fact]
     public async Task The_last_value_that_a_client_reads_during_writes_is_current_or_invalidated()
     {
         var cache = await ConnectAsync("HELLO 3", "CLIENT TRACKING ON");

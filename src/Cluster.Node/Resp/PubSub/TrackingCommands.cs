@@ -11,6 +11,9 @@ internal static class TrackingCommands
 
     private const int PrefixBytesMax = 1024;
 
+    /// <summary>The memory of a prefix besides its bytes.</summary>
+    private const int PrefixOverheadBytes = 240;
+
     private const string Reenable = "before disabling tracking for this client, and then re-enabling it with a different mode.";
 
     private sealed class Options
@@ -40,9 +43,13 @@ internal static class TrackingCommands
 
     public static void Stop(RespServices services, ClientSession session)
     {
-        if (session.Tracker is { } tracker) services.Tracking.Stop(tracker);
+        if (session.Tracker is not { } tracker) return;
+        services.Tracking.Stop(tracker);
+        session.Connection!.Charge(-BytesOf(tracker.Prefixes));
         session.Tracker = null;
     }
+
+    private static long BytesOf(List<byte[]> prefixes) => prefixes.Sum(prefix => (long)prefix.Length + PrefixOverheadBytes);
 
     private static void Tracking(CommandRouter router, CommandArguments arguments)
     {
@@ -65,7 +72,9 @@ internal static class TrackingCommands
         (tracker.Mode, tracker.Redirect, tracker.IgnoresOwnWrites) = (options.Mode, options.Redirect, options.NoLoop);
         tracker.IsRedirectBroken = false;
         if (options is { Broadcast: true, Prefixes.Count: 0 }) options.Prefixes.Add([]);
+        long before = BytesOf(tracker.Prefixes);
         router.Services.Tracking.Start(tracker, options.Prefixes, router.Backend!.Router.Broker);
+        router.Session.Connection!.Charge(BytesOf(tracker.Prefixes) - before);
         router.ChangeSubscriptions(Confirm, arguments);
     }
 

@@ -40,6 +40,8 @@ internal sealed class DiskThreads : IStorageScheduler, IBlockingWorkers
 
     public bool TryRunScan(IBlockingWork work) => TryRun(work);
 
+    public bool TryRunLong(IBlockingWork work) => TryRun(work);
+
     public void Run(Action work)
     {
         long queued = _world.Faults.Sometimes(0.2) ? _world.Random.Around(30_000) : 0;

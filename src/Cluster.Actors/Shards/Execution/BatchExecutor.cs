@@ -99,7 +99,7 @@ internal sealed class BatchExecutor(
         if (_alone is not { } held || _long is not null || !context.Store.LastPendingLsn.IsNone) return;
         var command = evaluator.BeginLong(held.Batch, held.Next, context.Mailbox);
         command.Scripts = context.Scripts;
-        if (context.Workers.TryRunScan(command)) _long = command;
+        if (context.Workers.TryRunLong(command)) _long = command;
         else command.Release();
     }
 

@@ -108,6 +108,8 @@ internal sealed class ManualNode : IShardPeers, IShardMailbox, IShardJournal, IS
 
     public bool TryRunScan(IBlockingWork work) => TryRun(work);
 
+    public bool TryRunLong(IBlockingWork work) => TryRun(work);
+
     public void Dispose()
     {
         Services.Ticker.Dispose();

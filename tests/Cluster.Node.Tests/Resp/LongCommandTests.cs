@@ -1,0 +1,23 @@
+using Xunit;
+
+namespace Cluster.Node.Tests.Resp;
+
+public sealed class LongCommandTests : NodeClients
+{
+    [Fact]
+    public async Task A_long_script_does_not_hold_up_a_scan()
+    {
+        await RunAsync(Main, "SET k v", "READONLY");
+        var busy = await BeginEndlessScriptAsync();
+        Assert.Equal(["0 k", "+OK"], [.. await RunAsync(Main, "SCAN 0"), .. await RunAsync(Main, "SCRIPT KILL")]);
+        Assert.StartsWith("-ERR Script killed", await busy.ReplyAsync());
+    }
+
+    private async Task<RespClient> BeginEndlessScriptAsync()
+    {
+        var busy = await ConnectAsync();
+        await busy.SendAsync(RespClient.Encode("EVAL", "while true do end", "0"));
+        Assert.True(SpinWait.SpinUntil(() => Shards.Backend.Directory.Scripts.Oldest()?.Duration.TotalMilliseconds > 1, 20_000));
+        return busy;
+    }
+}

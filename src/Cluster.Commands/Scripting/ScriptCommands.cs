@@ -65,6 +65,20 @@ public static class ScriptCommands
         }
     }
 
+    /// <summary>Whether the script has a valid shebang with the flag `no-writes`.</summary>
+    public static bool DeclaresNoWrites(ReadOnlySpan<byte> source)
+    {
+        try
+        {
+            return Shebang.FlagsOfScript(source)?.HasFlag(ScriptFlags.NoWrites) == true;
+        }
+        catch (ScriptException)
+        {
+            // Running the script reports the error.
+            return false;
+        }
+    }
+
     /// <summary>The kind of script that the command asks to stop, if it is SCRIPT KILL or FUNCTION KILL.</summary>
     public static ScriptKind KindToKill(CommandArguments command) =>
         command.Count != 2 || !command.Is(1, "KILL"u8) ? ScriptKind.None

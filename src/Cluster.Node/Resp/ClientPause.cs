@@ -1,11 +1,14 @@
+using Cluster.Commands.Scripting;
+
 namespace Cluster.Node.Resp;
 
 /// <summary>CLIENT PAUSE: until when this node takes no commands, or no writes, from its own clients. Thread-safe.</summary>
-internal sealed class ClientPause
+internal sealed class ClientPause(RespServices services)
 {
     private readonly Lock _lock = new();
     private volatile bool _isActive;
     private volatile bool _holdsAll;
+    private volatile ReadOnlyFunctions _functions = new(services);
     private long _until;
 
     public bool IsActive => _isActive;
@@ -16,6 +19,7 @@ internal sealed class ClientPause
         if (millis == 0) return;
         lock (_lock)
         {
+            _functions = new ReadOnlyFunctions(services);
             _until = Math.Max(_until, Environment.TickCount64 + millis);
             _holdsAll |= !onlyWrites;
             _isActive = true;
@@ -30,7 +34,7 @@ internal sealed class ClientPause
             _isActive = _holdsAll = false;
         }
 
-        foreach (var session in clients.All) session.Connection?.WakeReader();
+        clients.WakeReaders();
     }
 
     /// <summary>Called at each tick of the <see cref="ClientGuard"/>.</summary>
@@ -46,11 +50,17 @@ internal sealed class ClientPause
         if (Environment.TickCount64 >= Volatile.Read(ref _until)) return false;
         if (CommandTable.Find(arguments[0])?.Resolve(arguments) is not { } spec || !spec.Accepts(arguments.Count)) return false;
         if (_holdsAll) return spec.Name is not ("client|unpause" or "auth");
-        if (spec.Name != "exec" || transaction is null) return Writes(spec);
+        if (spec.Name != "exec" || transaction is null) return Writes(spec, arguments);
         for (int i = 0; i < transaction.Count; i++)
-            if (Writes(transaction.SpecOf(i).Resolve(transaction.ArgumentsOf(i))!)) return true;
+            if (Writes(transaction.SpecOf(i).Resolve(transaction.ArgumentsOf(i))!, transaction.ArgumentsOf(i))) return true;
         return false;
     }
 
-    private static bool Writes(CommandSpec spec) => spec.IsWrite || spec.Name is "publish" or "spublish" or "pfcount";
+    private bool Writes(CommandSpec spec, CommandArguments arguments) => spec.Name switch
+    {
+        "eval" => !ScriptCommands.DeclaresNoWrites(arguments[1]),
+        "evalsha" => ScriptRouting.Find(services, arguments[1]) is not { } script || !ScriptCommands.DeclaresNoWrites(script.Source),
+        "fcall" => !_functions.Contains(arguments[1]),
+        _ => spec.IsWrite || spec.Name is "publish" or "spublish" or "pfcount",
+    };
 }

@@ -19,6 +19,12 @@ public sealed class ClientRegistry
 
     internal void Add(ClientSession session) => _sessions[session.Id] = session;
 
+    /// <summary>Makes each connection look again at a command that a pause holds.</summary>
+    internal void WakeReaders()
+    {
+        foreach (var session in All) session.Connection?.WakeReader();
+    }
+
     internal void Remove(ClientSession session)
     {
         lock (_counting)

@@ -53,6 +53,9 @@ public sealed class RespServices(Guid nodeId, string nodeName, string version, R
 
     public Identity Identity { get; init; }
 
+    /// <summary>Where clients connect. A port that the system chooses is known only once the node listens.</summary>
+    public Func<(string Host, int Port)> Listener { get; init; } = static () => ("", 0);
+
     /// <summary>The mode in HELLO and INFO.</summary>
     public string Mode => Identity == Identity.Cluster ? "cluster" : "standalone";
 
@@ -85,7 +88,7 @@ public sealed class RespServices(Guid nodeId, string nodeName, string version, R
 
     public ClientRegistry Clients { get; } = new();
 
-    internal ClientPause Pause { get; } = new();
+    internal ClientPause Pause => field ?? Interlocked.CompareExchange(ref field, new ClientPause(this), null) ?? field;
 
     internal SlowLog SlowLog { get; } = new();
 

@@ -33,7 +33,7 @@ internal static class ScriptRouting
     private static void EvalSha(CommandRouter router, DataCommand byHash, DataCommand bySource, CommandArguments arguments)
     {
         if (!router.TryLevel(FeatureLevels.Collections)) return;
-        var script = Find(router, arguments[1]);
+        var script = Find(router.Services, arguments[1]);
         if (script is null || script.IsStoredIn(router.ShardOfCall(byHash, arguments), router.Backend!.Router, router.Session.Policy))
         {
             router.Call(byHash, arguments);
@@ -97,7 +97,7 @@ internal static class ScriptRouting
         Rewritten.Add(arguments[1]);
         for (int i = 2; i < arguments.Count; i++)
         {
-            if (Find(router, arguments[i]) is not null) Rewritten.Add(ScriptCommands.KnownHash);
+            if (Find(router.Services, arguments[i]) is not null) Rewritten.Add(ScriptCommands.KnownHash);
             else Rewritten.Add(arguments[i].Length == ScriptHash.Length ? arguments[i] : default);
         }
 
@@ -116,10 +116,10 @@ internal static class ScriptRouting
         }
     }
 
-    private static NodeScript? Find(CommandRouter router, ReadOnlySpan<byte> text)
+    public static NodeScript? Find(RespServices services, ReadOnlySpan<byte> text)
     {
         Span<byte> hash = stackalloc byte[ScriptHash.Length];
-        return ScriptHash.TryNormalize(text, hash) ? router.Services.Scripts.FindByHash(hash) : null;
+        return ScriptHash.TryNormalize(text, hash) ? services.Scripts.FindByHash(hash) : null;
     }
 
     /// <summary>Replies with the error and returns null if the source is invalid.</summary>

@@ -13,6 +13,16 @@ public sealed class LongCommandTests : NodeClients
         Assert.StartsWith("-ERR Script killed", await busy.ReplyAsync());
     }
 
+    [Fact]
+    public async Task EXEC_ends_its_transaction_while_a_script_is_busy()
+    {
+        var client = await ConnectAsync("CONFIG SET busy-reply-threshold 1", "MULTI", "SET k v");
+        await BeginEndlessScriptAsync();
+        Assert.StartsWith("-EXECABORT Transaction discarded because of: BUSY", await client.CallAsync("EXEC"));
+        Assert.Equal(["+OK"], await RunAsync(Main, "SCRIPT KILL"));
+        Assert.Equal(["$-1"], await RunAsync(client, "GET k"));
+    }
+
     private async Task<RespClient> BeginEndlessScriptAsync()
     {
         var busy = await ConnectAsync();

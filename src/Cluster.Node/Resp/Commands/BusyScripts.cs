@@ -13,7 +13,7 @@ internal static class BusyScripts
     {
         long threshold = router.Services.BusyReplyMillis;
         if (threshold == 0 || router.Backend?.Directory.Scripts.Oldest() is not { } script) return null;
-        bool isAllowed = (spec.Traits & (CommandTraits.NoAuth | CommandTraits.EndsQueueing)) != 0
+        bool isAllowed = ((spec.Traits & (CommandTraits.NoAuth | CommandTraits.EndsQueueing)) != 0 && spec.Name != "exec")
             || ScriptCommands.KindToKill(arguments) == script.Kind || (spec.Name == "function" && arguments.Is(1, "STATS"u8));
         if (isAllowed || script.Duration.TotalMilliseconds < threshold) return null;
         return $"BUSY Redis is busy running a script. You can only call {(script.Kind == ScriptKind.Script ? "SCRIPT" : "FUNCTION")} KILL.";

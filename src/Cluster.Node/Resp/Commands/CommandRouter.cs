@@ -71,7 +71,7 @@ internal sealed partial class CommandRouter(RespServices services, ClientSession
         else if (NamesReservedKey(spec, arguments)) Fail("ERR the key begins with the reserved prefix of system keys"u8);
         else if (IsRefusedToSubscriber(spec)) FailInSubscriberMode(spec);
         else if (Backend is null && (spec.Traits & CommandTraits.Loading) == 0) FailLoading(spec);
-        else if (BusyScripts.RefusalOf(this, spec, arguments) is { } busy) Fail(busy);
+        else if (BusyScripts.RefusalOf(this, spec, arguments) is { } busy) FailBusy(spec, busy);
         else if (open is null || (spec.Traits & CommandTraits.EndsQueueing) != 0)
         {
             session.Counts[named].Calls++;
@@ -243,6 +243,12 @@ internal sealed partial class CommandRouter(RespServices services, ClientSession
         string reason = $"wrong number of arguments for '{spec.Name}' command";
         if (spec.Name == "exec") TransactionCommands.Abort(this, reason);
         else Fail("ERR " + reason);
+    }
+
+    private void FailBusy(CommandSpec spec, string error)
+    {
+        if (spec.Name == "exec") TransactionCommands.Abort(this, error);
+        else Fail(error);
     }
 
     private void FailLoading(CommandSpec spec)

@@ -20,6 +20,9 @@ public sealed partial class Broker
 
     public NotificationFlags Notifications => new(_flags);
 
+    /// <summary>Null while no client of this node has sent MONITOR.</summary>
+    public IScriptMonitor? Monitor { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
+
     /// <summary>Some node needs to learn of changed keys.</summary>
     internal bool IsTracked => _isTracked;
 

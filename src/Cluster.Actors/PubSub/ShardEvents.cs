@@ -109,6 +109,7 @@ internal sealed class ShardEvents(int shard, Broker broker)
             else if (kind == EventKind.KeysChanged) broker.Report(EntryKind.KeysChanged, shard, session, first);
             else if (kind == EventKind.KeyRead) broker.Report(EntryKind.KeyRead, shard, session, first);
             else if (kind == EventKind.AllKeysChanged) broker.AllKeysChanged();
+            else if (kind == EventKind.ScriptCall) broker.Monitor?.Called(new KeyList(first));
             else broker.Publish(kind == EventKind.Message ? TopicKind.Channel : TopicKind.ShardChannel, first, second, out _);
         }
     }

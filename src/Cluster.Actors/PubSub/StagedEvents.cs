@@ -16,6 +16,9 @@ internal enum EventKind : byte
     KeysChanged,
     AllKeysChanged,
     KeyRead,
+
+    /// <summary>A <see cref="KeyList"/> of the arguments of a command that a script has called.</summary>
+    ScriptCall,
 }
 
 /// <summary>The notifications and messages of one evaluation. They share the fate of its writes. One thread at a time.</summary>
@@ -26,8 +29,11 @@ internal sealed class StagedEvents
 
     private const int BytesMax = 128 << 20;
 
+    /// <summary>Later calls of a script are not shown. A monitor must not make a script fail.</summary>
+    private const int MonitoredBytesMax = 4 << 20;
+
     private readonly ByteBuffer _bytes = new();
-    private readonly ByteBuffer _created = new();
+    private readonly ByteBuffer _scratch = new();
     private int _commandStart;
 
     /// <summary>Null: nothing is ever staged.</summary>
@@ -59,10 +65,10 @@ internal sealed class StagedEvents
 
     public void NotifyCreated(ReadOnlySpan<byte> key)
     {
-        Append(_created, EventKind.Notification, "new"u8, key);
-        _bytes.Splice(_commandStart, 0, _created.Span);
-        _commandStart += _created.Length;
-        _created.Reset();
+        Append(_scratch, EventKind.Notification, "new"u8, key);
+        _bytes.Splice(_commandStart, 0, _scratch.Span);
+        _commandStart += _scratch.Length;
+        _scratch.Reset();
     }
 
     public void NoteFlush()
@@ -74,6 +80,15 @@ internal sealed class StagedEvents
     {
         Append(_bytes, EventKind.KeyRead, key, default);
         CheckSize();
+    }
+
+    public void NoteCall(CommandArguments arguments)
+    {
+        if (Broker?.Monitor is null || _bytes.Length > MonitoredBytesMax) return;
+        for (int i = 0; i < arguments.Count && _scratch.Length <= IScriptMonitor.ShownBytesMax; i++)
+            KeyList.Append(_scratch, arguments[i][..Math.Min(arguments[i].Length, IScriptMonitor.ShownBytesMax)]);
+        Append(_bytes, EventKind.ScriptCall, _scratch.Span, default);
+        _scratch.Reset();
     }
 
     /// <summary>Returns the number of clients that would receive the message now.</summary>

@@ -139,6 +139,17 @@ public sealed class PublishSubscribeTests : NodeClients
     }
 
     [Fact]
+    public async Task Monitor_shows_the_calls_of_a_script_once_even_if_it_starts_again_on_a_worker()
+    {
+        var monitor = await ConnectAsync("MONITOR");
+        await Main.CallAsync("EVAL", "redis.call('set', KEYS[1], 1) for i = 1, 2e7 do end redis.call('get', KEYS[1])", "1", "k");
+        await RunAsync(Main, "PING");
+        Assert.Equal(
+            ["[0 lua] 'set' 'k' '1'", "[0 lua] 'get' 'k'", "[0 ?] 'PING'"],
+            (await WordsAsync(monitor, 4))[1..].Select(line => line.Split(' ', 2)[1].Replace('"', '\'')));
+    }
+
+    [Fact]
     public async Task Monitor_shows_escaped_commands_without_passwords()
     {
         var monitor = await ConnectAsync("MONITOR");

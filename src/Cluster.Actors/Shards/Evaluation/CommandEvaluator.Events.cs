@@ -20,6 +20,7 @@ internal sealed partial class CommandEvaluator
     {
         if (_reportsReads && (command.Traits & CommandTraits.ReadOnly) != 0)
             foreach (int key in keys) _staged.Events.NoteRead(arguments[key]);
+        _staged.Events.NoteCall(arguments);
         _staged.Events.BeginCommand();
     }
 

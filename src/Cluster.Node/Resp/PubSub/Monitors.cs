@@ -1,17 +1,18 @@
 using System.Buffers;
 using System.Globalization;
 using System.Text;
+using Cluster.Actors.PubSub;
 
 namespace Cluster.Node.Resp;
 
 /// <summary>The connections that have sent MONITOR. They get a line for each command that this node accepts. Thread-safe.</summary>
-internal sealed class Monitors
+internal sealed class Monitors : IScriptMonitor
 {
-    /// <summary>The rest of a longer command is left out, because its client waits while the line is made.</summary>
-    private const int ShownBytesMax = 64 << 10;
+    private const int ShownBytesMax = IScriptMonitor.ShownBytesMax;
 
     private readonly Lock _changing = new();
     private volatile PushQueue[] _queues = [];
+    private Broker? _broker;
 
     public bool HasAny => _queues.Length > 0;
 
@@ -19,21 +20,23 @@ internal sealed class Monitors
     {
         router.Session.IsMonitor = true;
         router.Ok();
-        router.Services.Monitors.Add(router.Session.Connection!.Pushes);
+        router.Services.Monitors.Add(router.Session.Connection!.Pushes, router.Backend?.Router.Broker);
     }
 
     public void Remove(PushQueue queue)
     {
-        lock (_changing) _queues = [.. _queues.Where(other => other != queue)];
+        lock (_changing)
+        {
+            _queues = [.. _queues.Where(other => other != queue)];
+            if (!HasAny) _broker?.Monitor = null;
+        }
     }
 
     /// <summary>As in Redis, administrative commands are left out. They may hold passwords.</summary>
     public void Show(ClientSession session, CommandSpec spec, CommandArguments arguments)
     {
         if (((spec.Resolve(arguments) ?? spec).Traits & CommandTraits.Admin) != 0 || spec.Name is "acl" or "config") return;
-        long micros = (TimeProvider.System.GetUtcNow() - DateTimeOffset.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond;
-        var line = new ArrayBufferWriter<byte>();
-        Write(line, string.Create(CultureInfo.InvariantCulture, $"+{micros / 1_000_000}.{micros % 1_000_000:D6} [0 {session.Remote}]"));
+        var line = BeginLine(session.Remote);
         int secretUntil = spec.Name == "auth" ? arguments.Count : 0;
         for (int i = 0; i < arguments.Count && line.WrittenCount < ShownBytesMax; i++)
         {
@@ -42,6 +45,26 @@ internal sealed class Monitors
             if (spec.Name == "hello" && arguments.Is(i, "AUTH"u8)) secretUntil = i + 3;
         }
 
+        Send(line);
+    }
+
+    void IScriptMonitor.Called(KeyList arguments)
+    {
+        var line = BeginLine("lua");
+        foreach (var argument in arguments) Quote(line, argument);
+        Send(line);
+    }
+
+    private static ArrayBufferWriter<byte> BeginLine(string client)
+    {
+        long micros = (TimeProvider.System.GetUtcNow() - DateTimeOffset.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond;
+        var line = new ArrayBufferWriter<byte>();
+        Write(line, string.Create(CultureInfo.InvariantCulture, $"+{micros / 1_000_000}.{micros % 1_000_000:D6} [0 {client}]"));
+        return line;
+    }
+
+    private void Send(ArrayBufferWriter<byte> line)
+    {
         line.Write(line.WrittenCount < ShownBytesMax ? "\r\n"u8 : " ...\r\n"u8);
         foreach (var queue in _queues)
         {
@@ -58,9 +81,14 @@ internal sealed class Monitors
         }
     }
 
-    private void Add(PushQueue queue)
+    /// <param name="broker">Null while the node starts.</param>
+    private void Add(PushQueue queue, Broker? broker)
     {
-        lock (_changing) _queues = [.. _queues.Union([queue])];
+        lock (_changing)
+        {
+            _queues = [.. _queues.Union([queue])];
+            (_broker ??= broker)?.Monitor = this;
+        }
     }
 
     private static void Quote(ArrayBufferWriter<byte> line, ReadOnlySpan<byte> argument)

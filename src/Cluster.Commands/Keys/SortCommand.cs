@@ -11,7 +11,7 @@ internal ref struct SortCommand
     [
         new("sort", -2, Write | Dangerous, new(1, 1, Finder: SortOptions.FindDestination), Syntax + " [STORE destination]",
             "Sorts the elements of a list, set or sorted set, and may store them.", (ref call) => Run(ref call, mayStore: true)),
-        new("sort_ro", -2, ReadOnly | Dangerous, KeyPositions.OneKey, Syntax,
+        new("sort_ro", -2, ReadOnly | Dangerous, new(1, 1) { HasPatterns = true }, Syntax,
             "Sorts the elements of a list, set or sorted set.", (ref call) => Run(ref call, mayStore: false)),
     ];
 

@@ -16,6 +16,9 @@ public sealed record KeyPositions(int First, int Last, int Step = 1, int CountAt
 
     public bool IsMovable { get; } = CountAt > 0 || Finder is not null;
 
+    /// <summary>The command also reads keys that no argument names, through the patterns of BY and GET.</summary>
+    public bool HasPatterns { get; init; }
+
     /// <summary>Argument 1 is always the only key.</summary>
     public bool IsSingle { get; } = (First, Last, CountAt, Finder) is (1, 1, 0, null);
 

@@ -100,7 +100,7 @@ public static class SubcommandTable
         Of("latency", CommandGroup.Server,
             new("doctor", 2, Admin, "", "Sums up the latency spikes in words."),
             new("graph", 3, Admin, "event", "Draws the latency spikes."),
-            new("histogram", -2, Admin, "[command ...]", "Returns nothing: the histogram is in the metrics."),
+            new("histogram", -2, Admin, "[command ...]", "Returns how long the calls of each command took."),
             new("history", 3, Admin, "event", "Returns the latency spikes."),
             new("latest", 2, Admin, "", "Returns the last and the highest latency spike."),
             new("reset", -2, Admin, "[event ...]", "Forgets the latency spikes.")),

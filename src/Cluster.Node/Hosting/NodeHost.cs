@@ -116,6 +116,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
             MaxStaleness = _settings.MaxStaleness,
             Access = new AccessControl(_settings.RespPassword.Hashes),
             KeyScope = _settings.KeyScope,
+            Listener = () => (_settings.Resp.Host, _listeners?.RespPort ?? _settings.Resp.Port),
             WriteTimeout = _settings.WriteTimeout,
         };
         if (_settings.Tls.AreGiven)

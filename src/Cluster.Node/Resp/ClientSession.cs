@@ -53,6 +53,9 @@ internal sealed class ClientSession(long id, EndPoint? remote, EndPoint? local)
     /// <summary>Null while CLIENT TRACKING is off.</summary>
     public Tracker? Tracker { get; set; }
 
+    /// <summary>Null before the first blocking command on keys.</summary>
+    public BlockingKeys? BlockingKeys { get; set; }
+
     public bool IsMonitor { get; set; }
 
     public KeyScope Scope { get; set; }

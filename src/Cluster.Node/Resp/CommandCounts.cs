@@ -1,7 +1,13 @@
 namespace Cluster.Node.Resp;
 
 /// <summary>One line of INFO commandstats. A connection's reader writes the first two, and its writer the others.</summary>
-internal record struct CommandCount(long Calls, long Rejected, long Failed, long Micros);
+internal record struct CommandCount(long Calls, long Rejected, long Failed, long Micros)
+{
+    /// <summary>The buckets of <see cref="LatencyHistograms"/>. Null before the first reply.</summary>
+    public long[]? Histogram { get; private set; }
+
+    public void AddToBucket(int bucket, long calls) => (Histogram ??= new long[LatencyHistograms.Buckets])[bucket] += calls;
+}
 
 /// <summary>
 /// Calls by command. Each connection counts for itself, so the path of a command shares no counter. A connection uses few of the commands,
@@ -29,6 +35,8 @@ internal sealed class CommandCounts
                 sums[i].Rejected += factor * added[i].Rejected;
                 sums[i].Failed += factor * added[i].Failed;
                 sums[i].Micros += factor * added[i].Micros;
+                if (added[i].Histogram is not { } histogram) continue;
+                for (int bucket = 0; bucket < histogram.Length; bucket++) sums[i].AddToBucket(bucket, factor * histogram[bucket]);
             }
         }
     }

@@ -13,6 +13,8 @@ public class ServerControlTests
     [InlineData("timeout 30 maxmemory 1gb", "timeout", "0")]
     [InlineData("timeout 30 timeout 31", "timeout", "0")]
     [InlineData("timeout -1", "timeout", "0")]
+    [InlineData("timeout 30 port 0", "timeout", "30")]
+    [InlineData("timeout 30 port 1", "timeout", "0")]
     [InlineData("appendonly no", "appendonly", "yes")]
     public async Task CONFIG_SET_applies_all_values_or_none(string values, string name, string expected)
     {

@@ -93,7 +93,7 @@ internal static class CommandCatalog
         var keys = isContainer ? KeyPositions.NoKey : spec.Keys;
         var flags = Flags.Where(flag => spec.Traits.HasFlag(flag.Trait)).Select(flag => flag.Name).ToList();
         if (!AclCategories.WritesItself(spec)) flags.Remove("write");
-        if (keys.IsMovable) flags.Add("movablekeys");
+        if (keys.IsMovable || keys.HasPatterns) flags.Add("movablekeys");
         output.ArrayHeader(10);
         output.Bulk(spec.NameBytes);
         output.Integer(spec.Arity);

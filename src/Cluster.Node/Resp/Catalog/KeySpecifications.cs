@@ -26,7 +26,7 @@ internal static class KeySpecifications
         else if (keys.First > 0) AddRange(keys.First, keys.Last);
 
         if (keys.CountAt > 0) Add(Index(keys.CountAt), new Search("keynum", ("keynumidx", 0), ("firstkey", 1), ("keystep", 1)));
-        if (keys.Finder is not null) Add(Unknown, Unknown);
+        if (keys.Finder is not null || keys.HasPatterns) Add(Unknown, Unknown);
         return all;
     }
 

@@ -29,6 +29,7 @@ internal sealed partial class CommandRouter : IWaitingClient
     /// <summary>Makes a batch of the current command wait. A command for several shards calls this for each.</summary>
     public void Block(int batch, long timeoutMillis)
     {
+        session.BlockingKeys?.Clear();
         var queue = Backend!.Router.QueueOf(_round.ShardOf(batch));
         var call = _round.Batch(batch).Blocked = new BlockedCall(queue, timeoutMillis, _round.Blocks ? _blocked : null, this);
         Interlocked.Exchange(ref _blocked, call);
@@ -51,7 +52,9 @@ internal sealed partial class CommandRouter : IWaitingClient
 
         int batches = _round.Batches;
         Call(command, arguments);
-        if (timeout is { } millis && _round.Batches > batches) Block(batches, millis);
+        if (timeout is not { } millis || _round.Batches == batches) return;
+        Block(batches, millis);
+        (session.BlockingKeys ??= new BlockingKeys()).Add(arguments, KeysOf(command, arguments));
     }
 
     /// <summary>The reader runs no command meanwhile, so only the user's rules can change.</summary>

@@ -207,6 +207,9 @@ internal static class InfoCommand
                 Line("tracking_clients", services.Tracking.Counts.Clients);
                 Line("maxclients", services.Guard.Limits.ConnectionsMax);
                 Line("blocked_clients", services.Clients.All.Count(session => session.Connection is { IsBlocked: true }));
+                var blocking = BlockingKeys.Count(services.Clients);
+                Line("total_blocking_keys", blocking.All);
+                Line("total_blocking_keys_on_nokey", blocking.EndingWithKey);
                 break;
             case "memory":
                 Memory(Line);

@@ -43,8 +43,11 @@ internal sealed record ConfigSetting(string Name, Func<RespServices, string?> Ge
                 : "argument(s) must be one of the following: " + string.Join(", ", choices)));
 
     /// <summary>Accepts only the value that it has. Another one would promise behaviour that the server lacks.</summary>
-    public static ConfigSetting Fixed(string name, string value, string reason) => new(name, _ => value, (_, text) =>
-        text.Equals(value, StringComparison.OrdinalIgnoreCase) ? ConfigChange.By(() => { }) : ConfigChange.Refused(reason));
+    public static ConfigSetting Fixed(string name, string value, string reason) => Fixed(name, _ => value, reason);
+
+    /// <inheritdoc cref="Fixed(string, string, string)"/>
+    public static ConfigSetting Fixed(string name, Func<RespServices, string> get, string reason) => new(name, get, (services, text) =>
+        text.Equals(get(services), StringComparison.OrdinalIgnoreCase) ? ConfigChange.By(() => { }) : ConfigChange.Refused(reason));
 
     /// <summary>Is decided when the node starts.</summary>
     public static ConfigSetting Immutable(string name, Func<RespServices, string> get) =>

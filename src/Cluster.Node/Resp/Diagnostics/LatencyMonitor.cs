@@ -16,10 +16,17 @@ internal sealed class LatencyMonitor
     /// <summary>Zero turns the monitor off.</summary>
     public long ThresholdMillis { get; set; }
 
+    /// <summary>Connections add their commands to <see cref="LatencyHistograms"/>.</summary>
+    public bool HasHistograms { get; set; } = true;
+
     public static void Answer(ref RespOutput output, CommandRouter router, CommandArguments arguments)
     {
         var monitor = router.Services.Latency;
-        lock (monitor._lock) monitor.Answer(ref output, arguments);
+        if (arguments.Is(1, "HISTOGRAM"u8)) LatencyHistograms.Answer(ref output, router.Services.Clients.CountCommands(), arguments);
+        else
+        {
+            lock (monitor._lock) monitor.Answer(ref output, arguments);
+        }
     }
 
     public void Record(long millis)
@@ -43,7 +50,6 @@ internal sealed class LatencyMonitor
         else if (arguments.Is(1, "HISTORY"u8)) History(ref output, isKnown ? _spikes : []);
         else if (arguments.Is(1, "RESET"u8)) output.Integer(isKnown || arguments.Count == 2 ? Reset() : 0);
         else if (arguments.Is(1, "DOCTOR"u8)) output.Text(Summary());
-        else if (arguments.Is(1, "HISTOGRAM"u8)) output.MapHeader(0); // as in Redis with latency-tracking off
         else if (!arguments.Is(1, "GRAPH"u8)) Subcommands.HelpOrRefuse(ref output, "latency", arguments);
         else if (isKnown) output.Text(Graph());
         else output.Error($"ERR No samples available for event '{arguments.Text(2)}'");

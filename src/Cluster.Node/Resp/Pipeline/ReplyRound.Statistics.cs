@@ -32,6 +32,7 @@ internal sealed partial class ReplyRound
     {
         long micros = _mayBlock ? 0 : (long)Stopwatch.GetElapsedTime(SubmittedAt).TotalMicroseconds;
         long share = micros / _plans.Count;
+        int bucket = services.Latency.HasHistograms ? LatencyHistograms.BucketOf(micros) : -1;
         var executed = CollectionsMarshal.AsSpan(_executed);
         for (int plan = 0, next = 0; plan < _plans.Count; plan++)
         {
@@ -40,6 +41,7 @@ internal sealed partial class ReplyRound
             if (next == executed.Length || executed[next].Plan > plan) continue;
             ref var count = ref session.Counts[executed[next++].Spec];
             count.Micros += share;
+            if (bucket >= 0) count.AddToBucket(bucket, 1);
             if (!error.IsEmpty) count.Failed++;
         }
 

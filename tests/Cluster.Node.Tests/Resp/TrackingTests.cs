@@ -14,6 +14,16 @@ public sealed class TrackingTests : NodeClients
     }
 
     [Fact]
+    public async Task A_redirect_is_broken_as_soon_as_its_target_is_closing()
+    {
+        string target = (await RunAsync(await ConnectAsync("HELLO 3"), "CLIENT ID"))[0][1..];
+        var cache = await ConnectAsync("HELLO 3", $"CLIENT TRACKING ON REDIRECT {target}", "GET k");
+        Main.Services.Clients.All.Single(client => $"{client.Id}" == target).Closing = true;
+        await RunAsync(Main, "SET k 1");
+        Assert.Equal([$"tracking-redir-broken :{target}"], await RunAsync(cache, "PING"));
+    }
+
+    [Fact]
     public async Task Prefixes_count_as_the_memory_of_their_client_until_tracking_ends()
     {
         long Held() => Main.Services.Clients.All.Sum(client => client.Connection!.HeldBytes);

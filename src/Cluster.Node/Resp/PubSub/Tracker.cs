@@ -90,7 +90,8 @@ internal sealed class Tracker(ClientSession session, ClientRegistry clients)
         output = default;
         if (Session is not { } own) return null;
         var target = Redirect == 0 ? own : clients.Find(Redirect);
-        if (target?.Connection is not { HasEnded: false } connection)
+        // A client has the reply to its QUIT before its connection has ended, and reads nothing after it.
+        if (target?.Connection is not { HasEnded: false } connection || (target.Closing && target != own))
         {
             ReportBrokenRedirect(own);
             return null;

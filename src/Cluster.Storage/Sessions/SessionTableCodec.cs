@@ -14,10 +14,20 @@ public static class SessionTableCodec
     private const int HeaderBytes = 36;
     private const int Version = 2;
     private const int SessionBytes = 42;
+    private const int EntryBytes = 10;
 
     /// <summary>The size in version 1, which did not store the opening LSN.</summary>
     private const int OldSessionBytes = 34;
     private const ushort NotKept = ushort.MaxValue;
+
+    /// <summary>The exact length that <see cref="Write"/> produces.</summary>
+    public static int LengthOf(SessionTable table)
+    {
+        long length = HeaderBytes + sizeof(uint);
+        for (SessionWindow? session = table.Oldest; session is not null; session = session.Newer)
+            length += session.Bytes + (SessionBytes - SessionLimits.SessionBytes) + session.Count * (EntryBytes - SessionLimits.EntryBytes);
+        return checked((int)length);
+    }
 
     public static void Write(SessionTable table, IBufferWriter<byte> to)
     {
@@ -31,7 +41,7 @@ public static class SessionTableCodec
         BinaryPrimitives.WriteInt64LittleEndian(header[28..], table.EvictedThrough);
         Put(header, to, ref checksum);
         Span<byte> one = stackalloc byte[SessionBytes];
-        Span<byte> entry = stackalloc byte[10];
+        Span<byte> entry = stackalloc byte[EntryBytes];
         for (SessionWindow? session = table.Oldest; session is not null; session = session.Newer)
         {
             session.Id.TryWriteBytes(one, bigEndian: true, out _);
@@ -98,9 +108,10 @@ public static class SessionTableCodec
         if (entries is 0 or > SessionLimits.Window || highest < entries || session.Opening.Value < 0 || session.Opening > through)
             throw new SessionTableFormatException($"session table: session {session.Id} has {entries} of {highest} sequences");
         session.Begin(highest - entries);
+        session.Reserve(entries, ReplyBytesOf(rest, entries));
         for (int i = 0; i < entries; i++)
         {
-            ReadOnlySpan<byte> entry = Take(ref rest, 10);
+            ReadOnlySpan<byte> entry = Take(ref rest, EntryBytes);
             var lsn = new Lsn(BinaryPrimitives.ReadInt64LittleEndian(entry));
             int length = BinaryPrimitives.ReadUInt16LittleEndian(entry[8..]);
             if (lsn > through || lsn.Value < 0 || (length > SessionLimits.SequenceBytesMax && length != NotKept))
@@ -109,6 +120,19 @@ public static class SessionTableCodec
         }
 
         return session;
+    }
+
+    private static int ReplyBytesOf(ReadOnlySpan<byte> rest, int entries)
+    {
+        int bytes = 0;
+        for (int i = 0; i < entries; i++)
+        {
+            int length = BinaryPrimitives.ReadUInt16LittleEndian(Take(ref rest, EntryBytes)[8..]);
+            if (length != NotKept)
+                bytes += Take(ref rest, length).Length;
+        }
+
+        return bytes;
     }
 
     private static ReadOnlySpan<byte> Take(ref ReadOnlySpan<byte> rest, int length)

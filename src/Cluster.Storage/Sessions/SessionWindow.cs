@@ -35,6 +35,9 @@ internal sealed class SessionWindow(Guid id)
 
     public void Begin(long highest) => Highest = highest;
 
+    /// <summary>Gives an empty window exactly the room for the entries that are restored next.</summary>
+    public void Reserve(int entries, int replyBytes) => (_entries, _replies) = (new (Lsn, int, int)[entries], new byte[replyBytes]);
+
     public void Add(Lsn lsn, ReadOnlySpan<byte> reply, bool isKept)
     {
         if (Count == SessionLimits.Window)
@@ -137,8 +140,9 @@ internal sealed class SessionWindow(Guid id)
         int live = 0;
         for (int i = 0; i < Count; i++)
             live += Math.Max(0, _entries[(_head + i) % _entries.Length].Length);
-        // Leave at least half free, to amortize the copying.
-        byte[] to = live + more > _replies.Length / 2 ? new byte[Math.Max(32, 2 * (live + more))] : _replies;
+        // Some room stays free, to amortize the copying. A full window has stopped growing and needs little; it may stay for minutes.
+        int needed = live + more, wanted = Count >= SessionLimits.Window - 1 ? needed + needed / 4 : 2 * needed;
+        byte[] to = needed + needed / 8 > _replies.Length ? new byte[Math.Max(32, wanted)] : _replies;
         _used = 0;
         for (int i = 0; i < Count; i++)
         {

@@ -16,14 +16,26 @@ public static class ShardManifestCodec
 
     public static byte[] Encode(ShardManifest manifest)
     {
+        var bytes = new byte[LengthOf(manifest)];
+        Write(manifest, bytes);
+        return bytes;
+    }
+
+    internal static int LengthOf(ShardManifest manifest)
+    {
         var length = HeadBytes + (manifest.Files.Count * FileBytes) + (manifest.Terms.Count * TermBytes);
         foreach (var control in manifest.Controls)
             length += ControlRecord.HeadBytes + control.Payload.Length;
         foreach (var section in manifest.Sections)
             length += SectionHeadBytes + section.Content.Length;
-        var bytes = new byte[length];
+        return length;
+    }
+
+    /// <param name="bytes">Zeroed, and as long as <see cref="LengthOf"/> says.</param>
+    internal static void Write(ShardManifest manifest, Span<byte> bytes)
+    {
         WriteHead(bytes, manifest);
-        var at = bytes.AsSpan(HeadBytes);
+        var at = bytes[HeadBytes..];
         foreach (var file in manifest.Files)
         {
             BinaryPrimitives.WriteUInt64LittleEndian(at, file.Id);
@@ -53,8 +65,6 @@ public static class ShardManifestCodec
             section.Content.Span.CopyTo(at[SectionHeadBytes..]);
             at = at[(SectionHeadBytes + section.Content.Length)..];
         }
-
-        return bytes;
     }
 
     /// <summary>

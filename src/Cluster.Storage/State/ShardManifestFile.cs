@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using Cluster.Storage.Files;
 using Cluster.Storage.Log;
 
@@ -26,6 +27,21 @@ public static class ShardManifestFile
     public static byte[] Encode(ShardManifest manifest) => StateFile.Encode(Magic, Version, ShardManifestCodec.Encode(manifest));
 
     /// <summary>Durable when it returns. After a failure either the old or the new one may be found.</summary>
-    public static void Write(IFileLayer files, string folder, ShardManifest manifest, ICrashPoints? crashPoints = null) =>
-        StateFile.Write(files, Path.Combine(folder, FileName), Magic, Version, ShardManifestCodec.Encode(manifest), crashPoints);
+    public static unsafe void Write(IFileLayer files, string folder, ShardManifest manifest, ICrashPoints? crashPoints = null)
+    {
+        // The sessions make it megabytes long, and every merge writes it. As garbage on the heap it would long stay resident.
+        var length = StateFile.HeaderBytes + ShardManifestCodec.LengthOf(manifest);
+        var memory = NativeMemory.AllocZeroed((nuint)length);
+        try
+        {
+            var bytes = new Span<byte>(memory, length);
+            ShardManifestCodec.Write(manifest, bytes[StateFile.HeaderBytes..]);
+            StateFile.WriteHeader(Magic, Version, bytes);
+            StateFile.Replace(files, Path.Combine(folder, FileName), bytes, crashPoints);
+        }
+        finally
+        {
+            NativeMemory.Free(memory);
+        }
+    }
 }

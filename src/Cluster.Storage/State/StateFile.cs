@@ -27,12 +27,19 @@ public static class StateFile
     {
         ArgumentOutOfRangeException.ThrowIfGreaterThan(content.Length, ContentBytesMax, nameof(content));
         var bytes = new byte[HeaderBytes + content.Length];
-        BinaryPrimitives.WriteUInt64LittleEndian(bytes, magic);
-        BinaryPrimitives.WriteUInt16LittleEndian(bytes.AsSpan(8), version);
-        BinaryPrimitives.WriteInt32LittleEndian(bytes.AsSpan(12), content.Length);
         content.CopyTo(bytes.AsSpan(HeaderBytes));
-        BinaryPrimitives.WriteUInt32LittleEndian(bytes.AsSpan(16), Checksum(bytes));
+        WriteHeader(magic, version, bytes);
         return bytes;
+    }
+
+    /// <param name="bytes">A zeroed header, and then the content.</param>
+    internal static void WriteHeader(ulong magic, ushort version, Span<byte> bytes)
+    {
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(bytes.Length - HeaderBytes, ContentBytesMax, nameof(bytes));
+        BinaryPrimitives.WriteUInt64LittleEndian(bytes, magic);
+        BinaryPrimitives.WriteUInt16LittleEndian(bytes[8..], version);
+        BinaryPrimitives.WriteInt32LittleEndian(bytes[12..], bytes.Length - HeaderBytes);
+        BinaryPrimitives.WriteUInt32LittleEndian(bytes[16..], Checksum(bytes));
     }
 
     /// <summary>

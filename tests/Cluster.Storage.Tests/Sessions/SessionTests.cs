@@ -258,6 +258,7 @@ public sealed class SessionTests
     {
         var to = new ArrayBufferWriter<byte>();
         SessionTableCodec.Write(table, to);
+        Assert.Equal(to.WrittenCount, SessionTableCodec.LengthOf(table));
         return to.WrittenSpan.ToArray();
     }
 

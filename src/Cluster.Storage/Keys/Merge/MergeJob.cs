@@ -154,7 +154,7 @@ internal sealed class MergeJob : IDisposable
             sections.Add(new ManifestSection(ManifestSectionKind.ReplicationSlots, ReplicationSlotTableCodec.Encode(_slots)));
         if (_sessions is null)
             return sections;
-        var bytes = new ArrayBufferWriter<byte>();
+        var bytes = new ArrayBufferWriter<byte>(SessionTableCodec.LengthOf(_sessions));
         SessionTableCodec.Write(_sessions, bytes);
         sections.Add(new ManifestSection(ManifestSectionKind.Sessions, bytes.WrittenMemory));
         return sections;

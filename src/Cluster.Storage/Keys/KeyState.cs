@@ -25,6 +25,10 @@ internal sealed class KeyState(ShardStoreOptions options) : IRecordReplay, IDisp
 
     public DataFileTable DataFiles { get; } = new();
 
+    public CollectionCache? Cache { get; } = options.Log.Environment.Cache;
+
+    public uint NumberInCache { get; } = options.Log.Environment.Cache?.NewStore() ?? 0;
+
     /// <summary>Null if nothing has been merged. Replaced by each merge. Any thread.</summary>
     public ShardManifest? Manifest
     {
@@ -71,6 +75,16 @@ internal sealed class KeyState(ShardStoreOptions options) : IRecordReplay, IDisp
     public Lsn HintedThrough { get; private set; }
 
     public KeyHash Hash(ReadOnlySpan<byte> key) => options.Hasher.Hash(key);
+
+    /// <summary>Null unless there is a cache and the value is a head or a page.</summary>
+    public CollectionCache? CacheFor(in KeyHash hash, ValueLocation location) => hash.IsPage || location.Tag != 0 ? Cache : null;
+
+    /// <summary>Points a key, and its copy in the cache, at the place to which a merge has copied its value.</summary>
+    public void Move(in KeyHash hash, MergeSources sources, ValueLocation to)
+    {
+        if (Directory.Move(hash, sources, to, out var from))
+            CacheFor(hash, to)?.Move(NumberInCache, hash, from, to);
+    }
 
     public KeyLookup Find(in KeyHash hash)
     {

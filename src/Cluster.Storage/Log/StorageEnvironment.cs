@@ -1,4 +1,5 @@
 using Cluster.Storage.Files;
+using Cluster.Storage.Keys;
 
 namespace Cluster.Storage.Log;
 
@@ -21,6 +22,9 @@ public sealed record StorageEnvironment
 
     /// <summary>Null in tests and tools: free space is not monitored, and a full disk shows only when a write fails.</summary>
     public SpaceGuard? Space { get; init; }
+
+    /// <summary>Null: heads and pages are read like any other value.</summary>
+    public CollectionCache? Cache { get; init; }
 
     /// <summary>Whether recovery may use a second thread for reading and hashing. The result is the same either way.</summary>
     public bool Parallel { get; init; }
@@ -55,6 +59,7 @@ public sealed record StorageEnvironment
         Files = new PosixFileLayer(),
         Scheduler = scheduler,
         Time = TimeProvider.System,
+        Cache = CollectionCache.OfProcess,
         Parallel = Environment.ProcessorCount > 1,
         RandomId = static () => unchecked((ulong)Random.Shared.NextInt64(long.MinValue, long.MaxValue)),
         BootId = PosixFileLayer.ReadBootId(),

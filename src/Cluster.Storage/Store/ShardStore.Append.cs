@@ -226,14 +226,21 @@ public sealed partial class ShardStore
         var recordBytes = record.Length;
         foreach (ref readonly var operation in operations)
         {
-            var hash = _state.Hash(source.Slice(operation.KeyOffset, operation.KeyLength));
+            var key = source.Slice(operation.KeyOffset, operation.KeyLength);
+            var hash = _state.Hash(key);
             var length = (int)EncodedLength(operation);
             if (operation.Kind == KeyOperationKind.Put)
-                _state.Overlay.AddPut(
-                    hash, lsn, KeyState.Locate(record, offset, length, operation.ExpiresAt != 0, operation.Tag), recordBytes,
-                    operation.ExpiresAt);
+            {
+                var place = KeyState.Locate(record, offset, length, operation.ExpiresAt != 0, operation.Tag);
+                _state.Overlay.AddPut(hash, lsn, place, recordBytes, operation.ExpiresAt);
+                _state.CacheFor(hash, place)
+                    ?.Put(_state.NumberInCache, hash, place, key, source.Slice(operation.ValueOffset, operation.ValueLength));
+            }
             else
+            {
                 _state.Overlay.AddDelete(hash, lsn, recordBytes);
+            }
+
             recordBytes = 0;
             offset += length;
         }

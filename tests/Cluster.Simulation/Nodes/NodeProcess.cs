@@ -29,7 +29,8 @@ internal sealed class NodeProcess
         (_world, Node) = (world, node);
         node.Clock.Process = this;
         _threads = new DiskThreads(world, this);
-        var environment = node.Disk.Environment(_threads, node.Clock);
+        // The cache is so small that it both hits and evicts.
+        var environment = node.Disk.Environment(_threads, node.Clock) with { Cache = new Cluster.Storage.Keys.CollectionCache(8 << 10) };
         StateFile = NodeStateFile.Open(SimulatedDisk.Folder, environment, node.Id);
         _shards = Array.ConvertAll(node.Shards, shard => new LocalShard(OptionsOf(shard, environment)));
         Router = new ShardRouter(world.DataShards, world.Settings.Shards, node.Clock);

@@ -171,7 +171,7 @@ public sealed class KeyExpiryTests
                 case < 200:
                     var from = model.TryGetValue(hash, out var there) && step % 3 != 0 ? there.Location : location;
                     var moves = model.ContainsKey(hash) && there.Location.File <= from.File;
-                    Assert.Equal(moves, directory.Move(hash, new MergeSources(from.File, []), location));
+                    Assert.Equal(moves, directory.Move(hash, new MergeSources(from.File, []), location, out _));
                     if (moves)
                         model[hash] = (location, there.ExpiresAt);
                     break;

@@ -49,7 +49,7 @@ public sealed class KeyScanTests
                     directory.TryFind(Hash(hasher, stays), out var place);
                     var moved = new ValueLocation(place.File + 1, place.Offset, place.Length, place.HasExpiry);
                     if (random.Next(2) == 0)
-                        Assert.True(directory.Move(Hash(hasher, stays), new MergeSources(place.File, []), moved));
+                        Assert.True(directory.Move(Hash(hasher, stays), new MergeSources(place.File, []), moved, out _));
                     else
                         Assert.False(directory.Put(Hash(hasher, stays), moved, random.Next(2)));
                 }

@@ -18,6 +18,10 @@ internal sealed class StoreHarness : IDisposable, ILogListener
     private readonly int _pendingOperationsMax;
     private readonly long _segmentBytes;
     private readonly MergeOptions _merge;
+
+    /// <summary>Outlives the store, as that of a process outlives a replica which a snapshot replaces.</summary>
+    private readonly CollectionCache _cache = new(8 << 10);
+
     private SimulatedFileLayer _files;
     private ManualScheduler _scheduler;
 
@@ -251,13 +255,20 @@ internal sealed class StoreHarness : IDisposable, ILogListener
         Assert.Equal(expected.Length, value.Length);
         Assert.Equal(ValueReadOutcome.Copied, Store.ReadFromDisk(lookup.Location, key, value));
         Assert.Equal(expected, value);
+        Array.Clear(value);
+        if (Store.ReadWholeFromMemory(Store.HashOf(key), lookup.Location, key, value) != ValueReadOutcome.NotInMemory)
+            Assert.Equal(expected, value);
         if (expiresAt != 0)
             Assert.Equal(ValueReadOutcome.Expired, Store.ReadFromDisk(lookup.Location, key, value, now: expiresAt));
     }
 
+    /// <summary>Every second key is the head of a collection, and so goes through the cache.</summary>
+    private static byte TagOf(ModelOperation operation) =>
+        (byte)(operation.Value is null || IsSystem(operation.Key) ? 0 : operation.Key[^1] & 1);
+
     private AppendResult AppendOne(ModelOperation operation) => operation.Value == null
         ? Store.AppendDelete(Term, Now, session: default, Bytes(operation.Key))
-        : Store.AppendPut(Term, Now, session: default, Bytes(operation.Key), operation.Value, operation.ExpiresAt);
+        : Store.AppendPut(Term, Now, session: default, Bytes(operation.Key), operation.Value, operation.ExpiresAt, TagOf(operation));
 
     private AppendResult AppendList(ModelOperation[] operations)
     {
@@ -268,7 +279,8 @@ internal sealed class StoreHarness : IDisposable, ILogListener
             var key = Bytes(operation.Key);
             var value = operation.Value ?? [];
             list.Add(new KeyOperation(
-                operation.Kind, source.Count, key.Length, source.Count + key.Length, value.Length, operation.ExpiresAt));
+                operation.Kind, source.Count, key.Length, source.Count + key.Length, value.Length, operation.ExpiresAt,
+                TagOf(operation)));
             source.AddRange(key);
             source.AddRange(value);
         }
@@ -299,6 +311,7 @@ internal sealed class StoreHarness : IDisposable, ILogListener
                 BootId = new Guid(5, 5, 5, new byte[8]),
                 CrashPoints = CrashPoints,
                 Events = Events,
+                Cache = _cache,
             },
         },
     });

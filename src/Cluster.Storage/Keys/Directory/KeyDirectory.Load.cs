@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Runtime.Intrinsics.X86;
 
 namespace Cluster.Storage.Keys;
@@ -8,7 +9,7 @@ namespace Cluster.Storage.Keys;
 /// </summary>
 public sealed unsafe partial class KeyDirectory
 {
-    private const int Group = 32;
+    internal const int PrefetchMax = 32;
 
     // Most pages of a table of the right size end with 28 to 36 entries.
     private const int FirstCapacityWhenExpected = 27;
@@ -32,10 +33,13 @@ public sealed unsafe partial class KeyDirectory
     /// <summary>Applies the changes in order. Writer only.</summary>
     internal void Apply(uint file, ReadOnlySpan<DirectoryOperation> operations)
     {
+        Span<KeyHash> hashes = stackalloc KeyHash[PrefetchMax];
         while (!operations.IsEmpty)
         {
-            var group = operations[..Math.Min(Group, operations.Length)];
-            Prefetch(group);
+            var group = operations[..Math.Min(PrefetchMax, operations.Length)];
+            for (var i = 0; i < group.Length; i++)
+                hashes[i] = group[i].Hash;
+            Prefetch(hashes[..group.Length]);
             foreach (ref readonly var operation in group)
             {
                 switch (operation.Kind)
@@ -56,17 +60,18 @@ public sealed unsafe partial class KeyDirectory
         }
     }
 
-    /// <summary>Only a hint to the processor: each change repeats the lookup.</summary>
-    private void Prefetch(ReadOnlySpan<DirectoryOperation> group)
+    /// <summary>Only a hint to the processor, for up to <see cref="PrefetchMax"/> keys. Writer only.</summary>
+    [SkipLocalsInit]
+    internal void Prefetch(ReadOnlySpan<KeyHash> group)
     {
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(group.Length, PrefetchMax);
         if (!Sse.IsSupported)
             return;
-        var table = Table();
-        var buckets = KeyTable.Buckets(table);
-        var slots = stackalloc nint*[Group];
+        var slots = stackalloc nint*[PrefetchMax];
         for (var i = 0; i < group.Length; i++)
         {
-            fixed (nint* slot = &KeyTable.Slot(table, LinearAddress.Bucket(group[i].Hash.Low, buckets)))
+            var table = (IsDelegated(group[i]) ? DirectoryOf(group[i]) ?? this : this).Table();
+            fixed (nint* slot = &KeyTable.Slot(table, LinearAddress.Bucket(group[i].Low, KeyTable.Buckets(table))))
                 slots[i] = slot;
             Sse.Prefetch0(slots[i]);
         }
@@ -82,7 +87,7 @@ public sealed unsafe partial class KeyDirectory
         for (var i = 0; i < group.Length; i++)
         {
             if (*slots[i] != 0)
-                KeyPage.PrefetchFor((KeyPage*)*slots[i], group[i].Hash);
+                KeyPage.PrefetchFor((KeyPage*)*slots[i], group[i]);
         }
     }
 }

@@ -41,6 +41,7 @@ public static class SipHash
         return new KeyHash(low, high);
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static ulong Finish(ref ulong v0, ref ulong v1, ref ulong v2, ref ulong v3)
     {
         for (var i = 0; i < 4; i++)

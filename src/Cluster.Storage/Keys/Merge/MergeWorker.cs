@@ -105,7 +105,7 @@ internal sealed class MergeWorker : IStorageParticipant
     {
         if (!_batch.IsFull)
             return false;
-        if (!_batch.Apply(_state.Directory, max))
+        if (!_batch.Apply(_state, max))
             return true;
         Wake();
         return false;

@@ -56,13 +56,23 @@ internal sealed class RelocationBatch
     }
 
     /// <summary>Applies up to <paramref name="max"/> locations. Returns true if the batch went back to the merge. Writer only.</summary>
-    public bool Apply(KeyDirectory directory, int max)
+    public bool Apply(KeyState state, int max)
     {
         if (!IsFull)
             return false;
         var end = Math.Min(_count, _applied + max);
-        for (; _applied < end; _applied++)
-            directory.Move(_items[_applied].Hash, _sources!, _items[_applied].To);
+        Span<KeyHash> hashes = stackalloc KeyHash[KeyDirectory.PrefetchMax];
+        while (_applied < end)
+        {
+            var group = _items.AsSpan(_applied, Math.Min(hashes.Length, end - _applied));
+            for (var i = 0; i < group.Length; i++)
+                hashes[i] = group[i].Hash;
+            state.Directory.Prefetch(hashes[..group.Length]);
+            foreach (ref readonly var item in group)
+                state.Move(item.Hash, _sources!, item.To);
+            _applied += group.Length;
+        }
+
         if (_applied < _count)
             return false;
         _count = 0;

@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+
 namespace Cluster.Storage.Keys;
 
 /// <summary>
@@ -97,12 +99,15 @@ public sealed class PendingOverlay
     /// <summary>Moves the records up to <paramref name="commit"/> into the directory.</summary>
     public void CommitThrough(Lsn commit, KeyDirectory directory)
     {
+        long prefetchedEnd = 0;
         while (!_entries.IsEmpty)
         {
             var sequence = _entries.First;
             ref var entry = ref _entries[sequence];
             if (entry.Lsn > commit)
                 return;
+            if (sequence >= prefetchedEnd)
+                prefetchedEnd = Prefetch(commit, directory);
             switch (entry.Kind)
             {
                 case PendingKind.Put:
@@ -183,6 +188,19 @@ public sealed class PendingOverlay
             if (position >= from && position < end)
                 found.Add(new ScannedKey(position, entry.Location));
         }
+    }
+
+    /// <summary>Overlaps the cache misses of the next entries that commit. Returns the sequence number after them.</summary>
+    [SkipLocalsInit]
+    private long Prefetch(Lsn commit, KeyDirectory directory)
+    {
+        Span<KeyHash> hashes = stackalloc KeyHash[KeyDirectory.PrefetchMax];
+        var count = 0;
+        for (; count < Math.Min(hashes.Length, _entries.Count) && _entries[_entries.First + count].Lsn <= commit; count++)
+            hashes[count] = _entries[_entries.First + count].Hash;
+        if (count > 1)
+            directory.Prefetch(hashes[..count]);
+        return _entries.First + count;
     }
 
     private void Add(PendingKind kind, in KeyHash hash, Lsn lsn, ValueLocation location, int recordBytes, long expiresAt)

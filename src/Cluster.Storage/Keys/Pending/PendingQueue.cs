@@ -9,8 +9,8 @@ internal sealed class PendingQueue
     private const int ChunkBits = 8;
     private const int ChunkLength = 1 << ChunkBits;
 
-    // Chunks kept for reuse: 256 KiB.
-    private const int SparesMax = 16;
+    // Chunks kept for reuse: 1.25 MiB. A command on a large sorted set is about eight entries, and a thousand commands may be pending.
+    private const int SparesMax = 64;
 
     private PendingEntry[]?[] _chunks = new PendingEntry[8][];
     private readonly Stack<PendingEntry[]> _spares = new(SparesMax);

@@ -1,0 +1,175 @@
+using System.Numerics;
+using System.Runtime.Intrinsics;
+using System.Runtime.Intrinsics.X86;
+
+namespace Cluster.Storage.Keys;
+
+/// <summary>
+/// A part of a <see cref="CollectionCache"/>: copies that are written round a ring, where each displaces the oldest, and their index. A new
+/// value of a key overwrites its copy if it fits. The index has sets of eight slots; a slot holds some bits of the hash and an offset.
+/// </summary>
+/// <remarks>
+/// Invariants, under the lock:
+/// I1 Copies lie back to back from 0 to _next, and from _oldest to _end.
+/// I2 A slot is 0 or points to the start of one of those copies, whose header names that slot.
+/// </remarks>
+/// <param name="memory">Zeroed, aligned to a cache line, and of the size that <see cref="MemoryFor"/> gives.</param>
+internal sealed unsafe class CacheRing(byte* memory, int bytes)
+{
+    public const int LineBytes = 64;
+
+    private const int SlotsPerSet = 8;
+    private const int BytesPerSlot = 128;
+    private const int UnitBytes = 16;
+    private const uint OffsetMask = (1u << 18) - 1;
+
+    private readonly Lock _gate = new();
+    private readonly uint* _slots = (uint*)(memory + bytes);
+    private readonly uint _setMask = (uint)(bytes / BytesPerSlot / SlotsPerSet - 1);
+    private int _next;
+    private int _oldest;
+    private int _end;
+    private uint _displaced;
+
+    /// <summary>The key and the value follow it.</summary>
+    private struct Copy
+    {
+        public ValueLocation Location;
+        public uint Store;
+        public int Slot;
+        public ushort Bytes;
+        public ushort KeyLength;
+    }
+
+    public static int MemoryFor(int bytes) => bytes + bytes / BytesPerSlot * sizeof(uint);
+
+    public bool TryRead(uint store, uint hash, ValueLocation location, ReadOnlySpan<byte> key, Span<byte> value)
+    {
+        lock (_gate)
+        {
+            var copy = Find(store, hash, key);
+            if (copy == null || copy->Location != location)
+                return false;
+            new ReadOnlySpan<byte>((byte*)(copy + 1) + key.Length, location.ValueLength(key.Length)).CopyTo(value);
+            return true;
+        }
+    }
+
+    public void Put(uint store, uint hash, ValueLocation location, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
+    {
+        Invariant.Check(location.ValueLength(key.Length) == value.Length, "S25: a copy holds the whole value");
+        var needed = sizeof(Copy) + key.Length + value.Length;
+        lock (_gate)
+        {
+            var copy = Find(store, hash, key);
+            if (copy == null || copy->Bytes < needed)
+            {
+                // A value that has grown tends to grow again.
+                copy = copy == null ? Add(FreeSlot(hash), hash, needed) : Add(copy->Slot, hash, needed + needed / 4);
+                copy->Store = store;
+                copy->KeyLength = (ushort)key.Length;
+                key.CopyTo(new Span<byte>(copy + 1, key.Length));
+            }
+
+            copy->Location = location;
+            value.CopyTo(new Span<byte>((byte*)(copy + 1) + key.Length, value.Length));
+        }
+    }
+
+    public void Move(uint store, uint hash, ValueLocation from, ValueLocation to)
+    {
+        var set = SetOf(hash);
+        lock (_gate)
+        {
+            for (var matches = Matches(set, TagOf(hash)); matches != 0; matches &= matches - 1)
+            {
+                var copy = CopyOf(set[BitOperations.TrailingZeroCount(matches)]);
+                if (copy->Store == store && copy->Location == from && from.Length == to.Length)
+                    copy->Location = to;
+            }
+        }
+    }
+
+    public void PrefetchIndex(uint hash)
+    {
+        if (Sse.IsSupported)
+            Sse.Prefetch0(SetOf(hash));
+    }
+
+    /// <summary>Needs no lock, because it only names addresses. Four lines hold a usual bucket.</summary>
+    public void PrefetchCopy(uint hash)
+    {
+        var set = SetOf(hash);
+        var matches = Matches(set, TagOf(hash));
+        if (matches == 0 || !Sse.IsSupported)
+            return;
+        var copy = (byte*)CopyOf(set[BitOperations.TrailingZeroCount(matches)]);
+        for (var line = 0; line < 4; line++)
+            Sse.Prefetch0(copy + line * LineBytes);
+    }
+
+    /// <summary>Never 0, which is the tag of a free slot.</summary>
+    private static uint TagOf(uint hash) => (hash & ~OffsetMask) | (OffsetMask + 1);
+
+    /// <summary>A bit for each slot with that tag.</summary>
+    private static uint Matches(uint* set, uint tag)
+    {
+        var (mask, wanted) = (Vector128.Create(~OffsetMask), Vector128.Create(tag));
+        return Vector128.Equals(Vector128.Load(set) & mask, wanted).ExtractMostSignificantBits()
+            | (Vector128.Equals(Vector128.Load(set + 4) & mask, wanted).ExtractMostSignificantBits() << 4);
+    }
+
+    private uint* SetOf(uint hash) => _slots + (hash & _setMask) * SlotsPerSet;
+
+    private Copy* CopyOf(uint slot) => (Copy*)(memory + (slot & OffsetMask) * UnitBytes);
+
+    private Copy* Find(uint store, uint hash, ReadOnlySpan<byte> key)
+    {
+        var set = SetOf(hash);
+        for (var matches = Matches(set, TagOf(hash)); matches != 0; matches &= matches - 1)
+        {
+            var copy = CopyOf(set[BitOperations.TrailingZeroCount(matches)]);
+            if (copy->Store == store && key.SequenceEqual(new ReadOnlySpan<byte>(copy + 1, copy->KeyLength)))
+                return copy;
+        }
+
+        return null;
+    }
+
+    /// <summary>A full set gives up one of its slots.</summary>
+    private int FreeSlot(uint hash)
+    {
+        var set = SetOf(hash);
+        var free = Matches(set, tag: 0);
+        return (int)(set - _slots) + (free != 0 ? BitOperations.TrailingZeroCount(free) : (int)(_displaced++ % SlotsPerSet));
+    }
+
+    private Copy* Add(int slot, uint hash, int needed)
+    {
+        needed = (needed + UnitBytes - 1) & -UnitBytes;
+        if (_next + needed > bytes)
+        {
+            EvictBelow(bytes);
+            (_end, _next, _oldest) = (_next, 0, 0);
+        }
+
+        EvictBelow(_next + needed);
+        var copy = (Copy*)(memory + _next);
+        copy->Slot = slot;
+        copy->Bytes = (ushort)needed;
+        _slots[slot] = TagOf(hash) | (uint)(_next / UnitBytes);
+        _next += needed;
+        return copy;
+    }
+
+    private void EvictBelow(int offset)
+    {
+        while (_oldest < Math.Min(offset, _end))
+        {
+            var copy = (Copy*)(memory + _oldest);
+            if (CopyOf(_slots[copy->Slot]) == copy)
+                _slots[copy->Slot] = 0;
+            _oldest += copy->Bytes;
+        }
+    }
+}

@@ -1,0 +1,152 @@
+using Cluster.Storage.Keys;
+using Cluster.Storage.Tests.Keys.Merge;
+using Xunit;
+using static Cluster.Storage.Tests.Keys.StoreHarness;
+
+namespace Cluster.Storage.Tests.Keys;
+
+/// <summary>S25. The model tests read every second key through the cache too, across truncations, merges and crashes.</summary>
+public class CollectionCacheTests
+{
+    private static readonly byte[] Page = new PageKey(new PageOwner(1, 0), 7).Span.ToArray();
+
+    [Fact]
+    public void A_copy_is_returned_only_for_its_store_key_and_location()
+    {
+        var (cache, hash, value) = (new CollectionCache(8 << 10), new KeyHash(1, 2), new byte[3]);
+        var location = LocationOf(1, "a"u8, value);
+        cache.Put(1, hash, location, "a"u8, "one"u8);
+        Assert.False(cache.TryRead(2, hash, location, "a"u8, value));
+        Assert.False(cache.TryRead(1, hash, location, "b"u8, value));
+        Assert.False(cache.TryRead(1, hash, LocationOf(2, "a"u8, value), "a"u8, value));
+        Assert.True(cache.TryRead(1, hash, location, "a"u8, value));
+        Assert.Equal("one"u8, value);
+    }
+
+    [Fact]
+    public void A_move_carries_only_the_copy_of_the_moved_value()
+    {
+        var (cache, hash, value) = (new CollectionCache(8 << 10), new KeyHash(1, 2), new byte[3]);
+        var (old, current, merged) = (LocationOf(1, "a"u8, value), LocationOf(2, "a"u8, value), LocationOf(3, "a"u8, value));
+        cache.Put(1, hash, current, "a"u8, "new"u8);
+        cache.Move(1, hash, old, merged);
+        Assert.False(cache.TryRead(1, hash, merged, "a"u8, value));
+        cache.Move(1, hash, current, merged);
+        Assert.True(cache.TryRead(1, hash, merged, "a"u8, value));
+    }
+
+    [Theory]
+    [InlineData(8 << 10, ulong.MaxValue)]
+    [InlineData(64 << 10, 0x80003UL)]
+    [InlineData(8 << 20, ulong.MaxValue)]
+    public void Stores_on_several_threads_get_their_own_bytes_while_copies_grow_and_are_evicted(int bytes, ulong hashMask)
+    {
+        var (cache, hasher) = (new CollectionCache(bytes), new WeakHasher(hashMask, 0));
+        Parallel.For(0, 3, seed =>
+        {
+            var (store, random, hits) = (cache.NewStore(), new Random(seed), 0);
+            var model = new Dictionary<int, (ValueLocation Location, byte[] Value)>();
+            for (uint step = 0; step < 50_000; step++)
+            {
+                var number = random.Next(1 + random.Next(bytes / 256));
+                var key = BitConverter.GetBytes(number);
+                if (model.TryGetValue(number, out var known))
+                {
+                    var read = new byte[known.Value.Length];
+                    if (cache.TryRead(store, hasher.Hash(key), known.Location, key, read))
+                    {
+                        Assert.True(read.AsSpan().SequenceEqual(known.Value), $"seed {seed}, step {step}");
+                        hits++;
+                    }
+                }
+
+                var value = new byte[random.Next(random.Next(20) == 0 ? CollectionCache.EntryBytesMax + 200 : 300)];
+                random.NextBytes(value);
+                model[number] = (LocationOf(step, key, value), value);
+                cache.Put(store, hasher.Hash(key), model[number].Location, key, value);
+            }
+
+            Assert.True(hits > 1000, $"only {hits} hits");
+        });
+    }
+
+    [Fact]
+    public void A_truncated_page_gives_way_to_the_one_before_it_and_to_its_replacement()
+    {
+        using var harness = new StoreHarness(1);
+        var kept = Write(harness, "one");
+        Write(harness, "two");
+        Assert.Equal("two"u8, Read(harness));
+        harness.TruncateStore(kept);
+        Assert.Equal("one"u8, Read(harness));
+        Write(harness, "two");
+        harness.TruncateStore(kept);
+        // As on a follower, this write leaves no copy.
+        harness.Store.AppendPut(harness.Term, harness.Now, session: default, Page, "six"u8);
+        Assert.Equal("six"u8, Read(harness));
+    }
+
+    [Fact]
+    public void A_committed_read_does_not_see_the_copy_of_a_pending_page()
+    {
+        using var harness = new StoreHarness(1);
+        harness.Store.AdvanceCommit(Write(harness, "one"));
+        Write(harness, "two");
+        Assert.Equal("one"u8, Read(harness, harness.Store.FindCommitted(Page)));
+        Assert.Equal("two"u8, Read(harness));
+    }
+
+    [Fact]
+    public void A_store_that_opens_after_a_power_loss_does_not_see_copies_of_lost_records()
+    {
+        using var harness = new StoreHarness(1);
+        harness.CrashAndReopen();
+        Write(harness, "one");
+        var lost = harness.Store.Find(Page).Location;
+        harness.CrashAndReopen();
+        harness.Store.AppendPut(harness.Term, harness.Now, session: default, Page, "two"u8);
+        Assert.Equal(lost, harness.Store.Find(Page).Location);
+        Assert.Equal("two"u8, Read(harness));
+    }
+
+    [Fact]
+    public void A_merged_page_is_read_without_its_file()
+    {
+        using var harness = new StoreHarness(1, merge: MergeBench.Eager);
+        Write(harness, "one");
+        var written = harness.Store.Find(Page).Location;
+        for (var i = 0; i < 100; i++)
+            harness.Store.AppendPut(harness.Term, harness.Now, session: default, "garbage"u8, new byte[1000]);
+        harness.Store.RequestFlush();
+        harness.Idle(2);
+        harness.Store.AdvanceCommit(harness.Store.LastLsn);
+        harness.Store.ReleaseBelow(new Lsn(long.MaxValue));
+        for (var i = 0; i < 400; i++)
+        {
+            harness.Idle(4);
+            harness.Store.ReclaimMemory();
+        }
+
+        Assert.NotEqual(written, harness.Store.Find(Page).Location);
+        harness.Files.Halt();
+        Assert.Equal("one"u8, Read(harness));
+    }
+
+    private static ValueLocation LocationOf(uint offset, ReadOnlySpan<byte> key, byte[] value) =>
+        new(1, offset, KeyOperationFormat.HeaderBytes(false) + key.Length + value.Length, hasExpiry: false);
+
+    private static Lsn Write(StoreHarness harness, string value) => harness.Store.AppendKeys(
+        harness.Term, harness.Now, session: default, [.. Page, .. Bytes(value)],
+        [new KeyOperation(KeyOperationKind.Put, 0, Page.Length, Page.Length, value.Length)]).Lsn;
+
+    private static byte[] Read(StoreHarness harness, KeyLookup? lookup = null)
+    {
+        var location = (lookup ?? harness.Store.Find(Page)).Location;
+        var value = new byte[location.ValueLength(Page.Length)];
+        var outcome = harness.Store.ReadWholeFromMemory(harness.Store.HashOf(Page), location, Page, value);
+        if (outcome == ValueReadOutcome.NotInMemory)
+            outcome = harness.Store.ReadFromDisk(location, Page, value);
+        Assert.Equal(ValueReadOutcome.Copied, outcome);
+        return value;
+    }
+}

@@ -22,6 +22,22 @@ public sealed class CongestionTests : ShardTestKit
     }
 
     [Fact]
+    public void A_lane_that_has_finished_a_batch_goes_behind_the_other_held_lanes()
+    {
+        var router = new ShardRouter(1, new ShardSettings(), TimeProvider.System);
+        var (held, pipeline, other) = (new HeldBatches(), new TestClient(router), new TestClient(router));
+        foreach (long submittedAt in (long[])[1, 2, 3])
+        {
+            var batch = CommandBatch.Rent();
+            (batch.Owner, batch.Progress.SubmittedAt) = (submittedAt < 3 ? pipeline : other, submittedAt);
+            held.Add(new HeldBatch(batch));
+        }
+
+        held.RemoveFirst(held.FirstReady(held.ReadyLanes()[0])!);
+        Assert.Equal([3L, 2L], held.ReadyLanes().Select(lane => held.FirstReady(lane)!.Batch.Progress.SubmittedAt));
+    }
+
+    [Fact]
     public async Task Writes_beyond_the_pending_limit_wait_instead_of_being_rejected()
     {
         using var shards = new TestShards(Sys, nodes: 1, settings: s => s with { WriteTimeout = Patience, CommitLagMax = TimeSpan.Zero });

@@ -27,6 +27,9 @@ internal sealed class HeldBatch(CommandBatch batch)
     /// <summary>Fetches that it has waited for at the same command.</summary>
     public int Attempts { get; set; }
 
+    /// <summary>Orders it among the first batches of all lanes, in µs. Time behind a batch of its own lane does not count.</summary>
+    public long WaitsSince { get; set; } = batch.Progress.SubmittedAt;
+
     public bool IsReady => Fetch is null or { IsDone: true };
 }
 
@@ -38,7 +41,8 @@ internal sealed class HeldBatches
 {
     private readonly Dictionary<object, RingDeque<HeldBatch>> _lanes = [];
     private readonly List<object> _scratch = [];
-    private readonly List<long> _submittedAt = [];
+    private readonly List<long> _waitsSince = [];
+    private long _newestSubmittedAt;
 
     /// <summary>Held batches of all lanes.</summary>
     public int Count { get; private set; }
@@ -55,6 +59,7 @@ internal sealed class HeldBatches
     {
         if (!_lanes.TryGetValue(held.Lane, out var line)) _lanes.Add(held.Lane, line = new RingDeque<HeldBatch>());
         line.PushBack(held);
+        _newestSubmittedAt = Math.Max(_newestSubmittedAt, held.WaitsSince);
         Count++;
     }
 
@@ -79,23 +84,27 @@ internal sealed class HeldBatches
         Invariant.Check(line[0] == held, "held batches of a lane leave in order");
         line.PopFront();
         if (line.Count == 0) _lanes.Remove(held.Lane);
+        else line[0].WaitsSince = _newestSubmittedAt + 1;
         SetFetch(held, null);
         Count--;
     }
 
-    /// <summary>The lanes whose first batch is ready, earliest timeout first. Valid until the next call.</summary>
+    /// <summary>
+    /// The lanes whose first batch is ready, longest wait first. A lane that has finished a batch goes to the back, so that nobody waits
+    /// for the whole pipeline of another client. Valid until the next call.
+    /// </summary>
     public List<object> ReadyLanes()
     {
         _scratch.Clear();
-        _submittedAt.Clear();
+        _waitsSince.Clear();
         foreach (var (lane, line) in _lanes)
         {
             if (!line[0].IsReady) continue;
             _scratch.Add(lane);
-            _submittedAt.Add(line[0].Batch.Progress.SubmittedAt);
+            _waitsSince.Add(line[0].WaitsSince);
         }
 
-        CollectionsMarshal.AsSpan(_submittedAt).Sort(CollectionsMarshal.AsSpan(_scratch));
+        CollectionsMarshal.AsSpan(_waitsSince).Sort(CollectionsMarshal.AsSpan(_scratch));
         return _scratch;
     }
 

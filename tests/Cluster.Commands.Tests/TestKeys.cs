@@ -73,6 +73,21 @@ internal sealed class TestKeys : IStagedKeys, IShardCommands
         return true;
     }
 
+    public StoredKey ReadIf(ReadOnlySpan<byte> key, KeyType type, ByteBuffer to)
+    {
+        var stored = Find(key);
+        if (stored.Type == type) TryRead(key, to);
+        return stored;
+    }
+
+    public void Expect(ReadOnlySpan<byte> key)
+    {
+    }
+
+    public void Prefetch()
+    {
+    }
+
     public void ReadRange(ReadOnlySpan<byte> key, int offset, Span<byte> to) => _keys[Text(key)].Value.AsSpan(offset, to.Length).CopyTo(to);
 
     public void Put(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, byte tag = 0, long expiresAt = 0)

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Runtime.Intrinsics;
 
 namespace Cluster.Commands;
 
@@ -33,20 +34,22 @@ internal sealed class Branch(Keyspace keys, PageSet pages)
     /// <summary>The elements below the children before that one.</summary>
     public long Before(int child)
     {
-        long sum = 0;
-        foreach (uint count in _counts.AsSpan(0, child)) sum += count;
+        // A tree has fewer than 2^32 elements, so the sum fits.
+        ReadOnlySpan<uint> counts = _counts.AsSpan(0, child);
+        var sums = Vector128<uint>.Zero;
+        for (; counts.Length >= Vector128<uint>.Count; counts = counts[Vector128<uint>.Count..]) sums += Vector128.Create(counts);
+        uint sum = Vector128.Sum(sums);
+        foreach (uint count in counts) sum += count;
         return sum;
     }
 
     public void Load(uint number, long total)
     {
-        _entries = pages.Get(number);
-        _countsPage = pages.Get(number | PageRange.CountsFlag);
-        var bytes = _countsPage.Span;
+        (_entries, _countsPage) = pages.GetBoth(number, number | PageRange.CountsFlag);
+        ReadOnlySpan<byte> bytes = _countsPage.Span;
         _implied = bytes[0];
-        Children = 0;
-        for (int at = 1; at < bytes.Length; Children++) total -= _counts[Children] = (uint)Varint.Read(bytes, ref at);
-        _counts[_implied] = (uint)total;
+        Children = Varint.ReadAll(bytes[1..], _counts);
+        _counts[_implied] = (uint)(total - Total);
         keys.Spend(4);
     }
 
@@ -62,15 +65,10 @@ internal sealed class Branch(Keyspace keys, PageSet pages)
     public uint SelectKey(ReadOnlySpan<byte> key)
     {
         var bytes = _entries.Span;
-        var selected = new Entry(pages, bytes, 0);
-        for (Index = 0; selected.End < bytes.Length; Index++)
-        {
-            var next = new Entry(pages, bytes, selected.End);
-            if (next.Key.SequenceCompareTo(key) > 0) break;
-            selected = next;
-        }
-
-        return selected.PageNumber;
+        int selected = 0, next = Entry.Skip(bytes, 0, 1);
+        Index = EntrySearch.PassLower(bytes, key, ref next, ref selected, out bool found);
+        if (found) Index++;
+        return new Entry(pages, bytes, found ? next : selected).PageNumber;
     }
 
     /// <summary>Selects the child that holds the rank, or else the last one. Returns its page, and the rank within it.</summary>
@@ -151,8 +149,11 @@ internal sealed class Branch(Keyspace keys, PageSet pages)
     private void SaveCounts(int implied)
     {
         _implied = implied;
+        uint count = _counts[implied];
+        _counts[implied] = 0;
         _countsPage.Assign([(byte)implied]);
-        for (int i = 0; i < Children; i++) _countsPage.AppendVarint(i == implied ? 0 : _counts[i]);
+        _countsPage.AppendVarints(_counts.AsSpan(0, Children));
+        _counts[implied] = count;
         pages.Changed(_countsPage);
     }
 }

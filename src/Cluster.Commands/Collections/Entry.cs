@@ -67,7 +67,7 @@ public readonly ref struct Entry
     /// <summary>The offset of the entry that lies that many entries after the one at <paramref name="offset"/>.</summary>
     internal static int Skip(ReadOnlySpan<byte> page, int offset, int entries)
     {
-        for (; entries > 0; entries--) offset = new Entry(null!, page, offset).End;
+        for (; entries > 0; entries--) offset = EntrySearch.Next(page, offset, out _, out _);
         return offset;
     }
 

@@ -15,6 +15,8 @@ public sealed class HashTable
     /// <summary>The average size above which a bucket is added. One is removed below a quarter of it.</summary>
     private const int BucketBytes = 192;
 
+    private const int LookAheadKeys = 16;
+
     private const long PositionsEnd = 1L << 32;
 
     private readonly Keyspace _keys;
@@ -33,6 +35,23 @@ public sealed class HashTable
     public bool Contains(scoped ReadOnlySpan<byte> key) => TryFind(key, out _);
 
     public bool TryFind(scoped ReadOnlySpan<byte> key, out Entry entry) => Locate(key, out _, out _, out entry);
+
+    /// <summary>Passes the key's bucket to <see cref="IStagedKeys.Expect"/>.</summary>
+    public void Expect(scoped ReadOnlySpan<byte> key)
+    {
+        if (!IsInline) _pages.Expect(BucketOf(HashOf(key), out _) | PageRange.BucketFlag);
+    }
+
+    /// <summary>
+    /// For a loop over the arguments from <paramref name="first"/> on, with a key at every <paramref name="stride"/>: call it before each.
+    /// Now and then it lets the processor fetch the buckets of the next ones.
+    /// </summary>
+    public void LookAhead(CommandArguments arguments, int index, int first, int stride = 1)
+    {
+        if (IsInline || index + stride >= arguments.Count || (index - first) % (LookAheadKeys * stride) != 0) return;
+        for (int i = index; i < Math.Min(arguments.Count, index + LookAheadKeys * stride); i += stride) Expect(arguments[i]);
+        _keys.Staged.Prefetch();
+    }
 
     /// <summary>Returns true if the key is new.</summary>
     public bool Set(scoped ReadOnlySpan<byte> key, scoped ReadOnlySpan<byte> value)
@@ -141,14 +160,9 @@ public sealed class HashTable
         bucket = IsInline ? _inline : Bucket(BucketOf(HashOf(key), out _));
         var bytes = bucket.Span;
         _keys.Spend(1 + (bytes.Length > InlineBytesMax ? 8 : bytes.Length / 128) + key.Length / 128);
-        for (offset = 0; offset < bytes.Length; offset = entry.End)
-        {
-            entry = new Entry(_pages, bytes, offset);
-            if (entry.Key.SequenceEqual(key)) return true;
-        }
-
-        entry = default;
-        return false;
+        offset = EntrySearch.Find(bytes, key);
+        entry = offset < bytes.Length ? new Entry(_pages, bytes, offset) : default;
+        return offset < bytes.Length;
     }
 
     private void Replace(Page bucket, int offset, int removed, scoped ReadOnlySpan<byte> inserted)

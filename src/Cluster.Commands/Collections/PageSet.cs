@@ -19,9 +19,13 @@ internal sealed class Page : ByteBuffer
 internal sealed class PageSet(Keyspace keys, Collection collection)
 {
     private const int CleanPagesMax = 1024;
-    private const int KeptMax = 16;
 
-    private readonly Stack<Page> _spare = [];
+    /// <summary>Enough for most runs.</summary>
+    private const int SparePagesMax = 1024;
+
+    /// <summary>A spare page keeps its memory if that is no more than a branch usually needs.</summary>
+    private const int SpareBytesMax = 2048;
+
     private Dictionary<uint, Page> _pages = [];
     private PageOwner _owner;
     private uint _limit;
@@ -47,6 +51,22 @@ internal sealed class PageSet(Keyspace keys, Collection collection)
     public Page Get(uint number) => GetOrEmpty(number) is { Length: > 0 } page
         ? page
         : throw new InvalidDataException($"page {number} of collection {_owner} is missing");
+
+    /// <summary>Two pages whose reads overlap.</summary>
+    public (Page, Page) GetBoth(uint first, uint second)
+    {
+        if (!_pages.ContainsKey(first))
+        {
+            Expect(first);
+            Expect(second);
+            keys.Staged.Prefetch();
+        }
+
+        return (Get(first), Get(second));
+    }
+
+    /// <inheritdoc cref="IStagedKeys.Expect"/>
+    public void Expect(uint number) => keys.Staged.Expect(new PageKey(_owner, number).Span);
 
     /// <summary>Must follow every change of a page, or of a part in the head (null).</summary>
     public void Changed(Page? page)
@@ -125,18 +145,18 @@ internal sealed class PageSet(Keyspace keys, Collection collection)
         if (_pages.Count == 0) return;
         foreach (var page in _pages.Values)
         {
-            if (_spare.Count == KeptMax) break;
-            page.Reset();
-            _spare.Push(page);
+            if (keys.SparePages.Count == SparePagesMax) break;
+            page.Reset(SpareBytesMax);
+            keys.SparePages.Push(page);
         }
 
-        if (_pages.Capacity > 256) _pages = [];
+        if (_pages.Capacity > 2 * SparePagesMax) _pages = [];
         else _pages.Clear();
     }
 
     private Page Add(uint number)
     {
-        var page = _spare.TryPop(out var spare) ? spare : new Page();
+        var page = keys.SparePages.TryPop(out var spare) ? spare : new Page();
         (page.Number, page.IsDirty, page.IsStored) = (number, false, false);
         _pages.Add(number, page);
         return page;

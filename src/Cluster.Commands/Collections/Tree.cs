@@ -159,16 +159,10 @@ public sealed class Tree
         }
 
         _leaf = _height == 0 ? _inline : _pages.Get(number);
-        var bytes = _leaf.Span;
-        for (_offset = _index = 0; _offset < bytes.Length; _index++, _rank++)
-        {
-            var entry = new Entry(_pages, bytes, _offset);
-            int order = entry.Key.SequenceCompareTo(key);
-            if (order >= 0) return order == 0;
-            _offset = entry.End;
-        }
-
-        return false;
+        int before = _offset = 0;
+        _index = EntrySearch.PassLower(_leaf.Span, key, ref _offset, ref before, out bool found);
+        _rank += _index;
+        return found;
     }
 
     private void SeekRank(long rank, long rankMax)

@@ -25,6 +25,15 @@ public interface IStagedKeys
     /// <summary>Appends the key's value. Returns false if there is none.</summary>
     bool TryRead(ReadOnlySpan<byte> key, ByteBuffer to);
 
+    /// <summary>Like <see cref="Find"/>, and appends the key's value if it has that type.</summary>
+    StoredKey ReadIf(ReadOnlySpan<byte> key, KeyType type, ByteBuffer to);
+
+    /// <summary>Notes a head or page that will probably be read soon. It has no effect but on the speed.</summary>
+    void Expect(ReadOnlySpan<byte> key);
+
+    /// <summary>Lets the processor fetch the expected keys all at once.</summary>
+    void Prefetch();
+
     /// <summary>Fills the span from a range of the value, which must exist.</summary>
     void ReadRange(ReadOnlySpan<byte> key, int offset, Span<byte> to);
 

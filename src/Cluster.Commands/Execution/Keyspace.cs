@@ -52,6 +52,12 @@ public sealed class Keyspace
     /// <summary>The next command names the same key and no other. The end of this one may then leave its collection open.</summary>
     public bool KeepsOpen { get; set; }
 
+    /// <summary>Between two commands: the collection that the first has left open.</summary>
+    public Collection? KeptOpen => _open is [var only] ? only : null;
+
+    /// <summary>Pages that no collection uses.</summary>
+    internal Stack<Page> SparePages { get; } = [];
+
     /// <summary>For building one entry or head.</summary>
     internal ByteBuffer Scratch { get; } = new();
 
@@ -85,7 +91,7 @@ public sealed class Keyspace
     public bool TryReadField(ReadOnlySpan<byte> key, ReadOnlySpan<byte> field, ByteBuffer to)
     {
         Scratch.Clear();
-        if (Staged.Find(key).Type != KeyType.Hash || !Staged.TryRead(key, Scratch)) return false;
+        if (Staged.ReadIf(key, KeyType.Hash, Scratch).Type != KeyType.Hash) return false;
         var hash = Create(KeyType.Hash);
         hash.Load(Scratch.Span, expiresAt: 0);
         bool found = hash.Table.TryFind(field, out var entry);
@@ -110,13 +116,12 @@ public sealed class Keyspace
     public Collection? Open(ReadOnlySpan<byte> key, KeyType type)
     {
         if (FindOpen(key) is { } open) return open.Type == type ? open : null;
-        var stored = Staged.Find(key);
+        Scratch.Clear();
+        var stored = Staged.ReadIf(key, type, Scratch);
         if (stored.Exists && stored.Type != type) return null;
         var collection = Create(type);
         Name(collection, key);
-        if (!stored.Exists) return collection;
-        Scratch.Clear();
-        if (Staged.TryRead(key, Scratch)) collection.Load(Scratch.Span, stored.ExpiresAt);
+        if (stored.Exists) collection.Load(Scratch.Span, stored.ExpiresAt);
         return collection;
     }
 
@@ -242,6 +247,7 @@ public sealed class Keyspace
     private Collection? FindOpen(ReadOnlySpan<byte> key)
     {
         if (_byName.Count == 0) return null;
+        if (_open is [{ HasKey: true } only] && key.SequenceEqual(only.Key.Span)) return only;
         var open = _byName.GetValueOrDefault(HashOf(key));
         while (open is not null && !(open.HasKey && key.SequenceEqual(open.Key.Span))) open = open.SameHash;
         return open;

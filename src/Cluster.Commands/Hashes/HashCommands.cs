@@ -43,7 +43,12 @@ internal static class HashCommands
         added = 0;
         if (call.Count % 2 != 0) return call.FailArity();
         if (!call.TryOpen(1, KeyType.Hash, out var hash)) return false;
-        for (int i = 2; i < call.Count; i += 2) added += hash.Table.Set(call[i], call[i + 1]) ? 1 : 0;
+        for (int i = 2; i < call.Count; i += 2)
+        {
+            hash.Table.LookAhead(call.Arguments, i, first: 2, stride: 2);
+            if (hash.Table.Set(call[i], call[i + 1])) added++;
+        }
+
         call.Keys.Notify(KeyEvent.Hash, "hset"u8, call[1]);
         return true;
     }
@@ -65,7 +70,11 @@ internal static class HashCommands
     {
         if (!call.TryOpen(1, KeyType.Hash, out var hash)) return;
         call.Reply.ArrayHeader(call.Count - 2);
-        for (int i = 2; i < call.Count; i++) ReplyValue(ref call, hash, i);
+        for (int i = 2; i < call.Count; i++)
+        {
+            hash.Table.LookAhead(call.Arguments, i, first: 2);
+            ReplyValue(ref call, hash, i);
+        }
     }
 
     private static void ReplyValue(ref CommandCall call, Collection hash, int field)

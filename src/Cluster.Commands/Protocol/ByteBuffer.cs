@@ -17,10 +17,10 @@ public class ByteBuffer : IBufferWriter<byte>
     public void Clear() => Length = 0;
 
     /// <summary>Clears it and gives up a large array.</summary>
-    public void Reset()
+    public void Reset(int keptBytesMax = KeptBytesMax)
     {
         Length = 0;
-        if (_bytes.Length > KeptBytesMax) _bytes = [];
+        if (_bytes.Length > keptBytesMax) _bytes = [];
     }
 
     public void Truncate(int length) => Length = Math.Min(Length, length);

@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using System.Runtime.Intrinsics;
 
 namespace Cluster.Commands;
 
@@ -10,6 +11,47 @@ public static class Varint
         ulong rest = (ulong)value;
         for (; rest >= 0x80; rest >>= 7) to.Append((byte)(rest | 0x80));
         to.Append((byte)rest);
+    }
+
+    /// <summary>Appends all the numbers. Sixteen small ones take one step.</summary>
+    public static void AppendVarints(this ByteBuffer to, ReadOnlySpan<uint> values)
+    {
+        var bytes = to.GetSpan(5 * values.Length);
+        int at = 0;
+        for (; values.Length >= 16; values = values[16..], at += 16)
+        {
+            var (a, b) = (Vector128.Create(values), Vector128.Create(values[4..]));
+            var (c, d) = (Vector128.Create(values[8..]), Vector128.Create(values[12..]));
+            if (((a | b | c | d) >>> 7) != Vector128<uint>.Zero) break;
+            Vector128.Narrow(Vector128.Narrow(a, b), Vector128.Narrow(c, d)).CopyTo(bytes[at..]);
+        }
+
+        foreach (uint value in values)
+        {
+            uint rest = value;
+            for (; rest >= 0x80; rest >>= 7) bytes[at++] = (byte)(rest | 0x80);
+            bytes[at++] = (byte)rest;
+        }
+
+        to.Advance(at);
+    }
+
+    /// <summary>Reads numbers of up to 32 bits until the bytes end, and returns how many. Sixteen small ones take one step.</summary>
+    public static int ReadAll(ReadOnlySpan<byte> from, Span<uint> to)
+    {
+        int count = 0;
+        for (; from.Length >= 16 && Vector128.Create(from) is var bytes && bytes.ExtractMostSignificantBits() == 0; from = from[16..])
+        {
+            var (low, high) = Vector128.Widen(bytes);
+            Vector128.WidenLower(low).CopyTo(to[count..]);
+            Vector128.WidenUpper(low).CopyTo(to[(count + 4)..]);
+            Vector128.WidenLower(high).CopyTo(to[(count + 8)..]);
+            Vector128.WidenUpper(high).CopyTo(to[(count + 12)..]);
+            count += 16;
+        }
+
+        for (int at = 0; at < from.Length;) to[count++] = (uint)Read(from, ref at);
+        return count;
     }
 
     /// <summary>Reads the number at the offset and moves past it.</summary>

@@ -39,7 +39,12 @@ internal static class SetCommands
     {
         if (!call.TryOpen(1, KeyType.Set, out var set)) return;
         long added = 0;
-        for (int i = 2; i < call.Count; i++) added += set.Table.Add(call[i], default) ? 1 : 0;
+        for (int i = 2; i < call.Count; i++)
+        {
+            set.Table.LookAhead(call.Arguments, i, first: 2);
+            if (set.Table.Add(call[i], default)) added++;
+        }
+
         if (added > 0) call.Keys.Notify(KeyEvent.Set, "sadd"u8, call[1]);
         call.Reply.Integer(added);
     }

@@ -1,4 +1,5 @@
 using Cluster.Actors.Shards.Core;
+using Cluster.Storage;
 
 namespace Cluster.Actors.Shards;
 
@@ -11,12 +12,20 @@ internal sealed partial class CommandEvaluator
     /// <summary>Arguments of a larger command gain nothing from a run.</summary>
     private const int RunCommandBytesMax = 4096;
 
+    /// <summary>A run holds all its pages until it ends, and is evaluated twice if it runs out of steps. Both grow with this.</summary>
+    private const int RunArgumentsMax = 512;
+
     /// <summary>The end of the run that begins at that command. A run has only reads or only writes.</summary>
     private int EndOfRun(CommandBatch batch, int from)
     {
         if (batch[from].Kind != CommandKind.Call || from == batch.Count - 1 || _fetched is not null || Finished is not null) return from;
         int end = from;
-        while (end < batch.Count && end - from < RunCommandsMax && batch[end].IsWrite == batch[from].IsWrite && MayJoin(batch, end)) end++;
+        for (int arguments = 0; end < batch.Count && end - from < RunCommandsMax; end++)
+        {
+            if (batch[end].IsWrite != batch[from].IsWrite || !MayJoin(batch, end)) break;
+            if ((arguments += batch.CallArguments(end).Count) > RunArgumentsMax) break;
+        }
+
         return end;
     }
 
@@ -30,6 +39,26 @@ internal sealed partial class CommandEvaluator
             Group: CommandGroup.Hash or CommandGroup.List or CommandGroup.Set or CommandGroup.SortedSet or CommandGroup.Stream,
         };
 
+    /// <summary>
+    /// Lets the processor fetch what the next commands will read: the buckets of the collection that is open, or else their heads. That a
+    /// command's member is its second argument, or the last for a sorted set, is only a guess. Returns the first command that is left.
+    /// </summary>
+    private int Announce(CommandBatch batch, int from, int end, bool isOpen)
+    {
+        end = Math.Min(end, from + ShardStore.PrefetchMax);
+        if (isOpen && Keyspace.KeptOpen is null or { Table.IsInline: true }) return end;
+        for (int i = from; i < end; i++)
+        {
+            var arguments = batch.CallArguments(i);
+            if (!isOpen || Keyspace.KeptOpen is not { } open || !arguments[1].SequenceEqual(batch.CallArguments(from)[1]))
+                _staged.Expect(arguments[1]);
+            else if (arguments.Count > 2) open.Table.Expect(arguments[open.Type == KeyType.SortedSet ? arguments.Count - 1 : 2]);
+        }
+
+        _staged.Prefetch();
+        return end;
+    }
+
     /// <summary>Returns false, with nothing changed, if the commands must be evaluated one by one. Some may be deferred then.</summary>
     private bool TryEvaluateRun(CommandBatch batch, int from, int end, ref ReplyDependency dependency)
     {
@@ -38,9 +67,11 @@ internal sealed partial class CommandEvaluator
         try
         {
             var own = ReplyDependency.None;
-            for (int i = from; i < end; i++)
+            for (int i = from, announced = from; i < end; i++)
             {
+                bool isOpen = Keyspace.KeepsOpen;
                 Keyspace.KeepsOpen = i < last && batch.CallArguments(i)[1].SequenceEqual(batch.CallArguments(i + 1)[1]);
+                if (i >= announced && (isOpen || !Keyspace.KeepsOpen)) announced = Announce(batch, i, end, isOpen);
                 if (!Limiter.Admits(batch, i) || !TryRunStaged(batch, i, out own) || batch.IsRefused(i)) return Drop();
             }
 

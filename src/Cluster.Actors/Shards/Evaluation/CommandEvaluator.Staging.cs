@@ -15,6 +15,15 @@ internal sealed partial class CommandEvaluator
     /// <summary>The limit for a forwarded command. Its reply must fit in one message with the earlier replies.</summary>
     private const int ForwardedReplyBytesMax = Peers.PeerItem.BytesMax - (64 << 10);
 
+    /// <summary>
+    /// Appending and committing a page takes several times as long as changing it. That counts against the turn, but not against the
+    /// command, because a worker could not take it over.
+    /// </summary>
+    private const int StepsPerOperation = 40;
+
+    /// <summary>The limit on batches per wake-up suffices for smaller records.</summary>
+    private const int FewOperations = 64;
+
     private readonly StagedKeys _staged;
     private readonly NestedCommands _nested;
     private readonly ReplyBuffer _reply;
@@ -229,6 +238,9 @@ internal sealed partial class CommandEvaluator
         var result = _store.AppendKeys(_term, _store.Stamp(_clock), session, writes.Bytes, writes.Operations);
         if (isWrite || !result.Appended) Appended(batch, index, result);
         if (!result.Appended) return ReplyDependency.None;
+        // Other commands have waited for a long one already, so its record does not hold them up further.
+        if (from == this && _hasCalled && writes.Operations.Length > FewOperations)
+            TurnSteps += (long)writes.Operations.Length * StepsPerOperation;
         // In this order, so that a key which a script has read and then written is invalidated.
         Events?.Add(result.Lsn, batch.Stamp.Id, from._staged.Events);
         NoteChanges(batch, writes.Bytes, writes.Operations, result.Lsn);

@@ -32,6 +32,8 @@ internal sealed partial class StagedKeys : IStagedKeys
 
     private readonly ShardStore _store;
     private readonly HybridClock _clock;
+    private readonly KeyHash[] _expected = new KeyHash[ShardStore.PrefetchMax];
+    private int _expectedCount;
     private KeyView _view;
     private ValueFetch? _fetched;
     private long _ownerLsn;
@@ -97,9 +99,11 @@ internal sealed partial class StagedKeys : IStagedKeys
     }
 
     /// <summary>An expired key is deleted along with the other writes (S11).</summary>
-    public KeyLookup Lookup(ReadOnlySpan<byte> key)
+    public KeyLookup Lookup(ReadOnlySpan<byte> key) => Lookup(key, _store.HashOf(key));
+
+    private KeyLookup Lookup(ReadOnlySpan<byte> key, in KeyHash hash)
     {
-        var lookup = LookupExpiredToo(key);
+        var lookup = LookupExpiredToo(hash);
         if (!lookup.IsExpired(ClusterTime)) return lookup;
         if (_view != KeyView.Committed)
         {
@@ -115,12 +119,13 @@ internal sealed partial class StagedKeys : IStagedKeys
     /// <summary>Gives up the pages of a key that is about to be replaced or deleted.</summary>
     public void Release(ReadOnlySpan<byte> key)
     {
-        var lookup = LookupExpiredToo(key);
+        var lookup = LookupExpiredToo(_store.HashOf(key));
         if (KeyTags.HasPages(lookup.Tag)) DiscardPages(key, lookup);
     }
 
     /// <summary>Copies a range of a value that was just looked up. Returns false if another key has the same hash.</summary>
-    public bool TryCopy(ReadOnlySpan<byte> key, ValueLocation location, int offset, Span<byte> to)
+    /// <param name="whole">The key's hash if the range is the whole value, which may then come from the cache.</param>
+    public bool TryCopy(ReadOnlySpan<byte> key, ValueLocation location, int offset, Span<byte> to, KeyHash? whole = null)
     {
         if ((_readBytes += to.Length) > ReadBytesMax && _view != KeyView.Frozen) throw StagedWrites.TooLarge();
         if (StagedWrites.Holds(location))
@@ -130,6 +135,7 @@ internal sealed partial class StagedKeys : IStagedKeys
         }
 
         var outcome = _view == KeyView.Frozen ? ReadFromDisk(key, location, offset, to)
+            : whole is { } hash ? _store.ReadWholeFromMemory(hash, location, key, to)
             : offset == 0 ? _store.ReadFromMemory(location, key, to)
             : _store.ReadRangeFromMemory(location, key, offset, to, out _);
         if (outcome is ValueReadOutcome.NotInMemory or ValueReadOutcome.Gone)
@@ -145,19 +151,24 @@ internal sealed partial class StagedKeys : IStagedKeys
     public StoredKey Find(ReadOnlySpan<byte> key)
     {
         Keyspace.Spend(1 + key.Length / 128);
-        var lookup = Lookup(key);
-        return lookup.Found ? new StoredKey(true, lookup.Tag, Math.Max(0, lookup.ValueLength(key.Length)), lookup.ExpiresAt) : default;
+        return Describe(key, Lookup(key));
+    }
+
+    public StoredKey ReadIf(ReadOnlySpan<byte> key, KeyType type, ByteBuffer to)
+    {
+        Keyspace.Spend(1 + key.Length / 128);
+        var hash = _store.HashOf(key);
+        var lookup = Lookup(key, hash);
+        var stored = Describe(key, lookup);
+        return !stored.Exists || stored.Type != type || TryAppendValue(key, hash, lookup, to) ? stored : default;
     }
 
     public bool TryRead(ReadOnlySpan<byte> key, ByteBuffer to)
     {
-        var lookup = Lookup(key);
-        if (!lookup.Found) return false;
-        int before = to.Length, length = Math.Max(0, lookup.ValueLength(key.Length));
-        Keyspace.Spend(10 + length / 1024);
-        if (TryCopy(key, lookup.Location, 0, to.Reserve(length))) return true;
-        to.Truncate(before);
-        return false;
+        var hash = _store.HashOf(key);
+        _store.PrefetchCached(hash);
+        var lookup = Lookup(key, hash);
+        return lookup.Found && TryAppendValue(key, hash, lookup, to);
     }
 
     public void ReadRange(ReadOnlySpan<byte> key, int offset, Span<byte> to)
@@ -177,6 +188,18 @@ internal sealed partial class StagedKeys : IStagedKeys
     {
         Keyspace.Spend(4);
         Writes.Remove(key);
+    }
+
+    /// <summary>Only the shard's actor may look at the directory without a guard.</summary>
+    public void Expect(ReadOnlySpan<byte> key)
+    {
+        if (_view != KeyView.Frozen && _expectedCount < _expected.Length) _expected[_expectedCount++] = _store.HashOf(key);
+    }
+
+    public void Prefetch()
+    {
+        if (_expectedCount > 1) _store.Prefetch(_expected.AsSpan(0, _expectedCount));
+        _expectedCount = 0;
     }
 
     public PageOwner NewOwner() => new(_ownerLsn, _owners++);
@@ -202,9 +225,20 @@ internal sealed partial class StagedKeys : IStagedKeys
         if (IsOpen) Events.CheckSize();
     }
 
-    private KeyLookup LookupExpiredToo(ReadOnlySpan<byte> key)
+    private static StoredKey Describe(ReadOnlySpan<byte> key, in KeyLookup lookup) =>
+        lookup.Found ? new StoredKey(true, lookup.Tag, Math.Max(0, lookup.ValueLength(key.Length)), lookup.ExpiresAt) : default;
+
+    private bool TryAppendValue(ReadOnlySpan<byte> key, in KeyHash hash, in KeyLookup lookup, ByteBuffer to)
     {
-        var hash = _store.HashOf(key);
+        int before = to.Length, length = Math.Max(0, lookup.ValueLength(key.Length));
+        Keyspace.Spend(10 + length / 1024);
+        if (TryCopy(key, lookup.Location, 0, to.Reserve(length), hash)) return true;
+        to.Truncate(before);
+        return false;
+    }
+
+    private KeyLookup LookupExpiredToo(in KeyHash hash)
+    {
         if (Writes.TryFind(hash, out var lookup)) return lookup;
         lookup = _view == KeyView.Newest ? _store.Find(hash) : _store.FindCommitted(hash);
         Seen = Lsn.Max(Seen, lookup.PendingLsn);

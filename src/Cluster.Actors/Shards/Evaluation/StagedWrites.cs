@@ -16,7 +16,7 @@ internal sealed class StagedWrites(ShardStore store)
     /// <summary>The file number that marks a staged value. Real files are numbered upward from the low end.</summary>
     private const uint StagedFile = uint.MaxValue;
 
-    private const int KeptMax = 256;
+    private const int KeptMax = 1024;
 
     private readonly PooledBytes _bytes = new();
     private readonly List<KeyOperation> _operations = [];

@@ -25,6 +25,25 @@ public sealed class CostlyCommandTests : PartTestKit
         Assert.Equal([":1000", "$-1"], Replies);
     }
 
+    [Fact]
+    public void A_short_command_that_writes_many_pages_spends_the_turn()
+    {
+        Parts.Executor.Execute(Calls(1, ["rpush", "list", .. Enumerable.Repeat(new string('e', 201), 300)]));
+        Assert.False(Parts.Executor.RunsAlone);
+        Assert.True(Parts.Executor.IsTurnSpent);
+    }
+
+    [Theory]
+    [InlineData(1, 1)]
+    [InlineData(200, 2)]
+    [InlineData(300, 4)]
+    public void A_run_of_commands_ends_before_it_has_too_many_arguments(int elements, int records)
+    {
+        var before = Store.LastLsn;
+        Parts.Executor.Execute(Calls(4, ["rpush", "list", .. Enumerable.Repeat("e", elements)]));
+        Assert.Equal(records, Store.LastLsn - before);
+    }
+
     [Theory]
     [InlineData("for i = 1, 50 do redis.call('del', 'k'); redis.call('setrange', 'k', 500000, 'x') end")]
     [InlineData("redis.call('setrange', 'k', 500000, 'x'); for i = 1, 50 do redis.call('getrange', 'k', 0, 0) end")]

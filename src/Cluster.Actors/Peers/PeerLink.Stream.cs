@@ -129,6 +129,8 @@ public sealed partial class PeerLink
     {
         try
         {
+            // The reply may have been queued after this turn began.
+            if (message is ForwardReply) AppendBrokerItems();
             Append(shard, message);
         }
         finally

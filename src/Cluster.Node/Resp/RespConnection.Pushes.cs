@@ -28,9 +28,6 @@ internal sealed partial class RespConnection
     /// <summary>Counts memory that the node holds for this client. Any thread.</summary>
     public void Charge(long bytes) => _lane.Charge(bytes);
 
-    /// <summary>For a late command: no reply is sent, and its round does not end, until the other nodes have caught up.</summary>
-    public void AwaitPeers(Broker broker) => _sink.Unconfirmed = broker;
-
     /// <summary>For a late command whose replies count as pushes. They are sent even after CLIENT REPLY OFF.</summary>
     public void RunUnmuted(LateHandler handler, in LateCall call, ref RespOutput output)
     {

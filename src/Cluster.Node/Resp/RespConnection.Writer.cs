@@ -24,14 +24,12 @@ internal sealed partial class RespConnection
             }
 
             var round = _ring[_head % RoundsMax]!;
-            for (int i = 0; i < round.Batches; i++) round.Batch(i).RejectReorderedReads();
-            if (!round.Blocks) services.Metrics.CommandDurations.RecordSince(round.SubmittedAt, round.Commands);
-            Volatile.Write(ref _replyBytesEach, round.ReplyBytes / round.Commands);
-            _window.Complete(round.Cost, round.CostInFlight, round.Millis);
+            Complete(round);
             try
             {
                 round.Report(services, session);
                 if (_sink.IsClosed) DropUnread(round);
+                else if (round.IsDeserted()) round.Drop();
                 else if (round.IsMuted) await DiscardRepliesAsync(round).ConfigureAwait(false);
                 else if (_lane.HasChainEnded || round.ReplyBytes > ReplySink.SliceBytes || round.ListsKeys)
                     await StreamAsync(round, _sink).ConfigureAwait(false);
@@ -39,20 +37,26 @@ internal sealed partial class RespConnection
             }
             catch (Exception e)
             {
-                // A partial reply may be in the pipe, so nothing more can be sent on this connection.
-                _failure = e;
-                round.Drop();
-                Abandon();
+                Fail(round, e);
             }
 
             // Deferred commands may have been dropped with their replies. Later ones must not run without them.
             if (_sink.IsClosed && _lane.HasChainEnded) Abandon();
-            if (_sink.Unconfirmed is not null) await _sink.ConfirmAsync().ConfigureAwait(false);
-            Volatile.Write(ref _head, _head + 1);
+            if (_sink.Unconfirmed is not null && round.ChangesSubscriptions)
+            {
+                await ConfirmSubscriptionsAsync().ConfigureAwait(false);
+            }
+            else
+            {
+                if (_sink.Unconfirmed is not null) await _sink.ConfirmAsync().ConfigureAwait(false);
+                Volatile.Write(ref _head, _head + 1);
+            }
+
             if (IsHeadComplete && !_sink.IsFull) continue;
+            // In one packet with the reply, so that a client's cache has dropped a key when its write returns.
+            if (Volatile.Read(ref _pushes) is { Bytes: > 0 } caused) await SendPushesAsync(caused, flushes: false).ConfigureAwait(false);
             await _sink.FlushAsync().ConfigureAwait(false);
-            if (Interlocked.Exchange(ref _readsAhead, 0) == 1) CancelRead();
-            _roomAvailable.Set();
+            WakeReaderForRoom();
         }
 
         if (EvictedBecause is not { } reason || _sink.IsClosed) return;
@@ -60,6 +64,28 @@ internal sealed partial class RespConnection
         output.Error("ERR closing the connection: " + reason);
         output.Flush();
         await _sink.FlushAsync().ConfigureAwait(false);
+    }
+
+    private void Complete(ReplyRound round)
+    {
+        for (int i = 0; i < round.Batches; i++) round.Batch(i).RejectReorderedReads();
+        if (!round.Blocks) services.Metrics.CommandDurations.RecordSince(round.SubmittedAt, round.Commands);
+        Volatile.Write(ref _replyBytesEach, round.ReplyBytes / round.Commands);
+        _window.Complete(round.Cost, round.CostInFlight, round.Millis);
+    }
+
+    /// <summary>A partial reply may be in the pipe, so nothing more can be sent on this connection.</summary>
+    private void Fail(ReplyRound round, Exception cause)
+    {
+        _failure = cause;
+        round.Drop();
+        Abandon();
+    }
+
+    private void WakeReaderForRoom()
+    {
+        if (Interlocked.Exchange(ref _readsAhead, 0) == 1) CancelRead();
+        _roomAvailable.Set();
     }
 
     private async ValueTask StreamAsync(ReplyRound round, ReplySink sink)

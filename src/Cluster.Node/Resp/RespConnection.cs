@@ -162,7 +162,7 @@ internal sealed partial class RespConnection(RespServices services, ClientSessio
     private bool HasRoom()
     {
         long outstanding = _tail - Volatile.Read(ref _head);
-        if (outstanding == 0) return true;
+        if (outstanding == 0) return !(_waitsForAnswers && _isUnconfirmed);
         if (outstanding >= RoundsMax || _waitsForAnswers || _lane.HasChainEnded) return false; // I1, I3
         if (!_window.HasRoom) return false;
         return Volatile.Read(ref _replyBytesEach) <= RoundReplyBytesAim / RoundsMax && _lane.HeldBytes - _inputBytes < RingBytesMax;
@@ -179,7 +179,7 @@ internal sealed partial class RespConnection(RespServices services, ClientSessio
             if (_dropsInput) return false;
             if (_lane.HasChainEnded) _chain = ReplyAllowance.NewChain();
             _lane.HasChainEnded = false;
-            _commands.AllAnswered();
+            if (!_isUnconfirmed) _commands.AllAnswered();
         }
 
         ref var slot = ref _ring[_tail % RoundsMax];

@@ -72,12 +72,13 @@ public sealed class BlockingTests : NodeClients
         Assert.Equal("*-1 $-1", (await RunAsync(Main, "MULTI", "BLPOP k 0", "BRPOPLPUSH k to 0", "EXEC"))[^1]);
 
     [Fact]
-    public async Task A_client_that_disconnects_loses_its_turn_and_the_rest_of_its_pipeline()
+    public async Task A_client_that_disconnects_loses_its_turn_its_reply_and_the_rest_of_its_pipeline()
     {
         var gone = await BlockAsync("BLPOP k 0\r\nSET after 1");
         var next = await BlockAsync("BLPOP k 0");
         gone.CloseOutput();
         await gone.Ended;
+        await Assert.ThrowsAsync<EndOfStreamException>(gone.ReplyAsync);
         Assert.Equal([":0", ":1"], await RunAsync(Main, "EXISTS after", "RPUSH k a"));
         Assert.Equal(["k a"], await WordsAsync(next));
     }

@@ -120,6 +120,15 @@ internal sealed class RespClient : IAsyncDisposable
         return text.ToString().Replace("\r\n", "|").TrimEnd('|');
     }
 
+    /// <summary>All bytes that have arrived, when there are any. A flush is never split.</summary>
+    public async Task<string> FlushedAsync()
+    {
+        var result = await _toClient.Reader.ReadAsync().AsTask().WaitAsync(Patience);
+        string text = Encoding.Latin1.GetString(result.Buffer.ToArray());
+        _toClient.Reader.AdvanceTo(result.Buffer.End);
+        return text;
+    }
+
     private async Task ReplyAsync(StringBuilder text)
     {
         string line = await TakeLineAsync();

@@ -50,6 +50,18 @@ public sealed class TrackingTests : NodeClients
         }
     }
 
+    [Fact]
+    public async Task The_invalidation_for_an_own_write_is_sent_with_its_reply()
+    {
+        var cache = await ConnectAsync("HELLO 3", "CLIENT TRACKING ON");
+        for (int i = 0; i < 200; i++)
+        {
+            await cache.CallAsync("GET", "k");
+            await cache.SendAsync($"SET k {i}\r\n");
+            Assert.Equal("+OK\r\n>2\r\n$10\r\ninvalidate\r\n*1\r\n$1\r\nk\r\n", await cache.FlushedAsync());
+        }
+    }
+
     [Theory]
     [InlineData("EVAL")]
     [InlineData("EVAL_RO")]

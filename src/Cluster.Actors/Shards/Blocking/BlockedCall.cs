@@ -39,7 +39,7 @@ public sealed class BlockedCall(ShardQueue queue, long timeoutMillis, BlockedCal
 
     object IBatchOwner.Lane => Batch!.Owner!.Lane;
 
-    internal WaitEnd EndedBy => (WaitEnd)Volatile.Read(ref _end);
+    public WaitEnd EndedBy => (WaitEnd)Volatile.Read(ref _end);
 
     /// <summary>The client's batch. Null unless the call has begun and is not done.</summary>
     internal CommandBatch? Batch { get; private set; }

@@ -16,6 +16,7 @@ internal sealed partial class CommandRouter
     public void ChangeSubscriptions(LateHandler handler, CommandArguments arguments)
     {
         _changesSubscriptions = true;
+        _round.ChangesSubscriptions = !_collecting;
         Late(handler, arguments);
     }
 

@@ -1,3 +1,5 @@
+using Cluster.Actors.Shards;
+
 namespace Cluster.Node.Resp;
 
 // Rounds of a command that may wait.
@@ -16,5 +18,14 @@ internal sealed partial class ReplyRound
         foreach (var part in parts) least = Math.Min(least, _batches[part.Batch].ReplyTo(part.Index).Integer);
         if (withLocal) output.Raw("*2\r\n:1\r\n"u8);
         output.Integer(least);
+    }
+
+    /// <summary>The client closed its side while it waited, and got no element. As in Redis, it gets no reply.</summary>
+    public bool IsDeserted()
+    {
+        if (!Blocks) return false;
+        foreach (var batch in _batches)
+            if (batch.Blocked is { EndedBy: WaitEnd.ClientGone } && batch.ReplyTo(0).Kind == ReplyKind.Error) return true;
+        return false;
     }
 }

@@ -32,6 +32,9 @@ internal sealed partial class ReplyRound
     private readonly record struct LateCommand(
         LateHandler Handler, ClientSession Session, Broker Broker, bool IsInTransaction, int FirstArgument, int Arguments);
 
+    /// <summary>It ends with a change of subscriptions outside a transaction. Only such changes follow until it is answered.</summary>
+    public bool ChangesSubscriptions { get; set; }
+
     public void AddLate(LateHandler handler, in LateCall call)
     {
         _plans.Add(new Plan(PlanKind.Late, _late.Count, 0));

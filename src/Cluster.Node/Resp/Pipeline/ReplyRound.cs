@@ -99,7 +99,7 @@ internal sealed partial class ReplyRound(ConnectionLane lane) : IBatchOwner
 
     public void Begin(int protocol)
     {
-        WaitsForAnswers = Blocks = false;
+        WaitsForAnswers = Blocks = ChangesSubscriptions = false;
         Protocol = protocol;
         Sealed = false;
         ClearStatistics();

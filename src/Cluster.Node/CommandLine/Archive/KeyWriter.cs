@@ -85,7 +85,9 @@ internal sealed partial class KeyWriter(string address, bool onlyMissing, Cancel
                 }
                 catch (IOException e)
                 {
-                    throw Refusal($"the connection to {node.Key} failed: {e.Message}");
+                    bool mayLackTls = Written + Kept == 0 && !address.StartsWith(Tls, StringComparison.Ordinal);
+                    string hint = mayLackTls ? $" (if the node uses TLS, write {Tls}{address})" : "";
+                    throw Refusal($"the connection to {node.Key} failed: {e.Message.TrimEnd('.')}{hint}");
                 }
             }
         }

@@ -102,6 +102,27 @@ public sealed class BlockingTests : ShardTestKit
     }
 
     [Fact]
+    public async Task A_group_read_that_only_created_its_consumer_waits_on_at_the_next_leader()
+    {
+        using var shards = Start();
+        var (leader, followers) = await RolesOf(shards);
+        await Run(leader, "XGROUP CREATE s g $ MKSTREAM");
+        var committed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        shards.Network.Passes = (from, _, message) =>
+        {
+            if (from != leader.Id || message is not ForwardReply) return true;
+            committed.TrySetResult();
+            return false;
+        };
+        var waiter = Begin(followers[0], "XREADGROUP GROUP g c BLOCK 0 STREAMS s >");
+        await committed.Task.WaitAsync(Patience);
+        await leader.Kill();
+        await Until(() => waiter.Call.IsWaiting || waiter.Reply.IsCompleted);
+        await Run(followers[1], "XADD s 1-1 field entry");
+        Assert.Contains("entry", await waiter.Reply, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task An_outage_ends_no_wait_with_an_error()
     {
         using var shards = Start(writeTimeoutMillis: 700);

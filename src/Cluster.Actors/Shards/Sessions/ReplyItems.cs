@@ -115,7 +115,9 @@ internal static class ReplyItems
         // A different command may reuse the stamp. Its owner could not read this reply.
         bool isTransaction = batch[index].Kind == CommandKind.Transaction;
         if (isTransaction ? kind is not (ItemKind.Array or ItemKind.Nil or ItemKind.Error) : kind == ItemKind.Array) return false;
-        if (kind != ItemKind.Error && (kind == ItemKind.Resp) != (batch[index].Kind == CommandKind.Call)) return false;
+        // A try that takes nothing may still write, as XREADGROUP does for its consumer. Its reply is a WaitReply without a registration.
+        bool waits = kind == ItemKind.Bulk && (batch[index].Flags & CommandFlags.Try) != 0;
+        if (kind != ItemKind.Error && !waits && (kind == ItemKind.Resp) != (batch[index].Kind == CommandKind.Call)) return false;
         switch (kind)
         {
             case ItemKind.Ok:

@@ -26,6 +26,9 @@ public sealed record ClusterSettings
 
     public required int Shards { get; init; }
 
+    /// <summary>The count is a number and not `auto`.</summary>
+    public bool NamesShards { get; init; }
+
     public required int Replicas { get; init; }
 
     /// <summary>With 0 the node only joins an existing cluster. `auto` is already resolved.</summary>

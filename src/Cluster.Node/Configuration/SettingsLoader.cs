@@ -95,6 +95,7 @@ public static class SettingsLoader
             DataDir = Folder(reader),
             Region = reader.Text("cluster.region"),
             Shards = ShardsOf(reader, expect),
+            NamesShards = reader.Text("cluster.shards") != "auto",
             Replicas = reader.Integer("cluster.replicas", 1, 7),
             BootstrapExpect = expect,
             CommitPolicy = CommitPolicyOf(reader),

@@ -245,6 +245,9 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
     private HostedShards OpenShards(TopologyContent topology)
     {
         _storage!.BelongTo(topology.ClusterId);
+        if (_settings.NamesShards && _settings.Shards != topology.ShardCount)
+            _log.LogWarning("cluster.shards = {Wanted} has no effect: this cluster was formed with {Shards}. "
+                + "Another count needs new data folders", _settings.Shards, topology.ShardCount);
         if (_settings.Archive is { } archive)
         {
             var root = ArchiveHosting.RootOf(archive, topology.Lineage);

@@ -31,6 +31,20 @@ public class OneNodeTests
     }
 
     [Fact]
+    public async Task Another_shard_count_for_an_existing_folder_gives_a_warning()
+    {
+        using var folder = new TemporaryFolder();
+        foreach (var (shards, warns) in new[] { ("2", false), ("auto", false), ("1", true) })
+        {
+            using var node = NodeProcess.StartNode(folder.Path, $"cluster.shards={shards}");
+            await node.ReadyAsync();
+            node.Terminate();
+            Assert.Equal(0, await node.ExitCodeAsync());
+            Assert.Equal(warns, node.Errors.Contains("has no effect: this cluster was formed with 2", StringComparison.Ordinal));
+        }
+    }
+
+    [Fact]
     public async Task SIGTERM_ends_the_node_with_code_0_and_nothing_on_stdout_but_the_ready_line()
     {
         using var folder = new TemporaryFolder();

@@ -1,3 +1,5 @@
+using Cluster.Actors.Dispatch;
+
 namespace Cluster.Node.Resp;
 
 // The writer: answers the rounds in order.
@@ -24,6 +26,8 @@ internal sealed partial class RespConnection
             }
 
             var round = _ring[_head % RoundsMax]!;
+            // A few bytes of PUBLISH or PUBSUB can take seconds, depending on the subscriptions.
+            if (round.HasLate) await WorkLoop.LeaveAsync();
             Complete(round);
             try
             {

@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.IO.Pipelines;
 using System.Text;
+using Cluster.Actors.Dispatch;
 using Cluster.Actors.Shards.Core;
 using Cluster.Actors.Topology;
 using Cluster.Node.Resp;
@@ -54,12 +55,12 @@ internal sealed class RespClient : IAsyncDisposable
     {
     }
 
-    public RespClient(RespServices services)
+    public RespClient(RespServices services, WorkLoop? loop = null)
     {
         Services = services;
         var session = Services.NewSession(null, null);
         Services.Clients.Add(session);
-        var connection = new RespConnection(Services, session, new Duplex(_toServer.Reader, _toClient.Writer));
+        var connection = new RespConnection(Services, session, new Duplex(_toServer.Reader, _toClient.Writer), loop);
         _server = Task.Run(async () =>
         {
             try

@@ -35,6 +35,9 @@ internal sealed partial class ReplyRound
     /// <summary>It ends with a change of subscriptions outside a transaction. Only such changes follow until it is answered.</summary>
     public bool ChangesSubscriptions { get; set; }
 
+    /// <summary>It has a late command, perhaps in a transaction.</summary>
+    public bool HasLate => _late.Count > 0 || _nested.Exists(static commands => commands.HasLate);
+
     public void AddLate(LateHandler handler, in LateCall call)
     {
         _plans.Add(new Plan(PlanKind.Late, _late.Count, 0));

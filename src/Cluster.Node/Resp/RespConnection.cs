@@ -52,8 +52,8 @@ internal sealed partial class RespConnection(RespServices services, ClientSessio
     private bool _waitsForAnswers;
     private bool _hasParsedCommand;
 
-    /// <summary>The client has sent a command that waits for a file, perhaps in a transaction. Its commands run off the loop now.</summary>
-    private bool _mayBlock;
+    /// <summary>A command that <see cref="MayTakeLong"/> has come. The reader stays off the loop for this input or transaction.</summary>
+    private bool _avoidsLoop;
 
     private volatile bool _readerDone;
     private volatile bool _dropsInput;
@@ -110,7 +110,7 @@ internal sealed partial class RespConnection(RespServices services, ClientSessio
         {
             // A node that stops finishes a short pipeline, but not the backlog of a bulk loader.
             if (stopping.IsCancellationRequested && (_sink.IsClosed || _received.Length > PipelineWindow.BytesAtStart)) return;
-            if (_mayBlock) await WorkLoop.LeaveAsync();
+            if (_avoidsLoop) await WorkLoop.LeaveAsync();
             bool lacksRoom;
             lock (_submitting)
             {
@@ -128,6 +128,7 @@ internal sealed partial class RespConnection(RespServices services, ClientSessio
             }
 
             if (hasEnded || session.Closing) return;
+            _avoidsLoop &= _commands.Transaction is { IsOpen: true };
             _isInputDue = !lacksRoom && (_received.Length > 0 || !session.IsKnown);
             var result = await input.ReadAsync(CancellationToken.None).ConfigureAwait(false);
             _isInputDue = false;
@@ -143,6 +144,11 @@ internal sealed partial class RespConnection(RespServices services, ClientSessio
             if (result.IsCompleted && _commands.EndWaits(WaitEnd.ClientGone)) return;
         }
     }
+
+    /// <summary>It visits every client of the node, or waits for a file.</summary>
+    private static bool MayTakeLong(CommandArguments arguments) => arguments.Count > 0 && (arguments.Is(0, "INFO"u8)
+        || arguments.Is(0, "LATENCY"u8) || AclCommand.UsesFile(arguments)
+        || (arguments.Count > 1 && arguments.Is(0, "CLIENT"u8) && (arguments.Is(1, "LIST"u8) || arguments.Is(1, "KILL"u8))));
 
     /// <summary>True if the reader may wait for input instead of room. The writer cancels that wait when there is room.</summary>
     private bool TryReadAhead()
@@ -197,7 +203,7 @@ internal sealed partial class RespConnection(RespServices services, ClientSessio
         {
             var arguments = new CommandArguments(_received.Unread, _parser.Arguments);
             if (services.Pause.IsActive && arguments.Count > 0 && (isPaused = Pauses(arguments))) break;
-            if (!_mayBlock && (_mayBlock = AclCommand.UsesFile(arguments))) break;
+            if (!_avoidsLoop && (_avoidsLoop = MayTakeLong(arguments))) break;
             if (arguments.Count > 0 && _commands.MustWait(arguments))
             {
                 round.SealUntilAnswered();

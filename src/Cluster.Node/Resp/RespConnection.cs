@@ -145,9 +145,10 @@ internal sealed partial class RespConnection(RespServices services, ClientSessio
         }
     }
 
-    /// <summary>It visits every client of the node, or waits for a file.</summary>
+    /// <summary>It may visit every client, command or tracked key of the node, or wait for a file.</summary>
     private static bool MayTakeLong(CommandArguments arguments) => arguments.Count > 0 && (arguments.Is(0, "INFO"u8)
-        || arguments.Is(0, "LATENCY"u8) || AclCommand.UsesFile(arguments)
+        || arguments.Is(0, "LATENCY"u8) || arguments.Is(0, "ACL"u8) || arguments.Is(0, "COMMAND"u8)
+        || (arguments.Count > 1 && arguments.Is(0, "CONFIG"u8) && !arguments.Is(1, "GET"u8))
         || (arguments.Count > 1 && arguments.Is(0, "CLIENT"u8) && (arguments.Is(1, "LIST"u8) || arguments.Is(1, "KILL"u8))));
 
     /// <summary>True if the reader may wait for input instead of room. The writer cancels that wait when there is room.</summary>

@@ -23,6 +23,9 @@ public sealed class SlowCommandOnLoopTests : NodeClients
     [InlineData("CLIENT LIST")]
     [InlineData("CLIENT KILL ID 999999")]
     [InlineData("ACL SAVE")]
+    [InlineData("ACL SETUSER reader")]
+    [InlineData("COMMAND COUNT")]
+    [InlineData("CONFIG RESETSTAT")]
     public async Task A_command_that_may_take_long_leaves_the_event_loop(string command) =>
         Assert.False(await RunsOnLoopAsync(command + "\r\nCONFIG GET port"));
 

@@ -10,9 +10,6 @@ internal static class AclCommand
 
     private const string NoFile = "ERR This Redis instance is not configured to use an ACL file. Set cluster.resp.acl-file.";
 
-    public static bool UsesFile(CommandArguments arguments) =>
-        arguments.Count == 2 && arguments.Is(0, "ACL"u8) && (arguments.Is(1, "LOAD"u8) || arguments.Is(1, "SAVE"u8));
-
     public static void Answer(ref RespOutput output, CommandRouter router, CommandArguments arguments)
     {
         var access = router.Services.Access;

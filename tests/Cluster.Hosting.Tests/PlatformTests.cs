@@ -16,7 +16,7 @@ public class PlatformTests
     private static readonly string[] Headers =
     [
         "errno", "fcntl", "limits", "signal", "stddef", "stdio", "stdlib", "time", "unistd",
-        "sys/file", "sys/resource", "sys/socket", "sys/stat", "sys/uio",
+        "sys/epoll", "sys/eventfd", "sys/file", "sys/resource", "sys/socket", "sys/stat", "sys/uio",
     ];
 
     private static readonly Type[] Types =
@@ -32,6 +32,11 @@ public class PlatformTests
         ["OwnerOffset"] = "offsetof(struct statx, stx_uid)",
         ["InodeOffset"] = "offsetof(struct statx, stx_ino)",
         ["DeviceOffset"] = "offsetof(struct statx, stx_dev_major)",
+        ["Readable"] = "EPOLLIN",
+        ["Writable"] = "EPOLLOUT",
+        ["Exceptional"] = "(EPOLLPRI | EPOLLERR | EPOLLHUP | EPOLLRDHUP)",
+        ["EdgeTriggered"] = "EPOLLET",
+        ["ControlAdd"] = "EPOLL_CTL_ADD",
         ["Terminate"] = "SIGTERM",
     };
 
@@ -74,6 +79,8 @@ public class PlatformTests
         foreach (var field in fields.Where(field => Renamed.ContainsKey(field.Name) || !field.Name.Any(char.IsLower)))
             yield return FormattableString.Invariant($"{Renamed.GetValueOrDefault(field.Name, field.Name)} == {field.GetValue(null)}");
         yield return $"O_DIRECTORY == {Named("Libc").GetMethod("DirectoryFlag")!.Invoke(null, [processor])}";
+        yield return $"offsetof(epoll_event, data) == {(processor == Architecture.X64 ? 4 : 8)}";
+        yield return "sizeof(epoll_event) == offsetof(epoll_event, data) + 8";
         yield return "RLIMIT_NOFILE == 7";
     }
 

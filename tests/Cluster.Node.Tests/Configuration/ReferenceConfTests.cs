@@ -36,6 +36,7 @@ public class ReferenceConfTests
         };
         renamed["HttpAllowedHosts"] = "http.allowed-hosts";
         renamed["Notifications"] = "resp.notify-keyspace-events";
+        renamed["NamesShards"] = "shards";
         renamed["AclFile"] = "resp.acl-file";
         renamed["Sqlite"] = "sqlite.databases";
         renamed["ClientLimits"] = "resp.max-clients";

@@ -4,8 +4,8 @@ using Akka.Dispatch;
 namespace Cluster.Actors.Dispatch;
 
 /// <summary>
-/// Runs the turns of peer links and remoting in their order of arrival, on as few pool threads as keep up.
-/// A turn takes less time than waking a thread.
+/// Runs the turns of peer links and remoting in their order of arrival, on as few threads as keep up.
+/// A turn takes less time than waking a thread, so the first worker runs on the <see cref="WorkLoop"/> that asks for it.
 /// <para>
 /// While a turn waits, a worker runs or is requested. Another worker is requested when a turn arrives and the oldest has waited
 /// too long. So a long turn delays the others at most until the next frame or heartbeat.
@@ -19,7 +19,7 @@ public sealed class BatchingExecutor(string id) : ExecutorService(id), IThreadPo
     /// <summary>2 ms.</summary>
     private static readonly long WaitMax = Stopwatch.Frequency / 500;
 
-    /// <summary>After 1 ms a worker lets the other work of the pool go first.</summary>
+    /// <summary>After 1 ms a worker lets the other work of its thread go first.</summary>
     private static readonly long Quantum = Stopwatch.Frequency / 1000;
 
     private readonly Lock _gate = new();
@@ -30,14 +30,15 @@ public sealed class BatchingExecutor(string id) : ExecutorService(id), IThreadPo
     public override void Execute(IRunnable run)
     {
         long now = Stopwatch.GetTimestamp();
+        bool isFirst;
         lock (_gate)
         {
             _turns.Enqueue((run, now));
             if (_isRequested || (_workers > 0 && now - _turns.Peek().At < WaitMax)) return;
-            _isRequested = true;
+            (_isRequested, isFirst) = (true, _workers == 0);
         }
 
-        ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
+        Request(isFirst ? WorkLoop.Current : null);
     }
 
     /// <summary>It owns no threads.</summary>
@@ -67,7 +68,13 @@ public sealed class BatchingExecutor(string id) : ExecutorService(id), IThreadPo
             _isRequested = true;
         }
 
-        ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
+        Request(WorkLoop.Current);
         return null;
+    }
+
+    private void Request(WorkLoop? loop)
+    {
+        if (loop is null) ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
+        else loop.Post(this);
     }
 }

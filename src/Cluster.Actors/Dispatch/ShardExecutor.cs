@@ -2,14 +2,18 @@ using Akka.Dispatch;
 
 namespace Cluster.Actors.Dispatch;
 
-/// <summary>Runs a shard's turn on the <see cref="WorkLoop"/> that woke it if that has room, or else in the thread pool.</summary>
+/// <summary>
+/// Runs a shard's turn where it was woken: on that <see cref="WorkLoop"/>, or in the thread pool. A disk thread wakes it on a loop, because
+/// replies and acknowledgements follow.
+/// </summary>
 public sealed class ShardExecutor(string id) : ExecutorService(id)
 {
     public const string DispatcherId = "akka.actor.shard-dispatcher";
 
     public override void Execute(IRunnable run)
     {
-        if (WorkLoop.Current?.TryAdopt(run) != true) ThreadPool.UnsafeQueueUserWorkItem(run, preferLocal: true);
+        if ((WorkLoop.Current ?? (Thread.CurrentThread.IsThreadPoolThread ? null : EventLoops.OfThread())) is { } loop) loop.PostTurn(run);
+        else ThreadPool.UnsafeQueueUserWorkItem(run, preferLocal: true);
     }
 
     /// <summary>It owns no threads.</summary>

@@ -28,8 +28,11 @@ public abstract class WorkLoop
     /// <summary>Any thread. The work runs behind all that the loop has ready.</summary>
     public abstract void Post(IThreadPoolWorkItem work);
 
-    /// <summary>On the loop's thread. It takes one turn of an actor per pass, so further shards run on other cores.</summary>
-    public abstract bool TryAdopt(IThreadPoolWorkItem turn);
+    /// <summary>Like <see cref="Post"/>, for work that may take milliseconds. A busy loop leaves it to the thread pool.</summary>
+    public abstract void PostTurn(IThreadPoolWorkItem turn);
+
+    /// <summary>Any thread. The work runs once the loop has nothing else to do, or after 2 ms.</summary>
+    public abstract void Defer(IThreadPoolWorkItem work);
 
     protected void Execute(IThreadPoolWorkItem work)
     {

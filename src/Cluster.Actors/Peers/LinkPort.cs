@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Akka.Actor;
+using Cluster.Actors.Dispatch;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
 
@@ -54,7 +55,9 @@ internal sealed class LinkPort(IActorRef link, long waitingBytesMax) : IThreadPo
 
     public void Wake()
     {
-        if (Interlocked.Exchange(ref _woken, 1) == 0) ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
+        if (Interlocked.Exchange(ref _woken, 1) != 0) return;
+        if (WorkLoop.Current is { } loop) loop.Defer(this);
+        else ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
     }
 
     /// <summary>Wakes the link after the sockets and clients that are already runnable, so that their messages share its frame.</summary>

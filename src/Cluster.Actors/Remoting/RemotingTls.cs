@@ -1,5 +1,4 @@
 using System.Net.Security;
-using System.Net.Sockets;
 using System.Security.Cryptography.X509Certificates;
 using Akka.Actor.Setup;
 
@@ -22,7 +21,7 @@ public sealed class RemotingTls(Func<SslStreamCertificateContext> certificate) :
 
     public SslStreamCertificateContext Certificate => certificate();
 
-    public Task ConnectAsync(Socket socket, SslStream stream, CancellationToken cancellation)
+    public Task ConnectAsync(IDisposable socket, SslStream stream, CancellationToken cancellation)
     {
         var own = certificate();
         var options = new SslClientAuthenticationOptions
@@ -37,7 +36,7 @@ public sealed class RemotingTls(Func<SslStreamCertificateContext> certificate) :
         return OnOwnThreadAsync(socket, () => stream.AuthenticateAsClient(options), cancellation);
     }
 
-    internal Task AcceptAsync(Socket socket, SslStream stream, CancellationToken cancellation)
+    internal Task AcceptAsync(IDisposable socket, SslStream stream, CancellationToken cancellation)
     {
         var own = certificate();
         var options = new SslServerAuthenticationOptions
@@ -57,7 +56,7 @@ public sealed class RemotingTls(Func<SslStreamCertificateContext> certificate) :
     /// <summary>
     /// Checking a chain may read all roots of the machine. On a pool thread that would hold up the heartbeats to other nodes.
     /// </summary>
-    private static async Task OnOwnThreadAsync(Socket socket, Action handshake, CancellationToken cancellation)
+    private static async Task OnOwnThreadAsync(IDisposable socket, Action handshake, CancellationToken cancellation)
     {
         using var abort = cancellation.Register(socket.Dispose);
         try

@@ -11,7 +11,7 @@ using Cluster.Actors.Dispatch;
 namespace Cluster.Actors.Remoting;
 
 /// <summary>
-/// Akka remoting over .NET sockets (docs/formats/remoting.md). Remoting sees a connection only after TLS and the greetings.
+/// Akka remoting over TCP sockets (docs/formats/remoting.md). Remoting sees a connection only after TLS and the greetings.
 /// A failure ends its own connection and nothing else.
 /// </summary>
 public sealed class SocketTransport : Transport
@@ -35,7 +35,7 @@ public sealed class SocketTransport : Transport
     private readonly CancellationTokenSource _stopping = new();
     private readonly RepeatFilter _strangers = new(TimeSpan.FromMinutes(10));
     private readonly RepeatFilter _peers = new(TimeSpan.FromHours(1));
-    private readonly List<Socket> _greeting = [];
+    private readonly List<Stream> _greeting = [];
 
     /// <summary>
     /// Addresses that did not answer the last greeting. They have to greet first: protocol 1 logs each greeting that it refuses.
@@ -81,7 +81,7 @@ public sealed class SocketTransport : Transport
             var socket = await _sockets.ConnectAsync(remoteAddress.Host!, remoteAddress.Port!.Value, _stopping.Token).ConfigureAwait(false);
             stream = StreamOf(socket);
             await GreetAsync(socket, stream, remoteAddress).ConfigureAwait(false);
-            return Serve(stream, remoteAddress);
+            return Serve(socket, stream, remoteAddress);
         }
         catch (Exception e)
         {
@@ -103,7 +103,7 @@ public sealed class SocketTransport : Transport
         return true;
     }
 
-    private async Task GreetAsync(Socket socket, Stream stream, Address remote)
+    private async Task GreetAsync(LoopStream socket, Stream stream, Address remote)
     {
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token);
         timeout.CancelAfter(GreetingTimeout);
@@ -151,14 +151,15 @@ public sealed class SocketTransport : Transport
         }
     }
 
-    private async Task WelcomeAsync(Socket socket, IPEndPoint from, IAssociationEventListener remoting)
+    private async Task WelcomeAsync(Socket accepted, IPEndPoint from, IAssociationEventListener remoting)
     {
         var remote = AddressOf(from.Address.ToString(), from.Port);
-        IDisposable? owned = socket;
-        BeginGreeting(socket);
+        LoopStream? socket = null;
+        IDisposable? owned = null;
         try
         {
-            _sockets.Configure(socket);
+            owned = socket = _sockets.Open(accepted);
+            BeginGreeting(socket);
             var stream = StreamOf(socket);
             owned = stream;
             using var timeout = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token);
@@ -173,7 +174,7 @@ public sealed class SocketTransport : Transport
             }
 
             if (Volatile.Read(ref _associations) >= AssociationsMax) throw new InvalidDataException($"{AssociationsMax} are open already");
-            remoting.Notify(new InboundAssociation(Serve(stream, remote)));
+            remoting.Notify(new InboundAssociation(Serve(socket, stream, remote)));
             owned = null;
         }
         catch (Exception e)
@@ -182,14 +183,14 @@ public sealed class SocketTransport : Transport
         }
         finally
         {
-            lock (_greeting) _greeting.Remove(socket);
+            lock (_greeting) _greeting.RemoveAll(waiting => waiting == socket);
             owned?.Dispose();
         }
     }
 
-    private void BeginGreeting(Socket socket)
+    private void BeginGreeting(Stream socket)
     {
-        Socket oldest;
+        Stream oldest;
         lock (_greeting)
         {
             _greeting.Add(socket);
@@ -201,8 +202,9 @@ public sealed class SocketTransport : Transport
         oldest.Dispose();
     }
 
-    private SocketAssociation Serve(Stream stream, Address remote)
+    private SocketAssociation Serve(LoopStream socket, Stream stream, Address remote)
     {
+        socket.StaysOnLoop = true;
         var association = new SocketAssociation(_address, remote, stream);
         _ = RunAsync();
         return association;
@@ -217,11 +219,7 @@ public sealed class SocketTransport : Transport
         }
     }
 
-    private Stream StreamOf(Socket socket)
-    {
-        var plain = new NetworkStream(socket, ownsSocket: true);
-        return _tls is null ? plain : new SslStream(plain);
-    }
+    private Stream StreamOf(LoopStream socket) => _tls is null ? socket : new SslStream(socket);
 
     private Address AddressOf(string host, int port) =>
         new(SchemeIdentifier, System.Name, host.Contains(':') && host[0] != '[' ? $"[{host}]" : host, port);

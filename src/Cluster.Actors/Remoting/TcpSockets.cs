@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using Cluster.Actors.Dispatch;
 
 namespace Cluster.Actors.Remoting;
 
@@ -29,42 +30,49 @@ internal sealed class TcpSockets(TransportSettings settings)
     }
 
     /// <summary>The first attempt that ends decides.</summary>
-    public async Task<Socket> ConnectAsync(string host, int port, CancellationToken cancellation)
+    public async Task<LoopStream> ConnectAsync(string host, int port, CancellationToken cancellation)
     {
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         timeout.CancelAfter(settings.ConnectTimeout);
         var peer = new IPEndPoint(await ResolveAsync(host, timeout.Token).ConfigureAwait(false), port);
-        var first = new TaskCompletionSource<SocketAsyncEventArgs>(TaskCreationOptions.RunContinuationsAsynchronously);
-        var sockets = new List<Socket>();
-        var attempts = new List<SocketAsyncEventArgs>();
+        var attempts = new Dictionary<Task, LoopStream>();
         try
         {
-            while (!first.Task.IsCompleted)
+            while (true)
             {
                 timeout.Token.ThrowIfCancellationRequested();
-                var socket = new Socket(peer.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
-                sockets.Add(socket);
-                Configure(socket);
-                var attempt = new SocketAsyncEventArgs { RemoteEndPoint = peer };
-                attempts.Add(attempt);
-                attempt.Completed += (_, ended) => first.TrySetResult(ended);
-                if (!socket.ConnectAsync(attempt)) first.TrySetResult(attempt);
-                await Task.WhenAny(first.Task, Task.Delay(AttemptInterval, timeout.Token)).ConfigureAwait(false);
+                var attempt = Open(new Socket(peer.AddressFamily, SocketType.Stream, ProtocolType.Tcp), peer);
+                attempts.Add(attempt.WhenConnectedAsync(), attempt);
+                var first = await Task.WhenAny([.. attempts.Keys, Task.Delay(AttemptInterval, timeout.Token)])
+                    .ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+                if (first is not Task<SocketError> ended) continue;
+                if (await ended.ConfigureAwait(false) is var error and not SocketError.Success) throw new SocketException((int)error);
+                attempts.Remove(ended, out var connected);
+                return connected!;
             }
-
-            var result = await first.Task.ConfigureAwait(false);
-            if (result.SocketError != SocketError.Success) throw new SocketException((int)result.SocketError);
-            sockets.Remove(result.ConnectSocket!);
-            return result.ConnectSocket!;
         }
         finally
         {
-            foreach (var socket in sockets) socket.Dispose();
-            foreach (var attempt in attempts) attempt.Dispose();
+            foreach (var attempt in attempts.Values) attempt.Dispose();
         }
     }
 
-    public void Configure(Socket socket)
+    /// <summary>Takes over an accepted socket, or a new one that it connects to the peer.</summary>
+    public LoopStream Open(Socket socket, IPEndPoint? peer = null)
+    {
+        try
+        {
+            Configure(socket);
+            return peer is null ? new LoopStream(socket, EventLoops.Next()) : LoopStream.Dial(socket, peer, EventLoops.Next());
+        }
+        catch
+        {
+            socket.Dispose();
+            throw;
+        }
+    }
+
+    private void Configure(Socket socket)
     {
         socket.NoDelay = settings.NoDelay;
         socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, settings.KeepAlive);

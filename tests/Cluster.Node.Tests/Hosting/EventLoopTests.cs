@@ -1,6 +1,5 @@
+using System.Diagnostics;
 using Cluster.Actors.Dispatch;
-using Cluster.Node.Hosting;
-using Cluster.Node.Resp;
 using Xunit;
 
 namespace Cluster.Node.Tests.Hosting;
@@ -38,12 +37,71 @@ public sealed class EventLoopTests : IDisposable
     }
 
     [Fact]
-    public async Task A_pass_adopts_one_turn_and_leaves_the_others_to_the_thread_pool()
+    public async Task A_pass_that_has_spent_its_time_on_turns_leaves_further_ones_to_the_thread_pool()
     {
-        var ranOn = new TaskCompletionSource<WorkLoop?>(TaskCreationOptions.RunContinuationsAsynchronously);
-        var turn = new Work(() => ranOn.SetResult(WorkLoop.Current));
-        Assert.Equal((true, false), await OnAsync(_loop, () => (_loop.TryAdopt(turn), _loop.TryAdopt(turn))));
+        var (first, second) = (NewResult<WorkLoop?>(), NewResult<WorkLoop?>());
+        _loop.Post(new Work(() =>
+        {
+            _loop.PostTurn(new Work(() =>
+            {
+                for (long start = Stopwatch.GetTimestamp(); Stopwatch.GetElapsedTime(start).TotalMilliseconds < 2;) Thread.SpinWait(100);
+                first.SetResult(WorkLoop.Current);
+            }));
+            _loop.PostTurn(new Work(() => second.SetResult(WorkLoop.Current)));
+        }));
+        Assert.Equal([_loop, null], await Task.WhenAll(first.Task, second.Task).WaitAsync(Patience));
+    }
+
+    [Fact]
+    public async Task Deferred_work_runs_after_work_that_was_posted_later()
+    {
+        var sawPosted = NewResult<bool>();
+        bool hasRun = false;
+        _loop.Post(new Work(() =>
+        {
+            _loop.Defer(new Work(() => sawPosted.SetResult(hasRun)));
+            _loop.Post(new Work(() => hasRun = true));
+        }));
+        Assert.True(await sawPosted.Task.WaitAsync(Patience));
+    }
+
+    [Fact]
+    public async Task Deferred_work_runs_on_a_loop_that_is_never_idle()
+    {
+        var ranOn = NewResult<WorkLoop?>();
+        _loop.Post(new Work(KeepBusy));
+        _loop.Defer(new Work(() => ranOn.SetResult(WorkLoop.Current)));
         Assert.Same(_loop, await ranOn.Task.WaitAsync(Patience));
+
+        void KeepBusy()
+        {
+            if (!ranOn.Task.IsCompleted) _loop.Post(new Work(KeepBusy));
+        }
+    }
+
+    [Fact]
+    public async Task A_new_thread_takes_over_a_stuck_loop_and_runs_each_piece_of_work_once()
+    {
+        using var watch = new Timer(_ => _loop.ReplaceIfStuck(), null, 1, 1);
+        using var secondWatch = new Timer(_ => _loop.ReplaceIfStuck(), null, 1, 1);
+        for (int round = 0; round < 5; round++)
+        {
+            using var others = new CountdownEvent(300);
+            var stuck = NewResult<Thread>();
+            var other = new Work(() => others.Signal());
+            _loop.Post(new Work(() =>
+            {
+                for (int i = 0; i < 100; i++) _loop.Defer(other);
+                _loop.Post(new Work(() =>
+                {
+                    for (int i = 0; i < 100; i++) _loop.Post(other);
+                    if (others.Wait(Patience)) stuck.SetResult(Thread.CurrentThread);
+                }));
+                for (int i = 0; i < 100; i++) _loop.PostTurn(other);
+            }));
+            Assert.True((await stuck.Task.WaitAsync(Patience)).Join(Patience), "the replaced thread goes on");
+            Assert.Same(_loop, await OnAsync(_loop, () => WorkLoop.Current));
+        }
     }
 
     [Theory]
@@ -80,9 +138,11 @@ public sealed class EventLoopTests : IDisposable
         }
     }
 
+    private static TaskCompletionSource<T> NewResult<T>() => new(TaskCreationOptions.RunContinuationsAsynchronously);
+
     private static Task<T> OnAsync<T>(EventLoop loop, Func<T> work)
     {
-        var result = new TaskCompletionSource<T>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var result = NewResult<T>();
         loop.Post(new Work(() => result.SetResult(work())));
         return result.Task.WaitAsync(Patience);
     }

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.IO.Pipelines;
 using System.Net;
 using System.Net.Sockets;
+using Cluster.Actors.Dispatch;
 using Cluster.Node.Hosting;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -18,7 +19,8 @@ public sealed class LoopConnectionTests : IAsyncLifetime, IDisposable
     private readonly LoopListener _listener;
     private ConnectionContext _server = null!;
 
-    public LoopConnectionTests() => _listener = new LoopListener(new IPEndPoint(IPAddress.Loopback, 0), [_loop], NullLogger.Instance);
+    public LoopConnectionTests() =>
+        _listener = new LoopListener(new IPEndPoint(IPAddress.Loopback, 0), () => _loop, NullLogger.Instance);
 
     public async Task InitializeAsync()
     {

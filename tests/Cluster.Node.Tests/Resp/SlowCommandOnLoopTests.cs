@@ -47,7 +47,7 @@ public sealed class SlowCommandOnLoopTests : NodeClients
             },
         };
         using var loop = new EventLoop();
-        await using var listener = new LoopListener(new IPEndPoint(IPAddress.Loopback, 0), [loop], NullLogger.Instance);
+        await using var listener = new LoopListener(new IPEndPoint(IPAddress.Loopback, 0), () => loop, NullLogger.Instance);
         using var client = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         await client.ConnectAsync(listener.EndPoint);
         await using var server = (await listener.AcceptAsync())!;

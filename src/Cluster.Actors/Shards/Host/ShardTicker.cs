@@ -1,10 +1,11 @@
+using Cluster.Actors.Dispatch;
 using Cluster.Storage.Log;
 
 namespace Cluster.Actors.Shards;
 
 /// <summary>
 /// One timer for all shards of a node. At each interval it ticks the shards that are due and have handled their last tick. While no shard
-/// is due, it skips intervals.
+/// is due, it skips intervals. It also watches the event loops, which saves an idle node a second timer.
 /// </summary>
 public sealed class ShardTicker : IDisposable
 {
@@ -62,6 +63,7 @@ public sealed class ShardTicker : IDisposable
 
     private void TickAll()
     {
+        EventLoops.ReplaceStuck();
         bool isDiskFull = _space?.Shortage is not null;
         if (isDiskFull != _wasDiskFull)
         {

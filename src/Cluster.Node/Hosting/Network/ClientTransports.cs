@@ -1,4 +1,5 @@
 using System.Net;
+using Cluster.Actors.Dispatch;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Microsoft.Extensions.Logging;
@@ -16,22 +17,14 @@ internal sealed class ClientEndPoint(IPEndPoint address, bool hasTls) : IPEndPoi
 /// The sockets of both ports. Clients without TLS are served by event loops, and everything else by Kestrel's socket transport.
 /// The client port can close before its connections: a stopping node serves existing clients until its shards have new leaders.
 /// </summary>
-internal sealed class ClientTransports(ConnectionGate clients, ConnectionGate http, ILoggerFactory logs)
-    : IConnectionListenerFactory, IDisposable
+internal sealed class ClientTransports(ConnectionGate clients, ConnectionGate http, ILoggerFactory logs) : IConnectionListenerFactory
 {
-    /// <summary>The other half of the cores is left to shards, replication and the disk.</summary>
-    private static readonly int Loops = Math.Clamp(Environment.ProcessorCount / 2, 1, 16);
-
-    private EventLoop[] _loops = [];
     private IConnectionListener? _clients;
 
     public async ValueTask<IConnectionListener> BindAsync(EndPoint endpoint, CancellationToken cancellationToken = default)
     {
         if (endpoint is ClientEndPoint { HasTls: false })
-        {
-            _loops = [.. Enumerable.Range(0, Loops).Select(static _ => new EventLoop())];
-            return clients.Limit(_clients = new LoopListener(endpoint, _loops, logs.CreateLogger("clients")));
-        }
+            return clients.Limit(_clients = new LoopListener(endpoint, EventLoops.Next, logs.CreateLogger("clients")));
 
         // A client connection never blocks, so it can run inline on the thread that received its input or produced its reply.
         var options = endpoint is ClientEndPoint
@@ -45,10 +38,4 @@ internal sealed class ClientTransports(ConnectionGate clients, ConnectionGate ht
 
     /// <summary>Kestrel sees the listener end, as if it had unbound it itself.</summary>
     public ValueTask StopAcceptingAsync() => _clients?.UnbindAsync() ?? ValueTask.CompletedTask;
-
-    /// <summary>After the connections have ended.</summary>
-    public void Dispose()
-    {
-        foreach (var loop in _loops) loop.Dispose();
-    }
 }

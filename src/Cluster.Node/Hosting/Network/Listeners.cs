@@ -82,13 +82,12 @@ internal sealed class Listeners : IAsyncDisposable
         catch (Exception e) when (e is IOException or SocketException)
         {
             server.Dispose();
-            transports.Dispose();
             tlsServices?.Dispose();
             throw Occupied(e, settings);
         }
 
         var ticks = new Timer(_ => Tick(resp), null, ClientGuard.TickInterval, ClientGuard.TickInterval);
-        IDisposable?[] owned = [topology, slots, archive, ticks, tlsServices, transports];
+        IDisposable?[] owned = [topology, slots, archive, ticks, tlsServices];
         return new Listeners(server, transports, owned, respOptions!.IPEndPoint!.Port, httpOptions!.IPEndPoint!.Port);
     }
 

@@ -6,7 +6,7 @@ using Microsoft.AspNetCore.Connections;
 namespace Cluster.Node.Hosting;
 
 /// <summary>A client's socket on an <see cref="EventLoop"/>, as Kestrel sees it. The loop is its feature <see cref="WorkLoop"/>.</summary>
-internal sealed class LoopConnection : DefaultConnectionContext, IDuplexPipe
+internal sealed class LoopConnection : DefaultConnectionContext, IDuplexPipe, IPolledSocket
 {
     /// <summary>Closing a socket with unread input resets it, and the client may lose its last replies. This much is read first.</summary>
     private const int DrainBytesMax = 1 << 20;

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using Cluster.Actors.Dispatch;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Microsoft.Extensions.Logging;
@@ -15,13 +16,12 @@ internal sealed class LoopListener : IConnectionListener
     private static readonly TimeSpan RetryAfter = TimeSpan.FromMilliseconds(50);
 
     private readonly Socket _socket;
-    private readonly EventLoop[] _loops;
+    private readonly Func<EventLoop> _nextLoop;
     private readonly ILogger _log;
-    private int _next;
     private bool _hasFailed;
 
     /// <exception cref="AddressInUseException">Another program listens there.</exception>
-    public LoopListener(EndPoint address, EventLoop[] loops, ILogger log)
+    public LoopListener(EndPoint address, Func<EventLoop> nextLoop, ILogger log)
     {
         try
         {
@@ -33,7 +33,7 @@ internal sealed class LoopListener : IConnectionListener
         }
 
         _socket.Listen(Backlog);
-        (EndPoint, _loops, _log) = (_socket.LocalEndPoint!, loops, log);
+        (EndPoint, _nextLoop, _log) = (_socket.LocalEndPoint!, nextLoop, log);
     }
 
     public EndPoint EndPoint { get; }
@@ -46,7 +46,7 @@ internal sealed class LoopListener : IConnectionListener
             try
             {
                 client = await _socket.AcceptAsync(cancellationToken).ConfigureAwait(false);
-                var connection = new LoopConnection(client, _loops[_next = (_next + 1) % _loops.Length]);
+                var connection = new LoopConnection(client, _nextLoop());
                 _hasFailed = false;
                 return connection;
             }

@@ -3,7 +3,6 @@ using System.IO.Pipelines;
 using System.Net.Sockets;
 using System.Threading.Tasks.Sources;
 using Cluster.Actors.Dispatch;
-using Cluster.Node.Resp;
 
 namespace Cluster.Node.Hosting;
 

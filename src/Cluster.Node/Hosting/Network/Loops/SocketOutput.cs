@@ -1,7 +1,7 @@
 using System.Buffers;
 using System.IO.Pipelines;
 using System.Net.Sockets;
-using Cluster.Node.Resp;
+using Cluster.Actors.Dispatch;
 
 namespace Cluster.Node.Hosting;
 

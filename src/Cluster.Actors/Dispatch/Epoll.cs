@@ -2,10 +2,10 @@ using System.ComponentModel;
 using System.Runtime.InteropServices;
 using Microsoft.Win32.SafeHandles;
 
-namespace Cluster.Node.Hosting;
+namespace Cluster.Actors.Dispatch;
 
 /// <summary>Linux's epoll, edge-triggered, with an eventfd that ends a wait. One thread waits, and any thread may wake it.</summary>
-internal sealed unsafe partial class Epoll : IDisposable
+public sealed unsafe partial class Epoll : IDisposable
 {
     public const uint Readable = 0x1;
     public const uint Writable = 0x4;

@@ -1,13 +1,12 @@
 using System.Threading.Tasks.Sources;
-using Cluster.Actors.Dispatch;
 
-namespace Cluster.Node.Resp;
+namespace Cluster.Actors.Dispatch;
 
 /// <summary>
 /// An allocation-free auto-reset event for one waiter. Several calls of <see cref="Set"/> before a wait count as one. The waiter resumes on
 /// the loop, or without one in the thread pool, and never inline.
 /// </summary>
-internal sealed class AsyncSignal(WorkLoop? loop = null) : IValueTaskSource, IThreadPoolWorkItem
+public sealed class AsyncSignal(WorkLoop? loop = null) : IValueTaskSource, IThreadPoolWorkItem
 {
     private const int Idle = 0;
     private const int Signaled = 1;

@@ -1,0 +1,32 @@
+namespace Cluster.Actors.Dispatch;
+
+/// <summary>The event loops of the process, for clients, peers and shards. Like the thread pool, they start on demand and stay.</summary>
+public static class EventLoops
+{
+    /// <summary>The other half of the cores is left to busy shards and the disk.</summary>
+    private static readonly EventLoop?[] Loops = new EventLoop?[Math.Clamp(Environment.ProcessorCount / 2, 1, 16)];
+
+    private static readonly Lock Starting = new();
+    private static uint _next;
+
+    /// <summary>Each in turn, for a new socket.</summary>
+    /// <exception cref="IOException">The process has no file descriptors left.</exception>
+    public static EventLoop Next()
+    {
+        lock (Starting)
+        {
+            ref var loop = ref Loops[_next++ % Loops.Length];
+            if (loop is null) Volatile.Write(ref loop, new EventLoop());
+            return loop;
+        }
+    }
+
+    /// <summary>Always the same loop for the calling thread. Null if that has not started.</summary>
+    public static EventLoop? OfThread() => Volatile.Read(ref Loops[Environment.CurrentManagedThreadId % Loops.Length]);
+
+    /// <summary>A node calls it several times a second. Nothing should hold a loop, but heartbeats must not depend on that.</summary>
+    public static void ReplaceStuck()
+    {
+        foreach (var loop in Loops) loop?.ReplaceIfStuck();
+    }
+}

@@ -1,0 +1,8 @@
+namespace Cluster.Actors.Dispatch;
+
+/// <summary>The owner of a socket that an <see cref="EventLoop"/> polls.</summary>
+public interface IPolledSocket
+{
+    /// <summary>On the loop's thread, with flags of <see cref="Epoll"/>. It may only post work.</summary>
+    void OnEvent(uint flags);
+}

@@ -6,7 +6,7 @@ namespace Cluster.Actors.Dispatch;
 /// An allocation-free auto-reset event for one waiter. Several calls of <see cref="Set"/> before a wait count as one. The waiter resumes on
 /// the loop, or without one in the thread pool, and never inline.
 /// </summary>
-public sealed class AsyncSignal(WorkLoop? loop = null) : IValueTaskSource, IThreadPoolWorkItem
+public sealed class AsyncSignal(WorkLoop? loop = null, bool isUrgent = false) : IValueTaskSource, IThreadPoolWorkItem
 {
     private const int Idle = 0;
     private const int Signaled = 1;
@@ -29,6 +29,7 @@ public sealed class AsyncSignal(WorkLoop? loop = null) : IValueTaskSource, IThre
                 default:
                     if (Interlocked.CompareExchange(ref _state, Idle, Waiting) != Waiting) break;
                     if (loop is null) _core.SetResult(true);
+                    else if (isUrgent) loop.PostUrgent(this);
                     else loop.Post(this);
                     return;
             }

@@ -7,11 +7,11 @@ namespace Cluster.Actors.Dispatch;
 /// Runs the turns of peer links and remoting in their order of arrival, on as few threads as keep up.
 /// A turn takes less time than waking a thread, so the first worker runs on the <see cref="WorkLoop"/> that asks for it.
 /// <para>
-/// While a turn waits, a worker runs or is requested. Another worker is requested when a turn arrives and the oldest has waited
+/// While a turn waits, a worker runs or is requested. The pool is asked for another when a turn arrives and the oldest has waited
 /// too long. So a long turn delays the others at most until the next frame or heartbeat.
 /// </para>
 /// </summary>
-public sealed class BatchingExecutor(string id) : ExecutorService(id), IThreadPoolWorkItem
+public sealed class BatchingExecutor : ExecutorService
 {
     /// <summary>The dispatcher that reference.conf puts on this executor. Nothing may block on it.</summary>
     public const string DispatcherId = "akka.remote.default-remote-dispatcher";
@@ -24,21 +24,26 @@ public sealed class BatchingExecutor(string id) : ExecutorService(id), IThreadPo
 
     private readonly Lock _gate = new();
     private readonly Queue<(IRunnable Turn, long At)> _turns = new();
+    private readonly Worker _onLoop;
+    private readonly Worker _inPool;
     private int _workers;
-    private bool _isRequested;
+
+    public BatchingExecutor(string id) : base(id) => (_onLoop, _inPool) = (new Worker(this), new Worker(this));
 
     public override void Execute(IRunnable run)
     {
         long now = Stopwatch.GetTimestamp();
-        bool isFirst;
+        WorkLoop? loop;
         lock (_gate)
         {
             _turns.Enqueue((run, now));
-            if (_isRequested || (_workers > 0 && now - _turns.Peek().At < WaitMax)) return;
-            (_isRequested, isFirst) = (true, _workers == 0);
+            bool isLate = now - _turns.Peek().At >= WaitMax;
+            if (_inPool.IsRequested || (!isLate && (_onLoop.IsRequested || _workers > 0))) return;
+            loop = isLate ? null : WorkLoop.Current;
+            (loop is null ? _inPool : _onLoop).IsRequested = true;
         }
 
-        Request(isFirst ? WorkLoop.Current : null);
+        Request(loop);
     }
 
     /// <summary>It owns no threads.</summary>
@@ -46,11 +51,11 @@ public sealed class BatchingExecutor(string id) : ExecutorService(id), IThreadPo
     {
     }
 
-    void IThreadPoolWorkItem.Execute()
+    private void Work(Worker worker)
     {
         lock (_gate)
         {
-            _isRequested = false;
+            worker.IsRequested = false;
             _workers++;
         }
 
@@ -64,8 +69,8 @@ public sealed class BatchingExecutor(string id) : ExecutorService(id), IThreadPo
         {
             if (!mustLeave && _turns.TryDequeue(out var next)) return next.Turn;
             _workers--;
-            if (_turns.Count == 0 || _isRequested) return null;
-            _isRequested = true;
+            if (_turns.Count == 0 || _inPool.IsRequested || _onLoop.IsRequested) return null;
+            (WorkLoop.Current is null ? _inPool : _onLoop).IsRequested = true;
         }
 
         Request(WorkLoop.Current);
@@ -74,7 +79,15 @@ public sealed class BatchingExecutor(string id) : ExecutorService(id), IThreadPo
 
     private void Request(WorkLoop? loop)
     {
-        if (loop is null) ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
-        else loop.Post(this);
+        if (loop is null) ThreadPool.UnsafeQueueUserWorkItem(_inPool, preferLocal: false);
+        else loop.PostUrgent(_onLoop);
+    }
+
+    private sealed class Worker(BatchingExecutor executor) : IThreadPoolWorkItem
+    {
+        /// <summary>It is queued and has not begun. Guarded by the executor's lock.</summary>
+        public bool IsRequested { get; set; }
+
+        public void Execute() => executor.Work(this);
     }
 }

@@ -16,12 +16,14 @@ public sealed unsafe partial class Epoll : IDisposable
     /// <summary>The key of the event that <see cref="Wake"/> causes.</summary>
     public const long WakeKey = 0;
 
+    /// <summary>The most events of one poll.</summary>
+    public const int EventsMax = 128;
+
     private const uint EdgeTriggered = 1u << 31;
     private const int CloseOnExec = 0x80000;
     private const int NonBlocking = 0x800;
     private const int ControlAdd = 1;
     private const int Interrupted = 4;
-    private const int EventsMax = 128;
 
     /// <summary>An epoll_event is 32 bits of flags and a key of 64 bits. Only x64 has no padding between them.</summary>
     private static readonly int KeyOffset = RuntimeInformation.ProcessArchitecture == Architecture.X64 ? 4 : 8;

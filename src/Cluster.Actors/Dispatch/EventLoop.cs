@@ -12,17 +12,21 @@ namespace Cluster.Actors.Dispatch;
 /// Invariants:
 /// I1 Work that was posted runs. The thread announces its sleep before it looks at the queues for the last time.
 /// I2 One thread owns the loop. It can lose the loop only within a piece of work, and touches none of the owner's fields after that.
+/// I3 Clients cannot hold up other work, however many they are. A pass polls all sockets, and gives clients a bounded time.
 /// </remarks>
 public sealed class EventLoop : WorkLoop, IDisposable
 {
-    /// <summary>Readers, actors and writers. What they post waits for the next poll, so nothing starves the sockets.</summary>
+    /// <summary>Readers, actors and writers. What they post waits for the next poll.</summary>
     private const int GenerationsPerPass = 3;
 
-    /// <summary>A shard's turn takes about 20 ms at most.</summary>
+    /// <summary>Only a slow script or a large value makes a shard's turn this long.</summary>
     private const long StuckMillis = 50;
 
     /// <summary>After 1 ms of turns in one pass, the further ones run on other cores.</summary>
     private static readonly long TurnTicksMax = Stopwatch.Frequency / 1000;
+
+    /// <summary>Clients get 2 ms of a generation. The others wait for the next.</summary>
+    private static readonly long ClientTicksMax = Stopwatch.Frequency / 500;
 
     /// <summary>2 ms.</summary>
     private static readonly long DeferTicksMax = Stopwatch.Frequency / 500;
@@ -32,6 +36,7 @@ public sealed class EventLoop : WorkLoop, IDisposable
     private readonly ConcurrentQueue<(IThreadPoolWorkItem Work, Kind Kind)> _posted = new();
     private long _lastKey = Epoll.WakeKey;
     private int _isAsleep;
+    private int _mustRenew;
     private volatile bool _isStopping;
     private volatile bool _hasEnded;
 
@@ -41,20 +46,30 @@ public sealed class EventLoop : WorkLoop, IDisposable
     private long _runningSince;
 
     // The owner's fields.
-    private readonly Queue<(IThreadPoolWorkItem Work, Kind Kind)> _ready = new();
+    private readonly Queue<(IThreadPoolWorkItem Work, Kind Kind)> _urgent = new();
+    private readonly Queue<IThreadPoolWorkItem> _clients = new();
     private readonly Queue<IThreadPoolWorkItem> _deferred = new();
     private long _deferredAt;
     private long _turnTicks;
     private long _pieces;
 
-    public EventLoop() => StartThread();
+    /// <exception cref="IOException">The process has no file descriptors or threads left.</exception>
+    public EventLoop()
+    {
+        if (TryStartThread()) return;
+        _epoll.Dispose();
+        throw new IOException("no thread can be started");
+    }
 
     private enum Kind
     {
-        Plain,
+        Client,
+        Urgent,
         Turn,
         Deferred,
     }
+
+    private bool HasReady => _urgent.Count + _clients.Count > 0;
 
     /// <summary>Returns the key for <see cref="Remove"/>.</summary>
     /// <exception cref="IOException">The kernel has no room for the socket.</exception>
@@ -76,7 +91,9 @@ public sealed class EventLoop : WorkLoop, IDisposable
 
     public void Remove(long key) => _sockets.TryRemove(key, out _);
 
-    public override void Post(IThreadPoolWorkItem work) => Post(work, Kind.Plain);
+    public override void Post(IThreadPoolWorkItem work) => Post(work, Kind.Client);
+
+    public override void PostUrgent(IThreadPoolWorkItem work) => Post(work, Kind.Urgent);
 
     public override void PostTurn(IThreadPoolWorkItem turn) => Post(turn, Kind.Turn);
 
@@ -86,16 +103,14 @@ public sealed class EventLoop : WorkLoop, IDisposable
     public void ReplaceIfStuck()
     {
         long piece = Volatile.Read(ref _running);
-        if (piece == 0 || Environment.TickCount64 - Volatile.Read(ref _runningSince) < StuckMillis) return;
-        try
-        {
-            // The new thread claims the loop itself, so the loop keeps an owner if no thread can be started.
-            StartThread(replaced: piece);
-        }
-        catch (OutOfMemoryException)
-        {
-            // The process is at its limit of threads. The next call tries again.
-        }
+        if (piece != 0 && Environment.TickCount64 - Volatile.Read(ref _runningSince) >= StuckMillis) TryStartThread(replaced: piece);
+    }
+
+    /// <summary>Any thread. The loop moves to a new thread, which frees what libraries keep for the old one.</summary>
+    public void Renew()
+    {
+        Volatile.Write(ref _mustRenew, 1);
+        if (Interlocked.Exchange(ref _isAsleep, 0) == 1) Wake();
     }
 
     /// <summary>Work that is posted later runs on the thread pool.</summary>
@@ -105,11 +120,20 @@ public sealed class EventLoop : WorkLoop, IDisposable
         if (Interlocked.Exchange(ref _isAsleep, 0) == 1) Wake();
     }
 
-    private void StartThread(long replaced = 0) => new Thread(() =>
+    /// <summary>Returns false at the process's limit of threads. The loop then keeps its owner.</summary>
+    /// <param name="replaced">The piece of work from which the thread takes over, unless that ends first.</param>
+    private bool TryStartThread(long replaced = 0)
     {
-        if (replaced == 0 || TryClaim(replaced)) Run();
-    })
-    { IsBackground = true, Name = "event-loop" }.UnsafeStart();
+        try
+        {
+            new Thread(() => Run(replaced)) { IsBackground = true, Name = "event-loop" }.UnsafeStart();
+            return true;
+        }
+        catch (OutOfMemoryException)
+        {
+            return false;
+        }
+    }
 
     private bool TryClaim(long piece) => Interlocked.CompareExchange(ref _running, 0, piece) == piece;
 
@@ -120,15 +144,16 @@ public sealed class EventLoop : WorkLoop, IDisposable
         if (_hasEnded) PassToThreadPool();
     }
 
-    private void Run()
+    private void Run(long replaced)
     {
+        if (replaced != 0 && !TryClaim(replaced)) return;
         Current = this;
         while (!_isStopping)
-            if (!TryPass()) return;
+            if (!TryPass() || (Interlocked.Exchange(ref _mustRenew, 0) == 1 && TryStartThread())) return;
 
         Current = null;
-        while (_ready.TryDequeue(out var item)) _posted.Enqueue(item);
-        while (_deferred.TryDequeue(out var work)) _posted.Enqueue((work, Kind.Plain));
+        while (_urgent.TryDequeue(out var item)) _posted.Enqueue(item);
+        while (_clients.TryDequeue(out var work) || _deferred.TryDequeue(out work)) _posted.Enqueue((work, Kind.Client));
         _hasEnded = true;
         Interlocked.MemoryBarrier();
         PassToThreadPool();
@@ -143,10 +168,11 @@ public sealed class EventLoop : WorkLoop, IDisposable
         for (int generation = 0; generation < GenerationsPerPass; generation++)
         {
             TakePosted();
-            if (generation == 0 && _deferred.Count > 0 && (_ready.Count == 0 || Stopwatch.GetTimestamp() - _deferredAt > DeferTicksMax))
-                while (_deferred.TryDequeue(out var work)) _ready.Enqueue((work, Kind.Plain));
-            while (_ready.TryDequeue(out var item))
+            if (generation == 0 && _deferred.Count > 0 && (!HasReady || Stopwatch.GetTimestamp() - _deferredAt > DeferTicksMax))
+                while (_deferred.TryDequeue(out var work)) _urgent.Enqueue((work, Kind.Urgent));
+            while (_urgent.TryDequeue(out var item))
                 if (!(item.Kind == Kind.Turn ? TryRunTurn(item.Work) : TryRun(item.Work))) return false;
+            if (_clients.Count > 0 && !TryRunClients()) return false;
         }
 
         return true;
@@ -156,15 +182,22 @@ public sealed class EventLoop : WorkLoop, IDisposable
     {
         while (_posted.TryDequeue(out var item))
         {
-            if (item.Kind != Kind.Deferred)
-            {
-                _ready.Enqueue(item);
-                continue;
-            }
-
-            if (_deferred.Count == 0) _deferredAt = Stopwatch.GetTimestamp();
-            _deferred.Enqueue(item.Work);
+            if (item.Kind == Kind.Deferred && _deferred.Count == 0) _deferredAt = Stopwatch.GetTimestamp();
+            if (item.Kind is Kind.Urgent or Kind.Turn) _urgent.Enqueue(item);
+            else (item.Kind == Kind.Client ? _clients : _deferred).Enqueue(item.Work);
         }
+    }
+
+    private bool TryRunClients()
+    {
+        long until = Stopwatch.GetTimestamp() + ClientTicksMax;
+        while (_clients.TryDequeue(out var work))
+        {
+            if (!TryRun(work)) return false;
+            if (Stopwatch.GetTimestamp() > until) break;
+        }
+
+        return true;
     }
 
     private bool TryRunTurn(IThreadPoolWorkItem turn)
@@ -192,10 +225,18 @@ public sealed class EventLoop : WorkLoop, IDisposable
 
     private void Poll()
     {
-        bool waits = _ready.Count + _deferred.Count == 0 && _posted.IsEmpty;
+        bool waits = !HasReady && _deferred.Count == 0 && _posted.IsEmpty;
         if (waits) Interlocked.Exchange(ref _isAsleep, 1);
-        int count = _epoll.Poll(waits && _posted.IsEmpty && !_isStopping);
+        int count = _epoll.Poll(waits && _posted.IsEmpty && !_isStopping && Volatile.Read(ref _mustRenew) == 0);
         Volatile.Write(ref _isAsleep, 0);
+        Deliver(count);
+        // The kernel returns sockets in turn, so this many events include every socket that was ready.
+        if (count < Epoll.EventsMax) return;
+        for (int left = _sockets.Count; left > 0 && count == Epoll.EventsMax; left -= count) Deliver(count = _epoll.Poll(waits: false));
+    }
+
+    private void Deliver(int count)
+    {
         for (int i = 0; i < count; i++)
         {
             var (key, flags) = _epoll[i];

@@ -10,7 +10,7 @@ public static class EventLoops
     private static uint _next;
 
     /// <summary>Each in turn, for a new socket.</summary>
-    /// <exception cref="IOException">The process has no file descriptors left.</exception>
+    /// <exception cref="IOException">The process has no file descriptors or threads left.</exception>
     public static EventLoop Next()
     {
         lock (Starting)
@@ -28,5 +28,11 @@ public static class EventLoops
     public static void ReplaceStuck()
     {
         foreach (var loop in Loops) loop?.ReplaceIfStuck();
+    }
+
+    /// <summary>After an ActorSystem has ended. Remoting's caches per thread would keep it in memory while the thread lives.</summary>
+    public static void Renew()
+    {
+        foreach (var loop in Loops) loop?.Renew();
     }
 }

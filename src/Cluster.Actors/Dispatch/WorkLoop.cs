@@ -25,10 +25,13 @@ public abstract class WorkLoop
     public static ConfiguredTaskAwaitable SpendAsync(long bytes) =>
         LeaveIf(Current is { } loop && (loop._spentBytes += Math.Max(bytes, StepBytes)) > BudgetBytes);
 
-    /// <summary>Any thread. The work runs behind all that the loop has ready.</summary>
+    /// <summary>Any thread. For a client's work, which runs behind that of the other clients.</summary>
     public abstract void Post(IThreadPoolWorkItem work);
 
-    /// <summary>Like <see cref="Post"/>, for work that may take milliseconds. A busy loop leaves it to the thread pool.</summary>
+    /// <summary>Any thread. For work that passes the clients, such as a frame from another node.</summary>
+    public abstract void PostUrgent(IThreadPoolWorkItem work);
+
+    /// <summary>Like <see cref="PostUrgent"/>, for work that may take milliseconds. A busy loop leaves it to the thread pool.</summary>
     public abstract void PostTurn(IThreadPoolWorkItem turn);
 
     /// <summary>Any thread. The work runs once the loop has nothing else to do, or after 2 ms.</summary>

@@ -24,7 +24,7 @@ internal sealed class LoopStream : Stream, IPolledSocket
     /// <exception cref="IOException">The kernel has no room for the socket.</exception>
     public LoopStream(Socket socket, EventLoop loop)
     {
-        (_socket, _loop, _readable, _writable) = (socket, loop, new AsyncSignal(loop), new AsyncSignal());
+        (_socket, _loop, _readable, _writable) = (socket, loop, new AsyncSignal(loop, isUrgent: true), new AsyncSignal());
         socket.Blocking = false;
         _key = loop.Add(socket.SafeHandle, this);
     }

@@ -4,6 +4,7 @@ using Akka.Actor;
 using Akka.Actor.Internal;
 using Akka.Actor.Setup;
 using Akka.Configuration;
+using Cluster.Actors.Dispatch;
 using Cluster.Actors.Peers.Security;
 using Cluster.Actors.Remoting;
 using Cluster.Node.Configuration;
@@ -151,6 +152,7 @@ internal sealed class ActorSystemRunner(
             // ActorSystem.Create with a setup also reads app.config, which loads 4 MB of XML libraries.
             var system = new ActorSystemImpl(settings.Name, _config, setup);
             system.Start();
+            _ = system.WhenTerminated.ContinueWith(static _ => EventLoops.Renew(), TaskScheduler.Default);
             if (settings.Remoting.Port == 0) KeepPort(system);
             return system;
         }

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Cluster.Actors.Dispatch;
+using Cluster.Actors.Shards;
 using Xunit;
 
 namespace Cluster.Node.Tests.Hosting;
@@ -44,7 +45,7 @@ public sealed class EventLoopTests : IDisposable
         {
             _loop.PostTurn(new Work(() =>
             {
-                for (long start = Stopwatch.GetTimestamp(); Stopwatch.GetElapsedTime(start).TotalMilliseconds < 2;) Thread.SpinWait(100);
+                Spin(milliseconds: 2);
                 first.SetResult(WorkLoop.Current);
             }));
             _loop.PostTurn(new Work(() => second.SetResult(WorkLoop.Current)));
@@ -60,7 +61,7 @@ public sealed class EventLoopTests : IDisposable
         _loop.Post(new Work(() =>
         {
             _loop.Defer(new Work(() => sawPosted.SetResult(hasRun)));
-            _loop.Post(new Work(() => hasRun = true));
+            _loop.PostUrgent(new Work(() => hasRun = true));
         }));
         Assert.True(await sawPosted.Task.WaitAsync(Patience));
     }
@@ -77,6 +78,49 @@ public sealed class EventLoopTests : IDisposable
         {
             if (!ranOn.Task.IsCompleted) _loop.Post(new Work(KeepBusy));
         }
+    }
+
+    [Fact]
+    public async Task Urgent_work_turns_and_deferred_work_pass_a_long_line_of_clients()
+    {
+        var results = new[] { NewResult<int>(), NewResult<int>(), NewResult<int>() };
+        int served = 0;
+        var client = new Work(() =>
+        {
+            served++;
+            if (!results.All(result => result.Task.IsCompleted)) Spin(milliseconds: 1);
+        });
+        _loop.Post(new Work(() =>
+        {
+            for (int i = 0; i < 1000; i++) _loop.Post(client);
+            _loop.PostUrgent(new Work(() => results[0].SetResult(served)));
+            _loop.PostTurn(new Work(() => results[1].SetResult(served)));
+            _loop.Defer(new Work(() => results[2].SetResult(served)));
+        }));
+        Assert.All(await Task.WhenAll(results.Select(result => result.Task)).WaitAsync(Patience), before => Assert.InRange(before, 0, 50));
+        Assert.Equal(1000, await OnAsync(_loop, () => served));
+    }
+
+    [Fact]
+    public async Task A_renewed_loop_ends_its_thread_and_goes_on()
+    {
+        var old = await OnAsync(_loop, () => Thread.CurrentThread);
+        _loop.Renew();
+        Assert.True(old.Join(Patience));
+        Assert.Same(_loop, await OnAsync(_loop, () => WorkLoop.Current));
+    }
+
+    [Fact]
+    public async Task The_timer_of_the_shards_frees_a_stuck_loop_of_the_process()
+    {
+        using var ticker = new ShardTicker(TimeProvider.System, TimeSpan.FromMilliseconds(10));
+        using var passed = new ManualResetEventSlim();
+        var loop = EventLoops.Next();
+        Assert.True(await OnAsync(loop, () =>
+        {
+            loop.Post(new Work(passed.Set));
+            return passed.Wait(Patience);
+        }));
     }
 
     [Fact]
@@ -136,6 +180,12 @@ public sealed class EventLoopTests : IDisposable
             await signal.WaitAsync().ConfigureAwait(false);
             return WorkLoop.Current;
         }
+    }
+
+    private static void Spin(int milliseconds)
+    {
+        long start = Stopwatch.GetTimestamp();
+        while (Stopwatch.GetElapsedTime(start).TotalMilliseconds < milliseconds) Thread.SpinWait(100);
     }
 
     private static TaskCompletionSource<T> NewResult<T>() => new(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -51,6 +51,21 @@ public sealed class DispatchTests : IDisposable
     }
 
     [Fact]
+    public async Task Turns_go_to_the_pool_while_the_loop_that_asked_for_a_worker_is_busy()
+    {
+        using var loop = new EventLoop();
+        var passed = new ManualResetEventSlim();
+        var ended = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
+        loop.Post(new ActionRunnable(() =>
+        {
+            Execute(passed.Set);
+            Timers.ScheduleRepeatedly(Millisecond, Millisecond, () => Execute(() => { }));
+            ended.SetResult(passed.Wait(Patience));
+        }));
+        Assert.True(await ended.Task);
+    }
+
+    [Fact]
     public async Task Jobs_run_in_order_never_early_and_not_when_cancelled()
     {
         var ran = Channel.CreateUnbounded<(int Job, TimeSpan At)>();

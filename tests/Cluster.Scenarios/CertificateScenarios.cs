@@ -135,12 +135,17 @@ public class CertificateScenarios(ITestOutputHelper output)
             "node", $"{at}/data", 0, $"cluster.tls.certificate={at}/named.pem", $"cluster.tls.key={at}/node.pem", "cluster.resp.tls=on");
         await node.StartAsync();
 
-        Assert.Null(Ask(accepted));
-        Assert.Matches("code 2 .*the certificate of 127.0.0.1 is for", Ask(refused) ?? "accepted");
+        string https = $"https://127.0.0.1:{node.HttpPort}";
+        string[][] verbs =
+            [["level", "--at", $"tls://127.0.0.1:{node.RespPort}"], ["nodes", "--http", https], ["slot", "list", "--http", https]];
+        foreach (string[] verb in verbs)
+        {
+            Assert.Null(Ask(accepted, verb));
+            Assert.Matches("code 2 .*the certificate of 127.0.0.1 is for", Ask(refused, verb) ?? "accepted");
+        }
 
-        string? Ask(string expected) => Shell.Try(
-            "env", $"SSL_CERT_FILE={at}/authority.pem", $"CLUSTER_TLS_NAME={expected}",
-            NodeProcess.DefaultProgram, "level", "--at", $"tls://127.0.0.1:{node.RespPort}");
+        string? Ask(string expected, string[] verb) => Shell.Try(
+            "env", [$"SSL_CERT_FILE={at}/authority.pem", $"CLUSTER_TLS_NAME={expected}", NodeProcess.DefaultProgram, .. verb]);
     }
 
     private sealed class EncryptedNodes : NodeGroup

@@ -209,11 +209,10 @@ internal static class SlotVerb
 
     private static async Task<JsonDocument> AskAsync(HttpMethod method, string node, string path, CancellationToken cancellation)
     {
-        using var client = new HttpClient(new SocketsHttpHandler { UseProxy = false }) { Timeout = Patience };
-        OperatorSecret.ShowTo(client);
+        using var client = OperatorHttp.NewClient(Patience);
         try
         {
-            using var request = new HttpRequestMessage(method, $"http://{node}{path}");
+            using var request = new HttpRequestMessage(method, OperatorHttp.UrlOf(node) + path);
             using var response = await client.SendAsync(request, cancellation).ConfigureAwait(false);
             using var content = await response.Content.ReadAsStreamAsync(cancellation).ConfigureAwait(false);
             return await JsonDocument.ParseAsync(content, cancellationToken: cancellation).ConfigureAwait(false);
@@ -221,7 +220,7 @@ internal static class SlotVerb
         catch (Exception e) when (e is HttpRequestException or JsonException or UriFormatException
             || (e is OperationCanceledException && !cancellation.IsCancellationRequested))
         {
-            throw new NodeRefusedException($"no node answers at http://{node}: {e.Message}. "
+            throw new NodeRefusedException($"no node answers at {OperatorHttp.UrlOf(node)}: {e.Message}. "
                 + "Specify a running node with --http HOST:PORT (see http= in its ready line)");
         }
     }

@@ -40,11 +40,9 @@ internal static class StatusVerb
 
     private static async Task<ClusterStatus> AskAsync(string address, CancellationToken cancellation)
     {
-        string url = address.Contains("://", StringComparison.Ordinal) ? address : $"http://{address}";
-        if (!Uri.TryCreate(url, UriKind.Absolute, out var node) || node.Scheme is not ("http" or "https"))
+        if (!Uri.TryCreate(OperatorHttp.UrlOf(address), UriKind.Absolute, out var node) || node.Scheme is not ("http" or "https"))
             throw new NodeRefusedException($"--http: expected HOST:PORT, got '{address}'");
-        using var client = new HttpClient(new SocketsHttpHandler { UseProxy = false }) { Timeout = Patience };
-        OperatorSecret.ShowTo(client);
+        using var client = OperatorHttp.NewClient(Patience);
         try
         {
             byte[] answer = await client.GetByteArrayAsync(new Uri(node, StatusGatherer.Path), cancellation).ConfigureAwait(false);

@@ -136,11 +136,10 @@ internal static class ArchiveStatusVerb
 
     private static async Task<byte[]> AskAsync(string address, bool order, CancellationToken cancellation)
     {
-        using var client = new HttpClient(new SocketsHttpHandler { UseProxy = false }) { Timeout = Patience };
-        OperatorSecret.ShowTo(client);
+        using var client = OperatorHttp.NewClient(Patience);
         using var request = new HttpRequestMessage(
             order ? HttpMethod.Post : HttpMethod.Get,
-            new Uri($"http://{address}{(order ? ArchiveGatherer.SnapshotPath : ArchiveGatherer.StatusPath)}"));
+            new Uri(OperatorHttp.UrlOf(address) + (order ? ArchiveGatherer.SnapshotPath : ArchiveGatherer.StatusPath)));
         using var response = await client.SendAsync(request, cancellation).ConfigureAwait(false);
         return await response.EnsureSuccessStatusCode().Content.ReadAsByteArrayAsync(cancellation).ConfigureAwait(false);
     }

@@ -38,9 +38,13 @@ public sealed class CachedReadTests : IDisposable
     public void A_cached_read_fails_instead_of_waiting_for_the_disk()
     {
         var bytes = new byte[5000];
-        using (var other = File.OpenHandle(_path))
+        using var other = File.OpenHandle(_path);
+        // The call starts a read-ahead. If the thread is preempted, that may end before the kernel looks at the page.
+        Assert.Contains(Enumerable.Range(0, 100), _ =>
+        {
             Assert.Equal(0, Libc.Advise(other, 0, 0, POSIX_FADV_DONTNEED));
-        Assert.False(_file.TryReadCached(4000, bytes));
+            return !_file.TryReadCached(4000, bytes);
+        });
         Assert.Equal(bytes.Length, _file.Read(4000, bytes));
         Assert.Equal(_isReported, _file.TryReadCached(4000, bytes));
         Assert.Equal(_content[4000..9000], bytes);

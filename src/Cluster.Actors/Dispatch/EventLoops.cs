@@ -1,20 +1,31 @@
 namespace Cluster.Actors.Dispatch;
 
-/// <summary>The event loops of the process, for clients, peers and shards. Like the thread pool, they start on demand and stay.</summary>
+/// <summary>The event loops of the process, for clients, peers and shards. They start on demand and end with their last user.</summary>
 public static class EventLoops
 {
     /// <summary>The other half of the cores is left to busy shards and the disk.</summary>
     private static readonly EventLoop?[] Loops = new EventLoop?[Math.Clamp(Environment.ProcessorCount / 2, 1, 16)];
 
-    private static readonly Lock Starting = new();
+    private static readonly Lock Gate = new();
+    private static readonly HashSet<Lease> Leases = [];
     private static uint _next;
+
+    /// <summary>Keeps the loops available until the result is disposed.</summary>
+    public static IDisposable Acquire()
+    {
+        var lease = new Lease();
+        lock (Gate) Leases.Add(lease);
+        return lease;
+    }
 
     /// <summary>Each in turn, for a new socket.</summary>
     /// <exception cref="IOException">The process has no file descriptors or threads left.</exception>
+    /// <exception cref="ObjectDisposedException">Nothing holds a lease.</exception>
     public static EventLoop Next()
     {
-        lock (Starting)
+        lock (Gate)
         {
+            ObjectDisposedException.ThrowIf(Leases.Count == 0, typeof(EventLoops));
             ref var loop = ref Loops[_next++ % Loops.Length];
             if (loop is null) Volatile.Write(ref loop, new EventLoop());
             return loop;
@@ -34,5 +45,17 @@ public static class EventLoops
     public static void Renew()
     {
         foreach (var loop in Loops) loop?.Renew();
+    }
+
+    private sealed class Lease : IDisposable
+    {
+        public void Dispose()
+        {
+            lock (Gate)
+            {
+                if (!Leases.Remove(this) || Leases.Count > 0) return;
+                for (int i = 0; i < Loops.Length; i++) Interlocked.Exchange(ref Loops[i], null)?.Dispose();
+            }
+        }
     }
 }

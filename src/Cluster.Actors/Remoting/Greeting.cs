@@ -8,7 +8,7 @@ namespace Cluster.Actors.Remoting;
 /// The first frame in each direction (docs/formats/remoting.md). It has the form of protocol 1, so that nodes of that protocol
 /// can say why they refuse it.
 /// </summary>
-/// <param name="Origin">Only protocol 1 names its sender.</param>
+/// <param name="Origin">The sender, if it names itself.</param>
 internal sealed record Greeting(int Version, Address? Origin)
 {
     public const byte OwnVersion = 2;
@@ -16,11 +16,11 @@ internal sealed record Greeting(int Version, Address? Origin)
     private const int HeadBytes = 10;
     private const int FrameBytesMax = 4096;
 
-    public static ReadOnlyMemory<byte> Hello { get; } = Frame(kind: 1);
-
-    public static ReadOnlyMemory<byte> Welcome { get; } = Frame(kind: 2);
+    public static ReadOnlyMemory<byte> Hello { get; } = Frame(kind: 1, rest: []);
 
     private static ReadOnlySpan<byte> Magic => "AKR1"u8;
+
+    public static ReadOnlyMemory<byte> Welcome(Address origin) => Frame(kind: 2, Text(origin.ToString()));
 
     /// <summary>Reads exactly one greeting. Null: the connection was closed without one, as a probe does it.</summary>
     /// <exception cref="InvalidDataException">The bytes are of another protocol.</exception>
@@ -37,9 +37,21 @@ internal sealed record Greeting(int Version, Address? Origin)
         return new Greeting(head[^1], OriginIn(rest));
     }
 
-    private static byte[] Frame(byte kind) => [HeadBytes - sizeof(int), 0, 0, 0, kind, .. Magic, OwnVersion];
+    private static byte[] Frame(byte kind, byte[] rest)
+    {
+        byte[] frame = [0, 0, 0, 0, kind, .. Magic, OwnVersion, .. rest];
+        BinaryPrimitives.WriteInt32LittleEndian(frame, frame.Length - sizeof(int));
+        return frame;
+    }
 
     /// <summary>A text follows its length plus one, in groups of seven bits.</summary>
+    private static byte[] Text(string text)
+    {
+        byte[] bytes = Encoding.UTF8.GetBytes(text);
+        int length = bytes.Length + 1;
+        return length < 0x80 ? [(byte)length, .. bytes] : [(byte)(length | 0x80), (byte)(length >> 7), .. bytes];
+    }
+
     private static Address? OriginIn(byte[] rest)
     {
         if (rest.Length < 2) return null;

@@ -42,6 +42,7 @@ public sealed class SocketTransport : Transport
     /// </summary>
     private readonly HashSet<Address> _unanswered = [];
 
+    private IDisposable? _loops;
     private Socket? _listener;
     private Address _address = Address.AllSystems;
     private int _associations;
@@ -66,6 +67,7 @@ public sealed class SocketTransport : Transport
     public override async Task<(Address, TaskCompletionSource<IAssociationEventListener>)> Listen()
     {
         _listener = await _sockets.ListenAsync().ConfigureAwait(false);
+        _loops = EventLoops.Acquire();
         int port = _settings.PublicPort > 0 ? _settings.PublicPort : ((IPEndPoint)_listener.LocalEndPoint!).Port;
         _address = AddressOf(_settings.PublicHost, port);
         var remoting = new TaskCompletionSource<IAssociationEventListener>(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -100,6 +102,7 @@ public sealed class SocketTransport : Transport
     {
         await _stopping.CancelAsync().ConfigureAwait(false);
         _listener?.Dispose();
+        _loops?.Dispose();
         return true;
     }
 
@@ -111,9 +114,10 @@ public sealed class SocketTransport : Transport
         bool greetsFirst;
         lock (_unanswered) greetsFirst = _unanswered.Count < AssociationsMax && _unanswered.Add(remote);
         if (greetsFirst) await stream.WriteAsync(Greeting.Hello, timeout.Token).ConfigureAwait(false);
+        Greeting greeting;
         try
         {
-            var greeting = await Greeting.ReadAsync(stream, timeout.Token).ConfigureAwait(false) ?? throw new EndOfStreamException();
+            greeting = await Greeting.ReadAsync(stream, timeout.Token).ConfigureAwait(false) ?? throw new EndOfStreamException();
             if (greeting.Version != Greeting.OwnVersion) throw new InvalidDataException(OtherProtocol(greeting));
         }
         catch (OperationCanceledException) when (!greetsFirst && !_stopping.IsCancellationRequested)
@@ -126,6 +130,10 @@ public sealed class SocketTransport : Transport
         }
 
         lock (_unanswered) _unanswered.Remove(remote);
+
+        // Remoting there would drop every message, and this connection would displace the one that this node dialled to the right address.
+        if (greeting.Origin is { } own && (own.System, own.Host, own.Port) != (remote.System, remote.Host, remote.Port))
+            throw new InvalidDataException($"the node there has the address {own}, and answers to no other");
         if (!greetsFirst) await stream.WriteAsync(Greeting.Hello, timeout.Token).ConfigureAwait(false);
     }
 
@@ -165,7 +173,7 @@ public sealed class SocketTransport : Transport
             using var timeout = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token);
             timeout.CancelAfter(GreetingTimeout);
             if (stream is SslStream encrypted) await _tls!.AcceptAsync(socket, encrypted, timeout.Token).ConfigureAwait(false);
-            await stream.WriteAsync(Greeting.Welcome, timeout.Token).ConfigureAwait(false);
+            await stream.WriteAsync(Greeting.Welcome(_address.WithProtocol($"akka.{SchemeIdentifier}")), timeout.Token).ConfigureAwait(false);
             if (await Greeting.ReadAsync(stream, timeout.Token).ConfigureAwait(false) is not { } greeting) return;
             if (greeting.Version != Greeting.OwnVersion)
             {

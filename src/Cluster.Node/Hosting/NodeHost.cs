@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Cluster.Actors;
+using Cluster.Actors.Dispatch;
 using Cluster.Actors.Membership;
 using Cluster.Actors.Peers;
 using Cluster.Actors.Peers.Security;
@@ -48,6 +49,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
     private readonly TimeProvider _time = BootClock.Instance ?? TimeProvider.System;
     private readonly FeatureRange _levels = FeatureRange.OfThisProcess();
     private volatile IActorRef? _guardian;
+    private IDisposable? _loops;
     private NodeStorage? _storage;
     private RespServices? _resp;
     private Listeners? _listeners;
@@ -128,6 +130,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         if (_settings.AclFile.Length > 0) _aclFile = AclFileWatch.Start(_settings.AclFile, _resp, _log);
         _resp.Admission = _admission.Task;
         if (_settings.SecretFile.Length > 0) _secretFile = new WatchedFile(ReloadSecrets, _settings.SecretFile);
+        _loops = EventLoops.Acquire();
         _actors = new ActorSystemRunner(_settings, _loaded.AkkaConfig, _certificate, _logs, Populate);
         var listening = Task.Run(() => Listeners.StartAsync(_settings, _resp, _health, _logs));
         try
@@ -184,7 +187,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
     {
         _topology.Attach(_node!);
         _log.LogInformation(
-            "in cluster {Cluster}: {Nodes} nodes, {Shards} shards, topology {Epoch}", topology.ClusterId, topology.Nodes.Length,
+            "in cluster {Cluster}: nodes {Nodes}, shards {Shards}, topology {Epoch}", topology.ClusterId, topology.Nodes.Length,
             topology.ShardCount, topology.Epoch);
         if (Interlocked.Exchange(ref _started, 1) == 1) return; // only the ActorSystem was replaced
         var prepared = topology.Nodes.Length == 1
@@ -296,6 +299,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         _node?.Shards?.Dispose();
         if (_clockKeeper is not null) await _clockKeeper.DisposeAsync().ConfigureAwait(false);
         _storage?.Dispose();
+        _loops?.Dispose();
         _logs.Dispose();
     }
 

@@ -115,6 +115,7 @@ public sealed class EventLoopTests : IDisposable
     {
         using var ticker = new ShardTicker(TimeProvider.System, TimeSpan.FromMilliseconds(10));
         using var passed = new ManualResetEventSlim();
+        using var lease = EventLoops.Acquire();
         var loop = EventLoops.Next();
         Assert.True(await OnAsync(loop, () =>
         {

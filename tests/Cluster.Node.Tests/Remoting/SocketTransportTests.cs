@@ -174,11 +174,28 @@ public sealed class SocketTransportTests : IAsyncLifetime, IAssociationEventList
         {
             var dialling = _transport.Associate(address);
             await using var peer = new NetworkStream(await listener.AcceptSocketAsync(Patience), ownsSocket: true);
-            if (greets) await peer.WriteAsync(Greeting.Welcome, Patience);
+            if (greets) await peer.WriteAsync(Greeting.Welcome(address), Patience);
             else peer.Socket.Shutdown(SocketShutdown.Send);
             Assert.Equal(isGreeted, await Greeting.ReadAsync(peer, Patience) is not null);
             Assert.Equal(greets, await Record.ExceptionAsync(() => dialling) is null);
         }
+    }
+
+    [Fact]
+    public async Task A_node_that_is_dialled_by_another_name_is_refused_with_its_own_address()
+    {
+        await Assert.ThrowsAsync<InvalidAssociationException>(() => _transport.Associate(_address.WithHost("localhost")));
+        Assert.Contains($"the node there has the address akka.{_address}", await _lines.Reader.ReadAsync(Patience));
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(250)]
+    public async Task A_welcome_carries_its_address(int hostLength)
+    {
+        var address = _address.WithProtocol("akka.tcp").WithHost(new string('h', hostLength));
+        using var bytes = new MemoryStream(Greeting.Welcome(address).ToArray());
+        Assert.Equal(new Greeting(Greeting.OwnVersion, address), await Greeting.ReadAsync(bytes, Patience));
     }
 
     void IAssociationEventListener.Notify(IAssociationEvent ev)

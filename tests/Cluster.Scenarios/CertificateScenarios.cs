@@ -141,7 +141,8 @@ public class CertificateScenarios(ITestOutputHelper output)
         foreach (string[] verb in verbs)
         {
             Assert.Null(Ask(accepted, verb));
-            Assert.Matches("code 2 .*the certificate of 127.0.0.1 is for", Ask(refused, verb) ?? "accepted");
+            bool mayBeProxy = name == "IP:127.0.0.1" && verb.Contains(https);
+            Assert.Matches(mayBeProxy ? "^accepted$" : "code 2 .*the certificate of 127.0.0.1 is for", Ask(refused, verb) ?? "accepted");
         }
 
         string? Ask(string expected, string[] verb) => Shell.Try(

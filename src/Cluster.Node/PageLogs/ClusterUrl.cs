@@ -18,12 +18,8 @@ internal static class ClusterUrl
                 $"expected cluster://HOST:PORT/NAME, with the HTTP port of a node and a name of {PageLogName.Rule}");
         }
 
-        var client = new HttpClient(new SocketsHttpHandler { UseProxy = false, AllowAutoRedirect = false })
-        {
-            BaseAddress = new Uri($"{(uri.Scheme == "https" ? "https" : "http")}://{uri.Authority}{route}/{name}/"),
-            Timeout = timeout,
-        };
-        OperatorSecret.ShowTo(client);
+        var client = OperatorHttp.NewClient(timeout, followsRedirects: false);
+        client.BaseAddress = new Uri($"{(uri.Scheme == "https" ? "https" : "http")}://{uri.Authority}{route}/{name}/");
         return client;
     }
 

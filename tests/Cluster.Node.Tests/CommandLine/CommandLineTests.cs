@@ -19,6 +19,8 @@ public class CommandLineTests
     [InlineData("wal", "a verb is missing: dump, verify.")]
     [InlineData("local --node 3", "Did you mean `--nodes`? See `cluster local --help`.")]
     [InlineData("status --http a:b", "expected HOST:PORT")]
+    [InlineData("slot list --http tls://127.0.0.1:1", "expected HOST:PORT")]
+    [InlineData("archive status --http tls://127.0.0.1:1", "expected HOST:PORT")]
     [InlineData("node --bogus", "--bogus")]
     [InlineData("node extra", "extra")]
     [InlineData("node -D", "-D")]

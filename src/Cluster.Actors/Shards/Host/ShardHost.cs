@@ -293,7 +293,8 @@ internal sealed class ShardHost
         (_phase, _startedAt, _gaveUp) = (Phase.Running, _clock.Now, false);
         _replica = new ShardReplica(_services, _local, _proxy, Meta, _mailbox, _journal);
         var store = _local.Store;
-        _journal.Info($"open with LSN {store.FirstLsn.Value} to {store.LastLsn.Value}, committed {store.CommitLsn.Value}");
+        string records = store.FirstLsn > store.LastLsn ? "an empty log" : $"LSN {store.FirstLsn.Value} to {store.LastLsn.Value}";
+        _journal.Info($"open with {records}, committed {store.CommitLsn.Value}");
         _replica.Handle(_placement);
         _mailbox.Post(FlushMoved.Instance);
         _mailbox.Post(Wake.Instance);

@@ -71,6 +71,7 @@ internal sealed class Resync(ReplicaContext context, LocalShard local, SnapshotF
             return;
         }
 
+        _partial = null;
         CaughtUp();
         Abandon();
     }

@@ -12,9 +12,10 @@ internal static class ClientTls
     /// <summary>The name that nodes share in the shipped example. No public authority may issue a name below .internal.</summary>
     private const string SharedName = "cluster.internal";
 
+    /// <param name="mayBeProxy">The host's own name is accepted even if the nodes have another.</param>
     /// <exception cref="NodeRefusedException">The certificate has another name.</exception>
     /// <exception cref="AuthenticationException">The certificate is not trusted.</exception>
-    public static async Task<Stream> SecureAsync(Stream stream, string host, CancellationToken cancellation)
+    public static async Task<Stream> SecureAsync(Stream stream, string host, CancellationToken cancellation, bool mayBeProxy = false)
     {
         string? given = Environment.GetEnvironmentVariable(NameVariable) is { Length: > 0 } name ? name : null;
         string? otherName = null;
@@ -23,12 +24,13 @@ internal static class ClientTls
             if (errors != SslPolicyErrors.RemoteCertificateNameMismatch || certificate is not X509Certificate2 shown)
                 return errors == SslPolicyErrors.None;
             if (given is null && shown.MatchesHostname(SharedName, allowWildcards: false)) return true;
+            if (given is not null && mayBeProxy && shown.MatchesHostname(given)) return true;
             otherName = shown.GetNameInfo(X509NameType.DnsName, forIssuer: false);
             return false;
         });
         try
         {
-            var options = new SslClientAuthenticationOptions { TargetHost = given ?? host };
+            var options = new SslClientAuthenticationOptions { TargetHost = mayBeProxy ? host : given ?? host };
             await secured.AuthenticateAsClientAsync(options, cancellation).ConfigureAwait(false);
             return secured;
         }

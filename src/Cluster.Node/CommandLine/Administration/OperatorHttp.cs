@@ -6,12 +6,19 @@ namespace Cluster.Node.CommandLine;
 internal static class OperatorHttp
 {
     /// <param name="address">HOST:PORT, or a URL.</param>
-    public static string UrlOf(string address) =>
-        address.Contains("://", StringComparison.Ordinal) ? address.TrimEnd('/') : $"http://{address}";
-
-    public static HttpClient NewClient(TimeSpan timeout)
+    /// <exception cref="NodeRefusedException">It is neither.</exception>
+    public static string UrlOf(string address)
     {
-        var client = new HttpClient(new SocketsHttpHandler { UseProxy = false, ConnectCallback = ConnectAsync }) { Timeout = timeout };
+        string url = address.Contains("://", StringComparison.Ordinal) ? address.Trim().TrimEnd('/') : $"http://{address.Trim()}";
+        return Uri.TryCreate(url, UriKind.Absolute, out var parsed) && parsed.Scheme is "http" or "https"
+            ? url
+            : throw new NodeRefusedException($"--http: expected HOST:PORT or https://HOST:PORT, got '{address}'");
+    }
+
+    public static HttpClient NewClient(TimeSpan timeout, bool followsRedirects = true)
+    {
+        var handler = new SocketsHttpHandler { UseProxy = false, AllowAutoRedirect = followsRedirects, ConnectCallback = ConnectAsync };
+        var client = new HttpClient(handler) { Timeout = timeout };
         OperatorSecret.ShowTo(client);
         return client;
     }
@@ -24,7 +31,7 @@ internal static class OperatorHttp
             await socket.ConnectAsync(context.DnsEndPoint, cancellation).ConfigureAwait(false);
             var plain = new NetworkStream(socket, ownsSocket: true);
             return context.InitialRequestMessage.RequestUri is { Scheme: "https" } url
-                ? await ClientTls.SecureAsync(plain, url.IdnHost, cancellation).ConfigureAwait(false)
+                ? await ClientTls.SecureAsync(plain, url.IdnHost, cancellation, mayBeProxy: true).ConfigureAwait(false)
                 : plain;
         }
         catch

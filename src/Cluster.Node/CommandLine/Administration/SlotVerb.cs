@@ -217,7 +217,7 @@ internal static class SlotVerb
             using var content = await response.Content.ReadAsStreamAsync(cancellation).ConfigureAwait(false);
             return await JsonDocument.ParseAsync(content, cancellationToken: cancellation).ConfigureAwait(false);
         }
-        catch (Exception e) when (e is HttpRequestException or JsonException or UriFormatException
+        catch (Exception e) when (e is HttpRequestException or JsonException
             || (e is OperationCanceledException && !cancellation.IsCancellationRequested))
         {
             throw new NodeRefusedException($"no node answers at {OperatorHttp.UrlOf(node)}: {e.Message}. "

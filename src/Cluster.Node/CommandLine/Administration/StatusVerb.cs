@@ -40,8 +40,7 @@ internal static class StatusVerb
 
     private static async Task<ClusterStatus> AskAsync(string address, CancellationToken cancellation)
     {
-        if (!Uri.TryCreate(OperatorHttp.UrlOf(address), UriKind.Absolute, out var node) || node.Scheme is not ("http" or "https"))
-            throw new NodeRefusedException($"--http: expected HOST:PORT, got '{address}'");
+        var node = new Uri(OperatorHttp.UrlOf(address));
         using var client = OperatorHttp.NewClient(Patience);
         try
         {

@@ -42,7 +42,7 @@ internal static class ArchiveStatusVerb
                 answer = await (order ? OrderAsync(address, cancellation) : AskAsync(address, order: false, cancellation))
                     .ConfigureAwait(false);
             }
-            catch (Exception e) when (e is HttpRequestException or UriFormatException or OperationCanceledException)
+            catch (Exception e) when (e is HttpRequestException or OperationCanceledException)
             {
                 await parsed.InvocationConfiguration.Error.WriteLineAsync(
                     $"cluster: no node answers at {parsed.GetValue(http)} (--http HOST:PORT): {e.Message}").ConfigureAwait(false);
@@ -60,6 +60,8 @@ internal static class ArchiveStatusVerb
                 return ExitCode.Failed;
             }
 
+            if (order && !parsed.GetValue(json))
+                output.WriteLine("\nsnapshots are requested; `cluster archive status` shows their times once they are done");
             bool isWell = document.RootElement.GetProperty("nodes")
                 .EnumerateArray()
                 .All(static node => node.GetProperty("state").GetString() == "archiving");
@@ -79,7 +81,7 @@ internal static class ArchiveStatusVerb
         {
             answer = await AskAsync(address, order: false, cancellation).ConfigureAwait(false);
         }
-        catch (Exception e) when (e is HttpRequestException or UriFormatException
+        catch (Exception e) when (e is HttpRequestException
             || (e is OperationCanceledException && !cancellation.IsCancellationRequested))
         {
             throw new NodeRefusedException($"--http: no node answers at {address}: {e.Message}");

@@ -15,22 +15,11 @@ internal static class ClusterProgram
     {
         if (arguments is ["help", .. var topic]) arguments = [.. topic, "--help"];
         if (arguments is [SqliteVerb.Name, ..]) return await SqliteVerb.RunAsync(arguments, output, errors).ConfigureAwait(false);
-        if (WithVerb(arguments)[0] == "node") Preloading.Begin();
+        bool isNode = WithVerb(arguments)[0] == "node";
+        if (isNode) Preloading.Begin();
         var root = new RootCommand("A sharded, replicated, durable store that speaks the Redis protocol.") { HelpName = "cluster" };
         root.Add(NodeVerb.Create());
-        root.Add(LocalVerb.Create());
-        root.Add(StatusVerb.Create());
-        root.Add(StatusVerb.CreateNodes());
-        root.Add(VerifyVerb.Create());
-        root.Add(RepairVerb.Create());
-        root.Add(UnsafeRecoverVerb.Create());
-        root.Add(WalVerb.Create());
-        root.Add(ArchiveVerb.Create());
-        root.Add(SlotVerb.Create());
-        root.Add(SqliteVerb.CreateEmpty());
-        root.Add(arguments is [BucketVerb.Name, ..] ? BucketVerb.Create() : BucketVerb.CreateEmpty());
-        foreach (var verb in ClusterVerbs.Create()) root.Add(verb);
-        root.Add(VersionVerb.Create());
+        if (!isNode) AddOtherVerbs(root, arguments);
         if (UsageError.OfVerbs(root, arguments) is { } unknown) return Refuse(errors, unknown);
         var parsed = root.Parse(WithVerb(arguments), new ParserConfiguration { ResponseFileTokenReplacer = null });
         if (parsed.Errors.Count > 0) return Refuse(errors, UsageError.Of(parsed));
@@ -53,6 +42,24 @@ internal static class ClusterProgram
 
     public static InvocationConfiguration InvocationOf(TextWriter output, TextWriter errors) =>
         new() { EnableDefaultExceptionHandler = false, ProcessTerminationTimeout = null, Output = output, Error = errors };
+
+    /// <summary>A node starts sooner without them.</summary>
+    private static void AddOtherVerbs(RootCommand root, string[] arguments)
+    {
+        root.Add(LocalVerb.Create());
+        root.Add(StatusVerb.Create());
+        root.Add(StatusVerb.CreateNodes());
+        root.Add(VerifyVerb.Create());
+        root.Add(RepairVerb.Create());
+        root.Add(UnsafeRecoverVerb.Create());
+        root.Add(WalVerb.Create());
+        root.Add(ArchiveVerb.Create());
+        root.Add(SlotVerb.Create());
+        root.Add(SqliteVerb.CreateEmpty());
+        root.Add(arguments is [BucketVerb.Name, ..] ? BucketVerb.Create() : BucketVerb.CreateEmpty());
+        foreach (var verb in ClusterVerbs.Create()) root.Add(verb);
+        root.Add(VersionVerb.Create());
+    }
 
     /// <summary>The default verb is `node`.</summary>
     private static string[] WithVerb(string[] arguments)

@@ -1,7 +1,11 @@
 using System.Linq.Expressions;
 using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
+using Akka.Actor;
+using Akka.Actor.Internal;
 using Akka.Configuration;
+using Akka.Dispatch;
+using Akka.Remote;
 using Cluster.Actors;
 using Cluster.Actors.Membership;
 using Cluster.Actors.Shards;
@@ -9,6 +13,7 @@ using Cluster.Actors.Shards.Core;
 using Cluster.Actors.Topology;
 using Cluster.Node.Resp;
 using Cluster.Storage;
+using Cluster.Storage.Log;
 
 namespace Cluster.Node.Hosting;
 
@@ -27,10 +32,14 @@ internal static class Preloading
         ConfigurationFactory.Default();
         Expression<Func<object, bool>> handler = message => message is string;
         handler.Compile();
+
+        // In the order of their first use.
         FirstLeadership.Prepare(
         [
-            typeof(Akka.Cluster.Cluster), typeof(NodeGuardian), typeof(DiscoveryActor), typeof(BootstrapCore), typeof(HostedShards),
-            typeof(ShardActor), typeof(TopologyActor), typeof(ShardStore), typeof(ReplicaCore),
+            typeof(Settings), typeof(ActorSystemImpl), typeof(RemoteActorRefProvider), typeof(LocalActorRefProvider), typeof(Mailboxes),
+            typeof(Dispatchers), typeof(ActorCell), typeof(Props), typeof(Akka.Cluster.Cluster),
+            typeof(NodeGuardian), typeof(DiscoveryActor), typeof(BootstrapCore), typeof(HostedShards), typeof(ShardActor),
+            typeof(TopologyActor), typeof(LocalShard), typeof(ShardStore), typeof(ShardLog), typeof(ReplicaCore),
             typeof(RespConnection), typeof(RespParser), typeof(ReplyRound), typeof(CommandRouter),
         ]);
         RuntimeHelpers.RunClassConstructor(typeof(CommandTable).TypeHandle);

@@ -1,5 +1,3 @@
-using System.Collections.Concurrent;
-
 namespace Cluster.Storage;
 
 /// <summary>Work that may block on the disk. It reports its own result, as a message to an actor, and does not throw.</summary>
@@ -20,68 +18,102 @@ public interface IBlockingWorkers : IDisposable
 
 /// <summary>
 /// A bounded thread pool with a bounded queue for reads that miss memory. Scans and long commands each have their own threads and queue, so
-/// they delay neither reads nor each other. Owned by the host.
+/// they delay neither reads nor each other.
+/// Threads start on demand and stay. Owned by the host.
 /// </summary>
-public sealed class BlockingWorkers : IBlockingWorkers
+public sealed class BlockingWorkers(int threads = 4, int queueMax = 4096) : IBlockingWorkers
 {
-    private readonly BlockingCollection<IBlockingWork> _reads;
-    private readonly BlockingCollection<IBlockingWork> _scans;
-    private readonly BlockingCollection<IBlockingWork> _long;
-    private readonly List<Thread> _threads = [];
-
-    public BlockingWorkers(int threads = 4, int queueMax = 4096)
-    {
-        _reads = Start("shard-reader", threads, queueMax);
-        _scans = Start("shard-scanner", Math.Max(1, threads / 2), Math.Max(1, queueMax / 4));
-        _long = Start("shard-worker", Math.Max(1, threads / 2), Math.Max(1, queueMax / 4));
-    }
+    private readonly Pool _reads = new("shard-reader", threads, queueMax);
+    private readonly Pool _scans = new("shard-scanner", Math.Max(1, threads / 2), Math.Max(1, queueMax / 4));
+    private readonly Pool _long = new("shard-worker", Math.Max(1, threads / 2), Math.Max(1, queueMax / 4));
 
     /// <summary>Returns false if the queue is full or the pool is disposed. The caller then rejects the request or retries later.</summary>
-    public bool TryRun(IBlockingWork work) => TryAdd(_reads, work);
+    public bool TryRun(IBlockingWork work) => _reads.TryAdd(work);
 
     /// <summary>As <see cref="TryRun"/>, on the threads for scans.</summary>
-    public bool TryRunScan(IBlockingWork work) => TryAdd(_scans, work);
+    public bool TryRunScan(IBlockingWork work) => _scans.TryAdd(work);
 
     /// <summary>As <see cref="TryRun"/>, on the threads for work that may take seconds.</summary>
-    public bool TryRunLong(IBlockingWork work) => TryAdd(_long, work);
+    public bool TryRunLong(IBlockingWork work) => _long.TryAdd(work);
 
+    /// <summary>Waits for the work that was accepted.</summary>
     public void Dispose()
     {
-        _reads.CompleteAdding();
-        _scans.CompleteAdding();
-        _long.CompleteAdding();
-        foreach (var thread in _threads) thread.Join();
-        _reads.Dispose();
-        _scans.Dispose();
-        _long.Dispose();
+        Thread[] running = [.. _reads.Close(), .. _scans.Close(), .. _long.Close()];
+        foreach (var thread in running) thread.Join();
     }
 
-    private static bool TryAdd(BlockingCollection<IBlockingWork> queue, IBlockingWork work)
+    private sealed class Pool(string name, int threadsMax, int queueMax)
     {
-        try
-        {
-            return queue.TryAdd(work);
-        }
-        catch (InvalidOperationException)
-        {
-            return false;
-        }
-    }
+        private readonly object _gate = new();
+        private readonly Queue<IBlockingWork> _queue = new();
+        private readonly List<Thread> _threads = [];
+        private int _idle;
+        private bool _isClosed;
 
-    private static void Loop(BlockingCollection<IBlockingWork> queue)
-    {
-        foreach (var work in queue.GetConsumingEnumerable()) work.Run();
-    }
-
-    private BlockingCollection<IBlockingWork> Start(string name, int threads, int queueMax)
-    {
-        var queue = new BlockingCollection<IBlockingWork>(queueMax);
-        for (int i = 0; i < threads; i++)
+        public bool TryAdd(IBlockingWork work)
         {
-            _threads.Add(new Thread(() => Loop(queue)) { IsBackground = true, Name = $"{name}-{i}" });
-            _threads[^1].Start();
+            lock (_gate)
+            {
+                if (_isClosed || _queue.Count >= queueMax) return false;
+                if (_queue.Count >= _idle && _threads.Count < threadsMax && !TryStartThread() && _threads.Count == 0) return false;
+                _queue.Enqueue(work);
+                if (_idle > 0) Monitor.Pulse(_gate);
+                return true;
+            }
         }
 
-        return queue;
+        public Thread[] Close()
+        {
+            lock (_gate)
+            {
+                _isClosed = true;
+                Monitor.PulseAll(_gate);
+                return [.. _threads];
+            }
+        }
+
+        /// <summary>Returns false at the process's limit of threads.</summary>
+        private bool TryStartThread()
+        {
+            var thread = new Thread(Run) { IsBackground = true, Name = $"{name}-{_threads.Count}" };
+            try
+            {
+                thread.UnsafeStart();
+            }
+            catch (OutOfMemoryException)
+            {
+                return false;
+            }
+
+            _threads.Add(thread);
+            return true;
+        }
+
+        private void Run()
+        {
+            while (TryRunNext())
+            {
+            }
+        }
+
+        /// <summary>A method of its own, so that an idle thread does not keep its last work in memory.</summary>
+        private bool TryRunNext()
+        {
+            IBlockingWork? work;
+            lock (_gate)
+            {
+                while (!_queue.TryDequeue(out work))
+                {
+                    if (_isClosed) return false;
+                    _idle++;
+                    Monitor.Wait(_gate);
+                    _idle--;
+                }
+            }
+
+            work.Run();
+            return true;
+        }
     }
 }

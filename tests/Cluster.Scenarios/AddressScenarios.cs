@@ -19,6 +19,14 @@ public sealed class AddressScenarios(ITestOutputHelper output) : IDisposable
         await RunAsync("exchanged ports and names", ports, folders: [1, 2, 0], counter: 3);
     }
 
+    [Fact]
+    public async Task A_node_whose_old_address_still_reaches_it_serves_under_its_new_one()
+    {
+        int[] ports = [Ports.Take(), Ports.Take(), Ports.Take()];
+        await RunAsync("first start", ports, folders: [0, 1, 2], counter: 1);
+        await RunAsync("host name", ports, folders: [0, 1, 2], counter: 2, lastHost: "localhost");
+    }
+
     public void Dispose()
     {
         foreach (var node in _started)
@@ -30,14 +38,19 @@ public sealed class AddressScenarios(ITestOutputHelper output) : IDisposable
         _folder.Dispose();
     }
 
-    private async Task RunAsync(string what, int[] ports, int[] folders, int counter)
+    private async Task RunAsync(string what, int[] ports, int[] folders, int counter, string lastHost = "127.0.0.1")
     {
         string[] settings = [$"akka.cluster.seed-nodes=[\"akka.tcp://cluster@127.0.0.1:{ports[0]}\"]", "cluster.bootstrap-expect=1"];
+        string[] hosts = ["127.0.0.1", "127.0.0.1", lastHost];
         Member[] nodes =
-            [.. ports.Select((port, i) => new Member($"node-{i}", Path.Combine(_folder.Path, $"{folders[i]}"), port, settings))];
+        [
+            .. ports.Select((port, i) => new Member(
+                $"node-{i}", Path.Combine(_folder.Path, $"{folders[i]}"), port,
+                [.. settings, $"akka.remote.dot-netty.tcp.hostname={hosts[i]}"])),
+        ];
         _started.AddRange(nodes);
         await Task.WhenAll(nodes.Select(node => node.StartAsync()));
-        var wanted = nodes.Select(node => (node.Name, $"akka.tcp://cluster@127.0.0.1:{node.RemotingPort}")).ToHashSet();
+        var wanted = nodes.Select((node, i) => (node.Name, $"akka.tcp://cluster@{hosts[i]}:{node.RemotingPort}")).ToHashSet();
         foreach (var witness in nodes)
         {
             await Poll.UntilAsync($"{what}: {witness.Name} knows all nodes, and all vote", async () =>
@@ -58,5 +71,6 @@ public sealed class AddressScenarios(ITestOutputHelper output) : IDisposable
         }
 
         await Task.WhenAll(nodes.Select(node => node.KillAsync()));
+        Assert.All(nodes, node => Assert.Empty(node.Log.Find(0, "non-local recipient")));
     }
 }

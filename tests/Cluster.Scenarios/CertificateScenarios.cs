@@ -145,6 +145,8 @@ public class CertificateScenarios(ITestOutputHelper output)
             Assert.Matches(mayBeProxy ? "^accepted$" : "code 2 .*the certificate of 127.0.0.1 is for", Ask(refused, verb) ?? "accepted");
         }
 
+        Assert.Contains("is not trusted", Shell.Try(NodeProcess.DefaultProgram, ["sqlite", "ltx", $"{https}/app"]));
+
         string? Ask(string expected, string[] verb) => Shell.Try(
             "env", [$"SSL_CERT_FILE={at}/authority.pem", $"CLUSTER_TLS_NAME={expected}", NodeProcess.DefaultProgram, .. verb]);
     }

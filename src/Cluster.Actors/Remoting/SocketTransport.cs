@@ -62,6 +62,10 @@ public sealed class SocketTransport : Transport
     /// <summary>TLS and the greetings take up to three round trips.</summary>
     private TimeSpan GreetingTimeout => 2 * _settings.ConnectTimeout;
 
+    /// <summary>Nodes compare addresses as text. So names get lower case, and IPv6 addresses their short form.</summary>
+    public static string CanonicalHost(string host) =>
+        host.Contains(':') && IPAddress.TryParse(host, out var address) ? $"[{address}]" : host.ToLowerInvariant();
+
     public override bool IsResponsibleFor(Address remote) => true;
 
     public override async Task<(Address, TaskCompletionSource<IAssociationEventListener>)> Listen()
@@ -173,7 +177,8 @@ public sealed class SocketTransport : Transport
             using var timeout = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token);
             timeout.CancelAfter(GreetingTimeout);
             if (stream is SslStream encrypted) await _tls!.AcceptAsync(socket, encrypted, timeout.Token).ConfigureAwait(false);
-            await stream.WriteAsync(Greeting.Welcome(_address.WithProtocol($"akka.{SchemeIdentifier}")), timeout.Token).ConfigureAwait(false);
+            var welcome = Greeting.Welcome(_address.WithProtocol($"akka.{SchemeIdentifier}"));
+            await stream.WriteAsync(welcome, timeout.Token).ConfigureAwait(false);
             if (await Greeting.ReadAsync(stream, timeout.Token).ConfigureAwait(false) is not { } greeting) return;
             if (greeting.Version != Greeting.OwnVersion)
             {
@@ -229,8 +234,7 @@ public sealed class SocketTransport : Transport
 
     private Stream StreamOf(LoopStream socket) => _tls is null ? socket : new SslStream(socket);
 
-    private Address AddressOf(string host, int port) =>
-        new(SchemeIdentifier, System.Name, host.Contains(':') && host[0] != '[' ? $"[{host}]" : host, port);
+    private Address AddressOf(string host, int port) => new(SchemeIdentifier, System.Name, CanonicalHost(host), port);
 
     private static string OtherProtocol(Greeting greeting) =>
         $"it speaks remoting protocol {greeting.Version}, and this node {Greeting.OwnVersion}; stop all nodes and start all on one release";

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Akka.Configuration;
 using Cluster.Actors.Peers.Security;
+using Cluster.Actors.Remoting;
 using Cluster.Actors.Shards.Core;
 using Cluster.Node.Configuration.Hocon;
 using Cluster.Node.Resp;
@@ -149,9 +150,15 @@ public static class SettingsLoader
             Http = new Endpoint(reader.Text("cluster.http.host"), reader.Port("cluster.http.port")),
             HttpAllowedHosts = reader.TextList("cluster.http.allowed-hosts", "a list of host names"),
             Remoting = new Endpoint(reader.Text("akka.remote.dot-netty.tcp.hostname"), reader.Port("akka.remote.dot-netty.tcp.port")),
-            SeedNodes = [.. seeds],
+            SeedNodes = [.. seeds.Select(WithCanonicalHost)],
         };
     }
+
+    /// <summary><see cref="SettingsRules"/> reports a malformed address.</summary>
+    private static string WithCanonicalHost(string seed) =>
+        (seed.IndexOf('@') + 1, seed.LastIndexOf(':')) is ( > 0 and var host, var port) && port > host
+            ? seed[..host] + SocketTransport.CanonicalHost(seed[host..port]) + seed[port..]
+            : seed;
 
     /// <summary>The default folders of the node's persistence plugins.</summary>
     private static Config PersistenceFolders(Config merged, string dataDir)

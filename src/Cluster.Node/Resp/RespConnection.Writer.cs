@@ -107,8 +107,9 @@ internal sealed partial class RespConnection
     private void DropUnread(ReplyRound round)
     {
         round.KeepWatchTokens();
-        if (round.HasUnserved()) Abandon();
-        else if (!_lane.HasChainEnded) round.RunRemainingLate();
+        bool hasUnserved = round.HasUnserved();
+        if (hasUnserved) Abandon();
+        round.RunRemainingLate(isComplete: !hasUnserved && !_lane.HasChainEnded);
         round.Drop();
     }
 

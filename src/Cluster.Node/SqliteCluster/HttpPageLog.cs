@@ -25,7 +25,9 @@ internal sealed class HttpPageLog : IPageLogReader, IDisposable
 
     public string Name { get; }
 
-    public static bool IsUrl(string text) => text.StartsWith("cluster://", StringComparison.OrdinalIgnoreCase);
+    public static bool IsUrl(string text) =>
+        text.StartsWith("cluster://", StringComparison.OrdinalIgnoreCase)
+        || text.StartsWith("https://", StringComparison.OrdinalIgnoreCase);
 
     public static JsonObject ToJson(PageLogEntry entry) =>
         new() { ["minTxid"] = entry.First, ["maxTxid"] = entry.Last, ["bytes"] = entry.Bytes, ["time"] = entry.Time };

@@ -19,7 +19,7 @@ public interface IBlockingWorkers : IDisposable
 /// <summary>
 /// A bounded thread pool with a bounded queue for reads that miss memory. Scans and long commands each have their own threads and queue, so
 /// they delay neither reads nor each other.
-/// Threads start on demand and stay. Owned by the host.
+/// Each kind has one thread from the start, so that it also works at a limit of the process. The others start on demand. Owned by the host.
 /// </summary>
 public sealed class BlockingWorkers(int threads = 4, int queueMax = 4096) : IBlockingWorkers
 {
@@ -43,20 +43,29 @@ public sealed class BlockingWorkers(int threads = 4, int queueMax = 4096) : IBlo
         foreach (var thread in running) thread.Join();
     }
 
-    private sealed class Pool(string name, int threadsMax, int queueMax)
+    private sealed class Pool
     {
+        private readonly string _name;
+        private readonly int _threadsMax;
+        private readonly int _queueMax;
         private readonly object _gate = new();
         private readonly Queue<IBlockingWork> _queue = new();
         private readonly List<Thread> _threads = [];
         private int _idle;
         private bool _isClosed;
 
+        public Pool(string name, int threadsMax, int queueMax)
+        {
+            (_name, _threadsMax, _queueMax) = (name, threadsMax, queueMax);
+            TryStartThread();
+        }
+
         public bool TryAdd(IBlockingWork work)
         {
             lock (_gate)
             {
-                if (_isClosed || _queue.Count >= queueMax) return false;
-                if (_queue.Count >= _idle && _threads.Count < threadsMax && !TryStartThread() && _threads.Count == 0) return false;
+                if (_isClosed || _queue.Count >= _queueMax) return false;
+                if (_queue.Count >= _idle && _threads.Count < _threadsMax && !TryStartThread() && _threads.Count == 0) return false;
                 _queue.Enqueue(work);
                 if (_idle > 0) Monitor.Pulse(_gate);
                 return true;
@@ -76,7 +85,7 @@ public sealed class BlockingWorkers(int threads = 4, int queueMax = 4096) : IBlo
         /// <summary>Returns false at the process's limit of threads.</summary>
         private bool TryStartThread()
         {
-            var thread = new Thread(Run) { IsBackground = true, Name = $"{name}-{_threads.Count}" };
+            var thread = new Thread(Run) { IsBackground = true, Name = $"{_name}-{_threads.Count}" };
             try
             {
                 thread.UnsafeStart();

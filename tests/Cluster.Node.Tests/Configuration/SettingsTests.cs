@@ -49,6 +49,13 @@ public class SettingsTests
         Assert.Equal("/z", settings.DataDir);
     }
 
+    [Theory]
+    [InlineData("One.TEST", "one.test")]
+    [InlineData("[FD77:0:0:0:0:0:0:b]", "[fd77::b]")]
+    public void A_seed_node_is_spelled_as_that_node_spells_its_address(string written, string meant) => Assert.Equal(
+        $"akka.tcp://cluster@{meant}:4053",
+        Assert.Single(Load($"akka.cluster.seed-nodes=[\"akka.tcp://cluster@{written}:4053\"]").Settings.SeedNodes));
+
     [Fact]
     public void Seed_nodes_reach_the_settings_and_never_the_ActorSystem()
     {

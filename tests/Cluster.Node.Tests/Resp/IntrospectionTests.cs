@@ -15,6 +15,8 @@ public class IntrospectionTests
     [InlineData("COMMAND DOCS get", "|arguments|*1|*8|$4|name|$3|key|$4|type|$3|key|")]
     [InlineData("COMMAND DOCS", "|pure-token|$5|token|$7|KEEPTTL|")]
     [InlineData("COMMAND", "|lastkey|:-1|$7|keystep|:2|")]
+    [InlineData("COMMAND INFO publish", "|+pubsub|:0|:0|:0|")]
+    [InlineData("COMMAND INFO ssubscribe", "|+pubsub|:1|:-1|:1|")]
     [InlineData("COMMAND LIST FILTERBY ACLCAT admin", "|$6|config|")]
     [InlineData("CLUSTER HELP", "|+SCOPE [NODE | CLUSTER]|")]
     public async Task A_reply_is_well_formed_and_has_what_tools_read(string command, string part)

@@ -82,6 +82,9 @@ public class SessionTests
         Assert.Equal(NoKeys, await NamedAsync(client, session, 2, "MSET", "{a}n", "1", "{b}n", "1"));
         Assert.Equal(NoKeys, await NamedAsync(client, session, 2, "FLUSHALL"));
         Assert.Equal(NoKeys, await NamedExecAsync(client, session, 2, ["PING"]));
+        Assert.StartsWith("-ERR wrong number", await NamedAsync(client, session, 1, "INCR"));
+        Assert.Equal(":1", await client.CallAsync("APPEND", "{a}other", "x"));
+        Assert.Equal("$1|x", await client.CallAsync("GET", "{a}other"));
         Assert.StartsWith("-SESSIONGAP nothing was applied", await NamedAsync(client, session, 3, "INCR", "{a}n"));
         Assert.Equal(":4", await NamedAsync(client, session, 2, "INCR", "{a}n"));
         Assert.Equal(":5", await client.CallAsync("INCR", "{a}n"));

@@ -37,6 +37,21 @@ public sealed partial class CommandBatch
         none?.Release();
     }
 
+    /// <summary>The command's integer, or the sum of those in a transaction's reply.</summary>
+    public long SumOf(int index)
+    {
+        if (ReplyTo(index).Kind != ReplyKind.Array) return ReplyTo(index).Integer;
+        var replies = ReplyBytes(index);
+        long sum = 0;
+        for (int i = BinaryPrimitives.ReadInt32LittleEndian(replies) - 1; i >= 0; i--)
+        {
+            var header = replies.Slice(RepliesHeadBytes(i), ReplyHeaderBytes);
+            if ((ReplyKind)header[0] == ReplyKind.Integer) sum += BinaryPrimitives.ReadInt64LittleEndian(header[8..]);
+        }
+
+        return sum;
+    }
+
     /// <summary>
     /// A reply made of the replies of a transaction's commands; the caller fills the span with what their <see cref="WriteReplies"/> gives.
     /// </summary>

@@ -27,8 +27,8 @@ public sealed class ConnectionSession
         public long Answered;
     }
 
-    /// <summary>The source of session ids.</summary>
-    internal Random Random { get; init; } = Random.Shared;
+    /// <summary>A simulation's source of session ids.</summary>
+    internal Random? Random { get; init; }
 
     internal DispatchOrder Dispatches { get; } = new();
 
@@ -68,7 +68,7 @@ public sealed class ConnectionSession
 
     private Towards Begin(int shard, HybridClock clock)
     {
-        var begun = new Towards(SessionId.Create(clock.NextBirth(), unchecked((ulong)Random.NextInt64(long.MinValue, long.MaxValue))));
+        var begun = new Towards(SessionIssuer.Create(clock, Random));
         lock (_growing)
         {
             var shards = _shards;

@@ -1,3 +1,5 @@
+using System.Security.Cryptography;
+using Cluster.Storage.Sessions;
 using Cluster.Storage.Time;
 
 namespace Cluster.Actors.Shards;
@@ -14,4 +16,12 @@ public sealed class SessionIssuer(HybridClock clock)
     public string NewId() => NamedWrite.NewId(clock);
 
     public bool TryReadId(ReadOnlySpan<byte> text, out Guid session) => NamedWrite.TryReadId(text, clock, out session);
+
+    /// <summary>An id gives access to its session's replies, so it must not be predictable.</summary>
+    /// <param name="random">For a simulation.</param>
+    internal static Guid Create(HybridClock clock, Random? random = null) => SessionId.Create(
+        clock.NextBirth(),
+        random is null
+            ? BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong)))
+            : unchecked((ulong)random.NextInt64(long.MinValue, long.MaxValue)));
 }

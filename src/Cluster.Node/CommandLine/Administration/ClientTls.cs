@@ -18,9 +18,11 @@ internal static class ClientTls
     public static async Task<Stream> SecureAsync(Stream stream, string host, CancellationToken cancellation, bool mayBeProxy = false)
     {
         string? given = Environment.GetEnvironmentVariable(NameVariable) is { Length: > 0 } name ? name : null;
-        string? otherName = null;
-        var secured = new SslStream(stream, leaveInnerStreamOpen: false, (_, certificate, _, errors) =>
+        string? otherName = null, distrust = null;
+        var secured = new SslStream(stream, leaveInnerStreamOpen: false, (_, certificate, chain, errors) =>
         {
+            if (errors.HasFlag(SslPolicyErrors.RemoteCertificateChainErrors))
+                distrust = string.Join(", ", (chain?.ChainStatus ?? []).Select(status => status.StatusInformation.Trim()));
             if (errors != SslPolicyErrors.RemoteCertificateNameMismatch || certificate is not X509Certificate2 shown)
                 return errors == SslPolicyErrors.None;
             if (given is null && shown.MatchesHostname(SharedName, allowWildcards: false)) return true;
@@ -37,7 +39,10 @@ internal static class ClientTls
         catch (Exception e)
         {
             await secured.DisposeAsync().ConfigureAwait(false);
-            if (e is not AuthenticationException || otherName is null) throw;
+            if (e is not AuthenticationException || (otherName ?? distrust) is null) throw;
+            if (distrust is not null)
+                throw new AuthenticationException(
+                    $"the certificate of {host} is not trusted: {distrust}. For a private authority, set SSL_CERT_FILE to its certificate");
             throw new NodeRefusedException(
                 $"the certificate of {host} is for '{otherName}', not for '{given ?? host}'; nothing was sent. "
                 + $"Set the environment variable {NameVariable} to the name in your nodes' certificates");

@@ -90,9 +90,10 @@ internal static class CommandCatalog
     {
         // The keys of a command with subcommands are described by those.
         bool isContainer = spec.Subcommands.Length > 0;
-        var keys = isContainer ? KeyPositions.NoKey : spec.Keys;
+        var keys = isContainer ? KeyPositions.NoKey : KeySpecifications.PositionsOf(spec);
         var flags = Flags.Where(flag => spec.Traits.HasFlag(flag.Trait)).Select(flag => flag.Name).ToList();
         if (!AclCategories.WritesItself(spec)) flags.Remove("write");
+        if (spec.Group == CommandGroup.PubSub && !isContainer && spec.Name != "pubsub|help") flags.Add("pubsub");
         if (keys.IsMovable || keys.HasPatterns) flags.Add("movablekeys");
         output.ArrayHeader(10);
         output.Bulk(spec.NameBytes);

@@ -10,9 +10,17 @@ internal static class KeySpecifications
 
     public sealed record Specification(KeyUse Use, Search Begin, Search Find);
 
+    /// <summary>Cluster clients route shard channels like keys. A node does not, because it serves every channel.</summary>
+    public static KeyPositions PositionsOf(CommandInfo command) => command.Name switch
+    {
+        "spublish" => KeyPositions.OneKey,
+        "ssubscribe" or "sunsubscribe" => KeyPositions.AllKeys,
+        _ => command.Keys,
+    };
+
     public static List<Specification> Of(CommandInfo command)
     {
-        var keys = command.Keys;
+        var keys = PositionsOf(command);
         var (first, others) = KeyUses.Of(command);
         var all = new List<Specification>();
         void Add(Search begin, Search find) => all.Add(new Specification(all.Count == 0 ? first : others, begin, find));

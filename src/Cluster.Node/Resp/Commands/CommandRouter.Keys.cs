@@ -83,6 +83,13 @@ internal sealed partial class CommandRouter : ICommandSink
     {
         bool read = !Command.Writes(kind);
         if (RedirectedAll(arguments, read)) return;
+        if (kind != CommandKind.Get && arguments.Count > 2 && !_collecting && !(read && session.ReadOnly)
+            && services.Topology.Current.Level >= FeatureLevels.Collections)
+        {
+            CountAtomically(kind, arguments);
+            return;
+        }
+
         _round.BeginParts();
         for (int i = 1; i < arguments.Count; i++)
         {

@@ -86,6 +86,7 @@ internal sealed partial class CommandRouter(RespServices services, ClientSession
         else if (TryQueue(open, spec, named, arguments)) return;
         if (spec is not null) session.Counts[named ?? spec].Rejected++;
         if (open is { IsOpen: true }) open.IsBroken = true;
+        else if (spec is { IsWrite: true }) session.NextWrite = default; // or the write after it would be taken for a retry
     }
 
     /// <summary>
@@ -202,8 +203,9 @@ internal sealed partial class CommandRouter(RespServices services, ClientSession
         if (!read) session.Writes(shard, Backend!.Router.Shards);
         if (!read && !session.Policy.WaitsForCommit) session.WritesUnconfirmed(shard, Backend!.Directory[shard].Leadership.Term);
         if (!read && IsNamed) return NamedBatch(shard);
-        // A replica could return a value whose invalidation has already been sent.
-        bool readOnly = read && session.ReadOnly && session.Tracker is null && ShowsBookmark(shard);
+        // A replica could return a value whose invalidation has already been sent, or one from before a WATCH.
+        bool readOnly = read && session.ReadOnly && session.Tracker is null && Transaction is not { Watches.Count: > 0 }
+            && ShowsBookmark(shard);
         ref int batch = ref _batchOf[Entry(shard, readOnly)];
         if (batch != None && _round.Batch(batch).Count < BatchCommandsMax) return batch;
         batch = _round.NewBatch(shard, readOnly, session.Policy);

@@ -29,6 +29,9 @@ internal sealed partial class ReplyRound
     private readonly List<ArgumentRange> _lateArguments = [];
     private int _lateDone;
 
+    /// <summary>For a nested round: its transaction has run. Streaming may have freed the reply that says so.</summary>
+    private bool _hasRun;
+
     private readonly record struct LateCommand(
         LateHandler Handler, ClientSession Session, Broker Broker, bool IsInTransaction, int FirstArgument, int Arguments);
 
@@ -50,12 +53,15 @@ internal sealed partial class ReplyRound
     }
 
     /// <summary>For a round whose replies are dropped: a client may publish and leave without reading.</summary>
-    public void RunRemainingLate()
+    /// <param name="isComplete">False if some commands did not run. Then only the transactions that did run are finished.</param>
+    public void RunRemainingLate(bool isComplete)
     {
         foreach (var plan in _plans)
         {
-            if (plan.Kind == PlanKind.Nested && (plan.From < 0 || HasArrayReply(_parts[plan.From]))) _nested[plan.Count].RunRemainingLate();
-            if (plan.Kind != PlanKind.Late || plan.From < _lateDone) continue;
+            if (plan.Kind == PlanKind.Nested && _nested[plan.Count] is var commands
+                && (commands._hasRun || (plan.From < 0 ? isComplete : HasArrayReply(_parts[plan.From]))))
+                commands.RunRemainingLate(isComplete: true);
+            if (!isComplete || plan.Kind != PlanKind.Late || plan.From < _lateDone) continue;
             var unread = new RespOutput(new ArrayBufferWriter<byte>(), Protocol);
             RunLate(ref unread, plan);
         }

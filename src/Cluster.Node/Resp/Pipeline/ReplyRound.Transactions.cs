@@ -105,6 +105,7 @@ internal sealed partial class ReplyRound
             if (commands.Batches > 0) commands.Batch(0).ReadReplies(batch.ReplyBytes(part.Index));
         }
 
+        commands._hasRun = true;
         output.ArrayHeader(commands.Commands);
         return commands;
     }

@@ -99,7 +99,7 @@ internal sealed partial class ReplyRound(ConnectionLane lane) : IBatchOwner
 
     public void Begin(int protocol)
     {
-        WaitsForAnswers = Blocks = ChangesSubscriptions = false;
+        WaitsForAnswers = Blocks = ChangesSubscriptions = _hasRun = false;
         Protocol = protocol;
         Sealed = false;
         ClearStatistics();
@@ -332,7 +332,7 @@ internal sealed partial class ReplyRound(ConnectionLane lane) : IBatchOwner
         }
 
         long sum = 0;
-        foreach (var part in parts) sum += _batches[part.Batch].ReplyTo(part.Index).Integer;
+        foreach (var part in parts) sum += _batches[part.Batch].SumOf(part.Index);
         output.Integer(sum);
     }
 

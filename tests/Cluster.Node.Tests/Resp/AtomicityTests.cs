@@ -1,0 +1,68 @@
+using Xunit;
+
+namespace Cluster.Node.Tests.Resp;
+
+public sealed class AtomicityTests : NodeClients
+{
+    [Theory]
+    [InlineData(2)]
+    [InlineData(5000)]
+    public async Task DEL_of_several_keys_is_one_record_and_a_retry_gets_its_count(int count)
+    {
+        string[] keys = [.. Enumerable.Range(0, count).Select(i => $"k{i}")];
+        await Main.CallAsync(["MSET", .. keys.Skip(1).SelectMany(key => new[] { key, "v" })]);
+        await Main.CallAsync(["SADD", keys[0], .. Enumerable.Range(0, 2000).Select(i => $"member {i}")]);
+        Assert.Equal($":{count + 1}", await Main.CallAsync(["EXISTS", .. keys, "missing", keys[0]]));
+        string session = (await RunAsync(Main, "CLUSTER SESSION NEW"))[0];
+        await Main.CallAsync("MSET", "a", "1", "b", "2");
+
+        long before = Shards.StoreOf(0).LastLsn.Value;
+        Assert.Equal(":2", await Main.CallAsync("DEL", "a", "missing", "b", "a"));
+        Assert.Equal(before + 1, Shards.StoreOf(0).LastLsn.Value);
+
+        for (int attempt = 0; attempt < 2; attempt++)
+        {
+            await Main.CallAsync("CLUSTER", "SESSION", session, "1");
+            Assert.Equal($":{count}", await Main.CallAsync(["UNLINK", .. keys]));
+        }
+
+        Assert.Equal(":0", await Main.CallAsync(["TOUCH", .. keys]));
+    }
+
+    [Fact]
+    public async Task DEL_of_more_keys_than_a_transaction_holds_deletes_them_all()
+    {
+        string[] keys = [.. Enumerable.Range(0, 65_537).Select(i => $"k{i}")];
+        await Main.CallAsync(["MSET", .. keys.SelectMany(key => new[] { key, "v" })]);
+        Assert.Equal($":{keys.Length}", await Main.CallAsync(["DEL", .. keys]));
+        Assert.Equal(":0", await Main.CallAsync("DBSIZE"));
+    }
+
+    [Fact]
+    public async Task Check_and_set_loses_no_update_on_READONLY_connections()
+    {
+        await Main.CallAsync("SET", "n", "0");
+        var clients = new List<RespClient>();
+        for (int i = 0; i < 4; i++) clients.Add(await ConnectAsync("READONLY"));
+        await Task.WhenAll(clients.Select(async client =>
+        {
+            for (int done = 0; done < 50;)
+            {
+                int seen = int.Parse((await RunAsync(client, "WATCH n", "GET n"))[1]);
+                if ((await RunAsync(client, "MULTI", $"SET n {seen + 1}", "EXEC"))[2] == "+OK") done++;
+            }
+        }));
+        Assert.Equal(["200"], await RunAsync(Main, "GET n"));
+    }
+
+    [Fact]
+    public async Task A_transaction_publishes_although_its_client_leaves_during_a_large_reply()
+    {
+        await Main.CallAsync("SETRANGE", "large", "5000000", "x");
+        var subscriber = await ConnectAsync("SUBSCRIBE news");
+        var leaving = await ConnectAsync("MULTI", "GET large", "GET large", "GET large", "SET k 1", "PUBLISH news done");
+        leaving.CloseInput();
+        await leaving.SendAsync("EXEC\r\n");
+        Assert.Equal(["message news done"], await WordsAsync(subscriber));
+    }
+}

@@ -32,8 +32,9 @@ public sealed class AtomicityTests : NodeClients
     [Fact]
     public async Task DEL_of_more_keys_than_a_transaction_holds_deletes_them_all()
     {
-        string[] keys = [.. Enumerable.Range(0, 65_537).Select(i => $"k{i}")];
-        await Main.CallAsync(["MSET", .. keys.SelectMany(key => new[] { key, "v" })]);
+        string[] keys = [.. Enumerable.Range(0, 4 * 65_536 + 1).Select(i => $"k{i}")];
+        foreach (string[] some in keys.Chunk(50_000)) await Main.CallAsync(["MSET", .. some.SelectMany(key => new[] { key, "v" })]);
+        Assert.Equal($":{keys.Length}", await Main.CallAsync(["EXISTS", .. keys]));
         Assert.Equal($":{keys.Length}", await Main.CallAsync(["DEL", .. keys]));
         Assert.Equal(":0", await Main.CallAsync("DBSIZE"));
     }

@@ -34,7 +34,12 @@ internal sealed partial class CommandRouter
             if (!groups.TryGetValue(shard, out var keys))
                 (groups[shard] = keys = CommandBatch.Rent()).AddCall(Opening.Arguments, writes: false, protocol: 2);
             _round.ArgumentBytes += arguments[i].Length + RespLimits.KeyOverheadBytes;
-            if (keys.Add(kind, arguments[i]) == AtomicKeysMax && groups.Remove(shard)) AddGroup(kind, shard, keys);
+            if (keys.Add(kind, arguments[i]) < AtomicKeysMax) continue;
+            groups.Remove(shard);
+            AddGroup(kind, shard, keys);
+
+            // The next group could be deferred, and resuming a batch frees its earlier replies.
+            _batchOf[Entry(shard, readOnly: false)] = None;
         }
 
         foreach (var (shard, keys) in groups) AddGroup(kind, shard, keys);

@@ -105,6 +105,16 @@ public class ClusterNodeTests(ITestOutputHelper output)
     }
 
     [Fact]
+    public async Task A_stopping_node_answers_a_command_that_takes_seconds()
+    {
+        await using var node = await ClusterNode.StartAsync();
+        var endless = node.CallAsync("EVAL \"while true do end\" 0");
+        await Client.EventuallyAsync(async () => Assert.Contains("cmd=eval", await node.CallAsync("CLIENT LIST ID 1")));
+        await node.DisposeAsync();
+        Assert.StartsWith("-ERR the command was stopped and changed nothing", await endless, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task A_stopped_node_leaves_no_threads_open_files_or_console_output()
     {
         using var folder = new TemporaryFolder();

@@ -92,11 +92,11 @@ public sealed partial class Broker
         else KeyListener?.Changed(shard, session, new KeyList(keys));
     }
 
-    internal void AllKeysChanged()
+    internal void AllKeysChanged(bool isFlush)
     {
         lock (Lock)
         {
-            KeyListener?.AllChanged();
+            KeyListener?.AllChanged(isFlush);
             foreach (var peer in _peers)
                 if (peer.IsTracking) peer.Send(EntryKind.AllKeysChanged);
         }

@@ -11,5 +11,6 @@ public interface IKeyListener
     void Read(int shard, Guid reader, ReadOnlySpan<byte> key);
 
     /// <summary>Any key may have changed: a shard was flushed, or changes may have been missed.</summary>
-    void AllChanged();
+    /// <param name="isFlush">Known only for the shards that this node leads.</param>
+    void AllChanged(bool isFlush);
 }

@@ -115,7 +115,7 @@ internal sealed partial class PeerBroker
                 break;
             case EntryKind.StateEnd:
                 // The previous stream may have ended with changes that never arrived.
-                if (!_hasWholeState) broker.KeyListener?.AllChanged();
+                if (!_hasWholeState) broker.KeyListener?.AllChanged(isFlush: false);
                 _hasWholeState = true;
                 break;
             case EntryKind.NotificationFlags when body.Length == sizeof(long) + sizeof(int):
@@ -129,7 +129,7 @@ internal sealed partial class PeerBroker
                 broker.ReportLocally(kind, body[..Broker.KeyFieldBytes], body[Broker.KeyFieldBytes..]);
                 break;
             case EntryKind.AllKeysChanged:
-                broker.KeyListener?.AllChanged();
+                broker.KeyListener?.AllChanged(isFlush: false);
                 break;
             default:
                 throw new WireFormatException($"an entry of kind {(byte)kind} and {body.Length} bytes is unknown or malformed");

@@ -64,7 +64,7 @@ internal sealed partial class PeerBroker(Broker broker, Guid node)
     {
         lock (broker.Lock)
         {
-            if (IsReachable && _isLinked) broker.KeyListener?.AllChanged();
+            if (IsReachable && _isLinked) broker.KeyListener?.AllChanged(isFlush: false);
             IsReachable = _isLinked = false;
             ReleaseWaiting(long.MaxValue);
         }
@@ -159,7 +159,7 @@ internal sealed partial class PeerBroker(Broker broker, Guid node)
         if (offset >= _doubtUntil)
         {
             _doubtUntil = long.MaxValue;
-            broker.KeyListener?.AllChanged();
+            broker.KeyListener?.AllChanged(isFlush: false);
         }
 
         ReleaseWaiting(offset);

@@ -53,7 +53,7 @@ internal sealed class ShardEvents(int shard, Broker broker)
     /// <summary>A new leader commits records whose events were lost with the old one.</summary>
     public void BeginLeading()
     {
-        if (shard != ShardId.Meta) broker.AllKeysChanged();
+        if (shard != ShardId.Meta) broker.AllKeysChanged(isFlush: false);
     }
 
     public void EndLeadership()
@@ -108,7 +108,7 @@ internal sealed class ShardEvents(int shard, Broker broker)
             if (kind == EventKind.Notification) broker.Notify(first, second);
             else if (kind == EventKind.KeysChanged) broker.Report(EntryKind.KeysChanged, shard, session, first);
             else if (kind == EventKind.KeyRead) broker.Report(EntryKind.KeyRead, shard, session, first);
-            else if (kind == EventKind.AllKeysChanged) broker.AllKeysChanged();
+            else if (kind == EventKind.AllKeysChanged) broker.AllKeysChanged(isFlush: true);
             else if (kind == EventKind.ScriptCall) broker.Monitor?.Called(new KeyList(first));
             else broker.Publish(kind == EventKind.Message ? TopicKind.Channel : TopicKind.ShardChannel, first, second, out _);
         }

@@ -10,6 +10,9 @@ internal sealed partial class RespConnection
     /// <summary>The rounds before this one have passed <see cref="OrderDeferredAsync"/>.</summary>
     private long _orderedUntil;
 
+    /// <summary>A command is not answered yet, and not because the client is slow to read. Any thread.</summary>
+    public bool OwesReply => Volatile.Read(ref _head) < Volatile.Read(ref _tail) && !_sink.IsFlushing;
+
     private bool IsHeadComplete => _head < Volatile.Read(ref _tail) && _ring[_head % RoundsMax]!.IsComplete;
 
     private async Task WriteAsync()

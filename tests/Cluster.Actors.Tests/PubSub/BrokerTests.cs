@@ -209,6 +209,6 @@ public sealed class BrokerTests
 
         public void Read(int shard, Guid reader, ReadOnlySpan<byte> key) => Seen.Add("read");
 
-        public void AllChanged() => Seen.Add("all");
+        public void AllChanged(bool isFlush) => Seen.Add("all");
     }
 }

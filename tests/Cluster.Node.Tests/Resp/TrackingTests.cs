@@ -94,6 +94,15 @@ public sealed class TrackingTests : NodeClients
     }
 
     [Fact]
+    public async Task A_key_stays_tracked_when_changes_may_have_been_missed()
+    {
+        var cache = await ConnectAsync("HELLO 3", "CLIENT TRACKING ON", "GET k");
+        Main.Services.Tracking.AllChanged(isFlush: false);
+        await RunAsync(Main, "SET k 1");
+        Assert.Equal(["invalidate _", "invalidate k"], await WordsAsync(cache, 2));
+    }
+
+    [Fact]
     public async Task A_key_read_after_an_own_write_stays_tracked_with_NOLOOP()
     {
         var cache = await ConnectAsync("HELLO 3", "CLIENT TRACKING ON NOLOOP", "SET k 1", "GET k");

@@ -170,7 +170,7 @@ internal sealed partial class NodeProcess : IDisposable
 }
 
 /// <summary>`ready name=… resp=… http=… remoting=…`</summary>
-internal sealed partial record ReadyLine(string Name, IPEndPoint Resp, IPEndPoint Http, IPEndPoint Remoting)
+internal sealed partial record ReadyLine(string Name, IPEndPoint Resp, IPEndPoint Http, Uri Remoting)
 {
     public static ReadyLine Parse(string line)
     {
@@ -178,7 +178,7 @@ internal sealed partial record ReadyLine(string Name, IPEndPoint Resp, IPEndPoin
         if (!match.Success) throw new FormatException($"not a ready line: {line}");
         return new ReadyLine(
             match.Groups[1].Value, IPEndPoint.Parse(match.Groups[2].Value), IPEndPoint.Parse(match.Groups[3].Value),
-            IPEndPoint.Parse(match.Groups[4].Value));
+            new Uri($"tcp://{match.Groups[4].Value}"));
     }
 
     [GeneratedRegex(@"^ready name=(\S+) resp=(\S+) http=(\S+) remoting=(\S+)$")]

@@ -24,13 +24,21 @@ namespace Cluster.Node.Hosting;
 /// </summary>
 internal sealed class Listeners : IAsyncDisposable
 {
+    private static readonly TimeSpan CloseTime = TimeSpan.FromSeconds(1);
+
+    /// <summary>Well within the time that the shipped service files give a stop.</summary>
+    private static readonly TimeSpan ReplyWaitMax = TimeSpan.FromSeconds(30);
+
     private readonly KestrelServer _server;
+    private readonly RespServices _resp;
     private readonly IDisposable?[] _owned;
     private readonly ClientTransports _transports;
 
-    private Listeners(KestrelServer server, ClientTransports transports, IDisposable?[] owned, int respPort, int httpPort)
+    private Listeners(
+        KestrelServer server, RespServices resp, ClientTransports transports, IDisposable?[] owned, int respPort, int httpPort)
     {
         _server = server;
+        _resp = resp;
         _transports = transports;
         _owned = owned;
         RespPort = respPort;
@@ -88,16 +96,27 @@ internal sealed class Listeners : IAsyncDisposable
 
         var ticks = new Timer(_ => Tick(resp), null, ClientGuard.TickInterval, ClientGuard.TickInterval);
         IDisposable?[] owned = [topology, slots, archive, ticks, tlsServices];
-        return new Listeners(server, transports, owned, respOptions!.IPEndPoint!.Port, httpOptions!.IPEndPoint!.Port);
+        return new Listeners(server, resp, transports, owned, respOptions!.IPEndPoint!.Port, httpOptions!.IPEndPoint!.Port);
     }
 
     /// <summary>Existing connections stay open.</summary>
     public ValueTask StopAcceptingClientsAsync() => _transports.StopAcceptingAsync();
 
+    /// <summary>Waits for commands that are slow at their shards. Their clients could not tell the outcome from a reset.</summary>
     public async ValueTask DisposeAsync()
     {
-        using var soon = new CancellationTokenSource(TimeSpan.FromSeconds(1));
-        await _server.StopAsync(soon.Token).ConfigureAwait(false);
+        using var abort = new CancellationTokenSource();
+        var stopped = _server.StopAsync(abort.Token);
+        var limit = CloseTime + (_resp.WriteTimeout < ReplyWaitMax ? _resp.WriteTimeout : ReplyWaitMax);
+        for (var waited = TimeSpan.Zero; waited <= limit && !stopped.IsCompleted; waited += CloseTime)
+        {
+            bool owesReplies = _resp.Clients.All.Any(client => client.Connection is { OwesReply: true });
+            await Task.WhenAny(stopped, Task.Delay(CloseTime)).ConfigureAwait(false);
+            if (!owesReplies) break;
+        }
+
+        await abort.CancelAsync().ConfigureAwait(false);
+        await stopped.ConfigureAwait(false);
         _server.Dispose();
         foreach (var owned in _owned) owned?.Dispose();
     }

@@ -141,12 +141,15 @@ internal sealed class TrackingTable : IKeyListener
         }
     }
 
-    /// <summary>A failover reports this once per shard. Clients that have read nothing in between hear of it once.</summary>
-    public void AllChanged()
+    /// <summary>
+    /// A failover reports this once per shard. Clients that have read nothing in between hear of it once.
+    /// The keys stay tracked then, because node-redis caches a reply that arrives together with this invalidation.
+    /// </summary>
+    public void AllChanged(bool isFlush)
     {
         lock (_lock)
         {
-            Clear();
+            if (isFlush) Clear();
             foreach (var tracker in _trackers)
             {
                 if (tracker.HasKeys || tracker.Mode == TrackingMode.Broadcast) tracker.InvalidateAll();

@@ -1,6 +1,5 @@
 using Akka.Actor;
 using Cluster.Actors;
-using Cluster.Actors.Dispatch;
 using Cluster.Actors.Membership;
 using Cluster.Actors.Peers;
 using Cluster.Actors.Peers.Security;
@@ -49,7 +48,6 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
     private readonly TimeProvider _time = BootClock.Instance ?? TimeProvider.System;
     private readonly FeatureRange _levels = FeatureRange.OfThisProcess();
     private volatile IActorRef? _guardian;
-    private IDisposable? _loops;
     private NodeStorage? _storage;
     private RespServices? _resp;
     private Listeners? _listeners;
@@ -130,7 +128,6 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         if (_settings.AclFile.Length > 0) _aclFile = AclFileWatch.Start(_settings.AclFile, _resp, _log);
         _resp.Admission = _admission.Task;
         if (_settings.SecretFile.Length > 0) _secretFile = new WatchedFile(ReloadSecrets, _settings.SecretFile);
-        _loops = EventLoops.Acquire();
         _actors = new ActorSystemRunner(_settings, _loaded.AkkaConfig, _certificate, _logs, Populate);
         var listening = Task.Run(() => Listeners.StartAsync(_settings, _resp, _health, _logs));
         try
@@ -299,7 +296,6 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         _node?.Shards?.Dispose();
         if (_clockKeeper is not null) await _clockKeeper.DisposeAsync().ConfigureAwait(false);
         _storage?.Dispose();
-        _loops?.Dispose();
         _logs.Dispose();
     }
 

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
+using Cluster.Actors.Dispatch;
 using Cluster.Node.Configuration;
 using Cluster.Node.Http;
 using Cluster.Node.Resp;
@@ -83,6 +84,7 @@ internal sealed class Listeners : IAsyncDisposable
         var archive = new ArchiveGatherer(resp, settings.Secret);
         var guard = new HttpGuard(settings.Secret, !SettingsRules.IsLoopback(settings.Http.Host), new BrowserGuard(settings));
         var endpoints = new HttpEndpoints(resp, health, topology, slots, archive, guard);
+        var loops = EventLoops.Acquire();
         try
         {
             await server.StartAsync(new HttpApplication(endpoints), CancellationToken.None).ConfigureAwait(false);
@@ -91,11 +93,12 @@ internal sealed class Listeners : IAsyncDisposable
         {
             server.Dispose();
             tlsServices?.Dispose();
+            loops.Dispose();
             throw Occupied(e, settings);
         }
 
         var ticks = new Timer(_ => Tick(resp), null, ClientGuard.TickInterval, ClientGuard.TickInterval);
-        IDisposable?[] owned = [topology, slots, archive, ticks, tlsServices];
+        IDisposable?[] owned = [topology, slots, archive, ticks, tlsServices, loops];
         return new Listeners(server, resp, transports, owned, respOptions!.IPEndPoint!.Port, httpOptions!.IPEndPoint!.Port);
     }
 
@@ -110,9 +113,10 @@ internal sealed class Listeners : IAsyncDisposable
         var limit = CloseTime + (_resp.WriteTimeout < ReplyWaitMax ? _resp.WriteTimeout : ReplyWaitMax);
         for (var waited = TimeSpan.Zero; waited <= limit && !stopped.IsCompleted; waited += CloseTime)
         {
-            bool owesReplies = _resp.Clients.All.Any(client => client.Connection is { OwesReply: true });
+            // A reply that has just come needs time to leave, and a command that was being parsed is seen only afterwards.
+            bool owed = OwesReplies();
             await Task.WhenAny(stopped, Task.Delay(CloseTime)).ConfigureAwait(false);
-            if (!owesReplies) break;
+            if (!owed && !OwesReplies()) break;
         }
 
         await abort.CancelAsync().ConfigureAwait(false);
@@ -120,6 +124,8 @@ internal sealed class Listeners : IAsyncDisposable
         _server.Dispose();
         foreach (var owned in _owned) owned?.Dispose();
     }
+
+    private bool OwesReplies() => _resp.Clients.All.Any(client => client.Connection is { OwesReply: true });
 
     private static void Tick(RespServices resp)
     {

@@ -19,12 +19,22 @@ public sealed class SuspicionTests
         long heard = follower.Now;
         follower.Now += 10_000;
         follower.Do(core => core.LinkBroken(Leader, follower.Now));
-        Assert.InRange(follower.Core.NextTickAt, heard + 1, heard + Timeout + Timeout / 8);
+        Assert.InRange(follower.Core.NextTickAt, heard + 1, heard + Timeout + Timeout / 32);
         follower.Now = heard + Timeout - 1;
         follower.Do(core => core.Tick(follower.Now));
         Assert.Empty(follower.Sent<VoteRequest>());
-        follower.Now = heard + Timeout + Timeout / 8;
+        follower.Now = heard + Timeout + Timeout / 32;
         follower.Do(core => core.Tick(follower.Now));
+        Assert.True(follower.Last<VoteRequest>().PreVote);
+    }
+
+    [Fact]
+    public void A_silent_leader_is_challenged_within_a_quarter_more_than_the_timeout()
+    {
+        TestReplica follower = Following(1);
+        follower.TickAfter(Timeout - 1);
+        Assert.Empty(follower.Sent<VoteRequest>());
+        follower.TickAfter(Timeout / 4 + 1);
         Assert.True(follower.Last<VoteRequest>().PreVote);
     }
 

@@ -23,9 +23,12 @@ public sealed partial class ReplicaCore
 
     private long _heldVoteRound;
 
+    /// <summary>
+    /// A node's failover lasts as long as the longest delay among its shards. The random part can be short, because candidates yield.
+    /// </summary>
     private long ElectionDelay() =>
         (_clockIsWrong ? ClockCampaignTimeouts : 1) * _settings.ElectionTimeoutMicros
-            + _random.Between(0, _settings.ElectionTimeoutMicros / 2);
+            + _random.Between(0, _settings.ElectionTimeoutMicros / 4);
 
     /// <summary>The local state permits an election.</summary>
     private bool MayStand =>

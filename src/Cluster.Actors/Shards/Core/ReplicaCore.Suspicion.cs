@@ -20,7 +20,7 @@ public sealed partial class ReplicaCore
         if (_leader == peer && _role == ReplicaRole.Follower && _heardLeaderAt != long.MinValue)
         {
             long earliest = Math.Max(now, _heardLeaderAt + _settings.ElectionTimeoutMicros);
-            _electionAt = Math.Min(_electionAt, earliest + _random.Between(0, _settings.ElectionTimeoutMicros / 8));
+            _electionAt = Math.Min(_electionAt, earliest + _random.Between(0, _settings.ElectionTimeoutMicros / 32));
         }
 
         Finish();

@@ -7,7 +7,7 @@ public sealed record ReplicaSettings
 {
     /// <summary>
     /// The minimum election timeout. A replica grants no vote for this long after hearing from a leader. A leader steps down after this
-    /// long without a majority. A replica starts an election after a random 1 to 1.5 times this.
+    /// long without a majority. A replica starts an election after a random 1 to 1.25 times this.
     /// </summary>
     public long ElectionTimeoutMicros { get; init; } = 1_000_000;
 

@@ -8,7 +8,7 @@ public sealed record ShardSettings
     /// <summary>After this time a command gets `-UNKNOWN` if it may have been appended, and otherwise a definite error.</summary>
     public TimeSpan WriteTimeout { get; init; } = TimeSpan.FromSeconds(5);
 
-    /// <summary>A replica that hears no leader for this long, times a random factor of 1 to 1.5, starts an election.</summary>
+    /// <summary>A replica that hears no leader for this long, times a random factor of 1 to 1.25, starts an election.</summary>
     public TimeSpan ElectionTimeout { get; init; } = TimeSpan.FromMilliseconds(750);
 
     /// <summary>What <see cref="Shards.CommitPolicy.Default"/> means on this node; itself never Default.</summary>

@@ -48,6 +48,26 @@ public class StartScenarios(ITestOutputHelper output)
     }
 
     [Fact]
+    public async Task Founders_with_one_common_seed_node_form_a_cluster()
+    {
+        using var cluster = new ThreeNodes(seeds: 1);
+        try
+        {
+            await cluster.StartAsync();
+            await cluster.IsWholeAsync();
+            await cluster.AreMembersAsync();
+            using var client = cluster.All[2].Connect();
+            Assert.Equal("OK", (await client.AnswerAsync("SET", "key", "value")).Text);
+            Assert.All((await cluster.All[1].TopologyAsync()).Shards, shard => Assert.Equal(3, shard.Replicas.Length));
+        }
+        catch
+        {
+            output.WriteLine(cluster.Logs());
+            throw;
+        }
+    }
+
+    [Fact]
     public async Task The_nodes_of_a_local_cluster_end_with_it_however_it_ends()
     {
         using var folder = new Folder();

@@ -16,9 +16,16 @@ internal sealed class ThreeNodes : NodeGroup
 
     /// <param name="definitions">Additional settings for all three nodes.</param>
     public ThreeNodes(params string[] definitions)
+        : this(seeds: 3, definitions)
+    {
+    }
+
+    /// <param name="seeds">How many of the nodes are seed nodes.</param>
+    public ThreeNodes(int seeds, params string[] definitions)
     {
         int[] remoting = [Ports.Take(), Ports.Take(), Ports.Take()];
-        SeedNodes = $"akka.cluster.seed-nodes=[{string.Join(", ", remoting.Select(port => $"\"akka.tcp://cluster@127.0.0.1:{port}\""))}]";
+        var addresses = remoting[..seeds].Select(port => $"\"akka.tcp://cluster@127.0.0.1:{port}\"");
+        SeedNodes = $"akka.cluster.seed-nodes=[{string.Join(", ", addresses)}]";
         string[] common =
         [
             SeedNodes, "cluster.bootstrap-expect=3", ElectionTimeout, $"cluster.write-timeout={WriteTimeout.TotalSeconds}s",

@@ -5,8 +5,8 @@ using Cluster.Actors.Topology;
 
 namespace Cluster.Actors.Membership;
 
-// Tracks nodes whose address differs from the topology. Nodes pass on the new addresses they know, so one correct seed node is enough. A
-// second-hand address is only probed: links use only the address that a node reports itself.
+// Nodes pass on addresses that no topology lists: those of moved nodes, and of the founders of a cluster. So one correct seed node is
+// enough. A second-hand address is only probed: links use only the address that a node reports itself.
 public sealed partial class DiscoveryActor
 {
     private void FollowAddress(ContactInfo info, long now)
@@ -25,10 +25,21 @@ public sealed partial class DiscoveryActor
             Sender.Tell(new NodesMoved(remotes), Self);
     }
 
+    /// <summary>M3 needs the founders to see each other, even if each knows only this node.</summary>
+    private void IntroduceFounders(ContactInfo info, long now)
+    {
+        if (Topology is not null || info.IsAnswer || info.Lineage is not null || info.Expect < 2) return;
+        var others = _contacts.Values
+            .Where(other => now - other.At <= BootstrapCore.SeenMicros && other.Info.Lineage is null && other.Info.Expect == info.Expect)
+            .Where(other => other.Info.Node.Id != info.Node.Id && !info.Sees.Contains(other.Info.Node.Id));
+        if (others.Select(other => other.Info.Node.Remote).ToImmutableArray() is { IsEmpty: false } remotes)
+            Sender.Tell(new NodesMoved(remotes), Self);
+    }
+
     private void OnNodesMoved(NodesMoved message)
     {
-        if (_ended || Topology is not { } topology) return;
-        foreach (string remote in message.Remotes.Take(topology.Nodes.Length).Except(ContactPoints()))
+        if (_ended) return;
+        foreach (string remote in message.Remotes.Take(Topology?.Nodes.Length ?? _settings.Expect).Except(ContactPoints()))
             if (remote != _settings.Self.Remote) At(remote).Tell(OwnInfo(isAnswer: false, Now), Self);
     }
 }

@@ -163,6 +163,7 @@ public sealed partial class DiscoveryActor : ReceiveActor, IWithTimers
 
         _contacts[info.Node.Id] = (info, now);
         FollowAddress(info, now);
+        IntroduceFounders(info, now);
         _join.Heard(info, now);
         if (_phase == Phase.Asking) return;
         _bootstrap.Heard(info, now);

@@ -168,7 +168,11 @@ internal sealed class BatchExecutor(
         return _held.IsFirst(batch) ? null : batch;
     }
 
-    private ReadOnlySpan<byte> HoldReason => RunsAlone || IsTurnSpent ? ShardErrors.LongCommand : throttle.Reason;
+    private ReadOnlySpan<byte> HoldReason =>
+        RunsAlone || IsTurnSpent ? ShardErrors.LongCommand
+        : throttle.Reason is { IsEmpty: false } throttled ? throttled
+        : _held.FetchBytes > 0 ? ShardErrors.ReadersBusy
+        : ShardErrors.NotAccepted;
 
     private void AbandonLongCommand()
     {

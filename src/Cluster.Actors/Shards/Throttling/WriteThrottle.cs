@@ -14,11 +14,11 @@ internal sealed class WriteThrottle(ReplicaContext context, long keepBytes)
     /// <summary>Infinite while writes are not throttled.</summary>
     public double BytesPerSecond => Math.Min(_resync.BytesPerSecond, _quorum.BytesPerSecond);
 
-    /// <summary>The error for a batch that cannot be held any longer.</summary>
+    /// <summary>The error for a batch that cannot be held any longer. Empty while writes are not held.</summary>
     public ReadOnlySpan<byte> Reason =>
         _resync.IsOn ? ShardErrors.WritersThrottled
         : _quorum.IsOn ? ShardErrors.QuorumSlow
-        : !_store.IsCongested ? ShardErrors.ReadersBusy
+        : !_store.IsCongested ? default
         : _store.Log.IsNearlyFull ? ShardErrors.LogFull
         : ShardErrors.PendingFull;
 

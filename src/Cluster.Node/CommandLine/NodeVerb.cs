@@ -37,7 +37,7 @@ internal static class NodeVerb
         await host.StartAsync().ConfigureAwait(false);
         var running = host.RunAsync(signals.Asked);
         await Task.WhenAny(running, host.Ready).ConfigureAwait(false);
-        if (await Task.WhenAny(running, Task.Delay(StartupMemory.SettleTime)).ConfigureAwait(false) != running) StartupMemory.Release();
+        using var idleMemory = IdleMemory.Start();
         return await running.ConfigureAwait(false);
     }
 }

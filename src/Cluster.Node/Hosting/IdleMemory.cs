@@ -1,23 +1,80 @@
+using System.Runtime;
 using System.Runtime.InteropServices;
 
 namespace Cluster.Node.Hosting;
 
-/// <summary>Releases memory that only startup needed, which an idle node would keep for long. Not for embedded nodes.</summary>
-internal static class StartupMemory
+/// <summary>
+/// Keeps an idle node small. It would hold the garbage of its start, that of its timers and the scratch memory of the JIT compiler for
+/// hours. Not for embedded nodes, whose process is somebody else's.
+/// </summary>
+internal sealed class IdleMemory(IdleMemory.Usage last)
 {
-    /// <summary>From the ready line until the compiler has freed its scratch memory.</summary>
-    public static readonly TimeSpan SettleTime = TimeSpan.FromSeconds(10);
+    public static readonly TimeSpan Interval = TimeSpan.FromSeconds(10);
 
-    /// <summary>A larger heap means a busy node: it needs the memory, and the collection would pause its clients too long.</summary>
+    /// <summary>A node that uses more than this in an interval is at work, and will need its memory again.</summary>
+    private static readonly TimeSpan IdleProcessorTimeMax = Interval / 50;
+
+    /// <summary>A larger heap means a busy node: it needs the memory, and a full collection would pause its clients too long.</summary>
     private const long HeapBytesMax = 32 << 20;
 
-    public static unsafe void Release()
+    /// <summary>The runtime frees the compiler's scratch memory in steps, after its last use.</summary>
+    private const int TrimsAfterWork = 3;
+
+    private bool _hasBegun;
+    private int _trimsLeft = TrimsAfterWork;
+
+    [Flags]
+    public enum Steps
     {
-        if (GC.GetTotalMemory(forceFullCollection: false) > HeapBytesMax) return;
-        GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive);
+        None = 0,
+
+        /// <summary>It pauses the process for about a millisecond.</summary>
+        CollectYoung = 1,
+
+        CollectAll = 2,
+
+        /// <summary>The C library returns its free memory to the system.</summary>
+        Trim = 4,
+    }
+
+    /// <summary>Totals since the process began, and the present size of the heap.</summary>
+    public readonly record struct Usage(TimeSpan ProcessorTime, long CompiledMethods, long HeapBytes);
+
+    /// <summary>For a node that has become ready.</summary>
+    public static IDisposable Start()
+    {
+        var memory = new IdleMemory(Measure());
+        return new Timer(_ => Take(memory.Decide(Measure())), null, Interval, Interval);
+    }
+
+    /// <summary>Releases what it can at once, whether the process is idle or not.</summary>
+    public static void Release() => Take(Everything(Measure()));
+
+    /// <summary>Once per <see cref="Interval"/>. Only the first call may choose a full collection.</summary>
+    public Steps Decide(in Usage now)
+    {
+        bool isFirst = !_hasBegun, isIdle = now.ProcessorTime - last.ProcessorTime <= IdleProcessorTimeMax;
+        if (!isIdle || now.CompiledMethods != last.CompiledMethods) _trimsLeft = TrimsAfterWork;
+        (last, _hasBegun) = (now, true);
+        if (isFirst) return Everything(now);
+        if (!isIdle) return Steps.None;
+        if (_trimsLeft == 0) return Steps.CollectYoung;
+        _trimsLeft--;
+        return Steps.CollectYoung | Steps.Trim;
+    }
+
+    private static Steps Everything(in Usage now) => now.HeapBytes > HeapBytesMax ? Steps.None : Steps.CollectAll | Steps.Trim;
+
+    private static Usage Measure() =>
+        new(Environment.CpuUsage.TotalTime, JitInfo.GetCompiledMethodCount(), GC.GetTotalMemory(forceFullCollection: false));
+
+    private static unsafe void Take(Steps steps)
+    {
+        if ((steps & Steps.CollectYoung) != 0) GC.Collect(0);
+        if ((steps & Steps.CollectAll) != 0) GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive);
 
         // Only glibc has it.
-        if (NativeLibrary.TryGetExport(NativeLibrary.GetMainProgramHandle(), "malloc_trim", out nint trim))
+        if ((steps & Steps.Trim) != 0 && NativeLibrary.TryGetExport(NativeLibrary.GetMainProgramHandle(), "malloc_trim", out nint trim))
             ((delegate* unmanaged<nuint, int>)trim)(0);
     }
 }

@@ -20,7 +20,7 @@ internal static class GarbageLimit
         long limit = BytesMin, ticks = 0;
         return new Timer(_ =>
         {
-            if (++ticks % TicksPerRelease == 0) StartupMemory.Release();
+            if (++ticks % TicksPerRelease == 0) IdleMemory.Release();
             if (GC.GetTotalMemory(forceFullCollection: false) < limit) return;
             GC.Collect();
             limit = BytesMin + (GC.GetTotalMemory(forceFullCollection: false) * 3 / 2);

@@ -20,7 +20,11 @@ internal sealed class IdleMemory(IdleMemory.Usage last)
     /// <summary>The runtime frees the compiler's scratch memory in steps, after its last use.</summary>
     private const int TrimsAfterWork = 3;
 
+    /// <summary>The runtime would wait for about the size of the processor's largest cache.</summary>
+    private const long GarbageBytesMax = 4 << 20;
+
     private bool _hasBegun;
+    private long _smallestHeapBytes = long.MaxValue;
     private int _trimsLeft = TrimsAfterWork;
 
     [Flags]
@@ -31,6 +35,7 @@ internal sealed class IdleMemory(IdleMemory.Usage last)
         /// <summary>It pauses the process for about a millisecond.</summary>
         CollectYoung = 1,
 
+        /// <summary>It pauses the process for some tens of milliseconds at most.</summary>
         CollectAll = 2,
 
         /// <summary>The C library returns its free memory to the system.</summary>
@@ -50,7 +55,7 @@ internal sealed class IdleMemory(IdleMemory.Usage last)
     /// <summary>Releases what it can at once, whether the process is idle or not.</summary>
     public static void Release() => Take(Everything(Measure()));
 
-    /// <summary>Once per <see cref="Interval"/>. Only the first call may choose a full collection.</summary>
+    /// <summary>Once per <see cref="Interval"/>. A full collection follows the start, and half a minute of rest after work.</summary>
     public Steps Decide(in Usage now)
     {
         bool isFirst = !_hasBegun, isIdle = now.ProcessorTime - last.ProcessorTime <= IdleProcessorTimeMax;
@@ -58,9 +63,11 @@ internal sealed class IdleMemory(IdleMemory.Usage last)
         (last, _hasBegun) = (now, true);
         if (isFirst) return Everything(now);
         if (!isIdle) return Steps.None;
-        if (_trimsLeft == 0) return Steps.CollectYoung;
-        _trimsLeft--;
-        return Steps.CollectYoung | Steps.Trim;
+        if (_trimsLeft > 0) return --_trimsLeft > 0 ? Steps.Trim : Everything(now) | Steps.Trim;
+        _smallestHeapBytes = Math.Min(_smallestHeapBytes, now.HeapBytes);
+        if (now.HeapBytes - _smallestHeapBytes < GarbageBytesMax) return Steps.None;
+        _smallestHeapBytes = long.MaxValue;
+        return Steps.CollectYoung;
     }
 
     private static Steps Everything(in Usage now) => now.HeapBytes > HeapBytesMax ? Steps.None : Steps.CollectAll | Steps.Trim;

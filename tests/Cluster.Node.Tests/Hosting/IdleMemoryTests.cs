@@ -6,31 +6,36 @@ namespace Cluster.Node.Tests.Hosting;
 
 public class IdleMemoryTests
 {
-    private const Steps Young = Steps.CollectYoung, YoungAndTrim = Steps.CollectYoung | Steps.Trim;
+    private const Steps None = Steps.None, Trim = Steps.Trim, All = Steps.CollectAll | Steps.Trim;
 
     private readonly IdleMemory _memory = new(default);
     private Usage _usage = new(TimeSpan.Zero, 0, HeapBytes: 4 << 20);
 
     [Fact]
-    public void The_garbage_of_the_start_is_collected_once_and_later_only_young_objects()
+    public void The_garbage_of_the_start_is_collected_at_once_and_again_after_some_rest()
     {
-        Assert.Equal(Steps.CollectAll | Steps.Trim, After(milliseconds: 900));
-        Assert.Equal([YoungAndTrim, YoungAndTrim, YoungAndTrim, Young, Young], Idle(5));
+        Assert.Equal(All, After(milliseconds: 900));
+        Assert.Equal([Trim, Trim, All, None, None], Idle(5));
     }
 
     [Fact]
     public void A_large_heap_gets_no_full_collection()
     {
         _usage = _usage with { HeapBytes = 1L << 30 };
-        Assert.Equal([Steps.None, YoungAndTrim], Idle(2));
+        Assert.Equal([None, Trim, Trim, Trim, None], Idle(5));
     }
 
     [Fact]
-    public void A_node_at_work_keeps_its_memory_until_it_is_idle_again()
+    public void A_node_that_works_now_and_then_gets_no_full_collection()
     {
         Idle(10);
-        Assert.Equal(Steps.None, After(milliseconds: 500));
-        Assert.Equal([YoungAndTrim, YoungAndTrim, YoungAndTrim, Young], Idle(4));
+        for (int i = 0; i < 3; i++)
+        {
+            Assert.Equal(None, After(milliseconds: 500));
+            Assert.Equal([Trim, Trim], Idle(2));
+        }
+
+        Assert.Equal([All, None], Idle(2));
     }
 
     [Fact]
@@ -38,7 +43,17 @@ public class IdleMemoryTests
     {
         Idle(10);
         _usage = _usage with { CompiledMethods = 1 };
-        Assert.Equal([YoungAndTrim, YoungAndTrim, YoungAndTrim, Young], Idle(4));
+        Assert.Equal([Trim, Trim, All, None], Idle(4));
+    }
+
+    [Fact]
+    public void A_few_megabytes_of_new_garbage_get_one_young_collection()
+    {
+        Idle(10);
+        _usage = _usage with { HeapBytes = _usage.HeapBytes + (3 << 20) };
+        Assert.Equal([None], Idle(1));
+        _usage = _usage with { HeapBytes = _usage.HeapBytes + (1 << 20) };
+        Assert.Equal([Steps.CollectYoung, None], Idle(2));
     }
 
     private Steps[] Idle(int intervals) => [.. Enumerable.Range(0, intervals).Select(_ => After(milliseconds: 100))];

@@ -20,7 +20,7 @@ internal sealed class PluginLogs : IExtension, IDisposable
     private readonly Dictionary<string, PluginLog> _logs = new(StringComparer.Ordinal);
     private readonly WriterPool _writers = new(1);
     // Each log may keep one of them busy with a compaction.
-    private readonly BlockingWorkers _readers = new(4);
+    private readonly BlockingWorkers _readers = new(4, expectsOnlyReads: true);
     private readonly ILoggingAdapter _log;
 
     private PluginLogs(ExtendedActorSystem system)

@@ -21,11 +21,12 @@ public interface IBlockingWorkers : IDisposable
 /// they delay neither reads nor each other.
 /// Each kind has one thread from the start, so that it also works at a limit of the process. The others start on demand. Owned by the host.
 /// </summary>
-public sealed class BlockingWorkers(int threads = 4, int queueMax = 4096) : IBlockingWorkers
+/// <param name="expectsOnlyReads">No thread is kept ready for scans and long commands.</param>
+public sealed class BlockingWorkers(int threads = 4, int queueMax = 4096, bool expectsOnlyReads = false) : IBlockingWorkers
 {
-    private readonly Pool _reads = new("shard-reader", threads, queueMax);
-    private readonly Pool _scans = new("shard-scanner", Math.Max(1, threads / 2), Math.Max(1, queueMax / 4));
-    private readonly Pool _long = new("shard-worker", Math.Max(1, threads / 2), Math.Max(1, queueMax / 4));
+    private readonly Pool _reads = new("shard-reader", threads, queueMax, isReady: true);
+    private readonly Pool _scans = new("shard-scanner", Math.Max(1, threads / 2), Math.Max(1, queueMax / 4), !expectsOnlyReads);
+    private readonly Pool _long = new("shard-worker", Math.Max(1, threads / 2), Math.Max(1, queueMax / 4), !expectsOnlyReads);
 
     /// <summary>Returns false if the queue is full or the pool is disposed. The caller then rejects the request or retries later.</summary>
     public bool TryRun(IBlockingWork work) => _reads.TryAdd(work);
@@ -54,10 +55,10 @@ public sealed class BlockingWorkers(int threads = 4, int queueMax = 4096) : IBlo
         private int _idle;
         private bool _isClosed;
 
-        public Pool(string name, int threadsMax, int queueMax)
+        public Pool(string name, int threadsMax, int queueMax, bool isReady)
         {
             (_name, _threadsMax, _queueMax) = (name, threadsMax, queueMax);
-            TryStartThread();
+            if (isReady) TryStartThread();
         }
 
         public bool TryAdd(IBlockingWork work)

@@ -8,7 +8,7 @@ namespace Cluster.Actors.Shards;
 /// <param name="bytesPerSecond">The limit for all copies together. With 0, <see cref="CopyThrottle"/> chooses the rate.</param>
 public sealed class NodeTransfers(TimeProvider time, IBlockingWorkers? workers = null, long bytesPerSecond = 0) : IDisposable
 {
-    public IBlockingWorkers Workers { get; } = workers ?? new BlockingWorkers(threads: 2);
+    public IBlockingWorkers Workers { get; } = workers ?? new BlockingWorkers(threads: 2, expectsOnlyReads: true);
 
     public CopyThrottle Throttle { get; } = new(time, bytesPerSecond);
 

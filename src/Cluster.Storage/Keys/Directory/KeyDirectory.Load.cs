@@ -60,6 +60,13 @@ public sealed unsafe partial class KeyDirectory
         }
     }
 
+    /// <summary>Like <see cref="Prefetch"/>. Any thread.</summary>
+    internal void PrefetchAsReader(ReadOnlySpan<KeyHash> group)
+    {
+        using var guard = _epochs.Enter();
+        Prefetch(group);
+    }
+
     /// <summary>Only a hint to the processor, for up to <see cref="PrefetchMax"/> keys. Writer only.</summary>
     [SkipLocalsInit]
     internal void Prefetch(ReadOnlySpan<KeyHash> group)
@@ -76,18 +83,20 @@ public sealed unsafe partial class KeyDirectory
             Sse.Prefetch0(slots[i]);
         }
 
+        var pages = stackalloc KeyPage*[PrefetchMax];
         for (var i = 0; i < group.Length; i++)
         {
-            if (*slots[i] == 0)
+            pages[i] = (KeyPage*)Volatile.Read(ref *slots[i]);
+            if (pages[i] == null)
                 continue;
-            Sse.Prefetch0((byte*)*slots[i]);
-            Sse.Prefetch0((byte*)*slots[i] + 63);
+            Sse.Prefetch0(pages[i]);
+            Sse.Prefetch0((byte*)pages[i] + 63);
         }
 
         for (var i = 0; i < group.Length; i++)
         {
-            if (*slots[i] != 0)
-                KeyPage.PrefetchFor((KeyPage*)*slots[i], group[i]);
+            if (pages[i] != null)
+                KeyPage.PrefetchFor(pages[i], group[i]);
         }
     }
 }

@@ -19,6 +19,7 @@ internal sealed class MergeJob : IDisposable
     private readonly KeyState _state;
     private readonly ShardManifest _before;
     private readonly List<TermStart> _terms;
+    private readonly MergeLookups _lookups;
     private DataFileReader? _reader;
     private BatchScanner? _scanner;
     private Lsn _olderClean;
@@ -40,6 +41,7 @@ internal sealed class MergeJob : IDisposable
     public MergeJob(ShardStoreOptions options, KeyState state, MergePlan plan, Lsn cleanThrough)
     {
         _state = state;
+        _lookups = new MergeLookups(state);
         Plan = plan;
         _before = state.Manifest ?? new ShardManifest
         {
@@ -195,16 +197,17 @@ internal sealed class MergeJob : IDisposable
 
         for (var index = _reader.Index; !index.IsEmpty;)
         {
+            var hash = _lookups.Next(_reader, index);
             var entry = _reader.Take(ref index);
             if (entry.Kind == DataEntryKind.Tombstone)
             {
-                AddTombstone(entry.Lsn, entry.Key);
+                AddTombstone(entry.Lsn, entry.Key, hash);
                 continue;
             }
 
             var place = new ValueLocation(
                 file.Number, checked((uint)(_reader.ValuesOffset + entry.Offset)), entry.OperationLength, entry.HasExpiry, entry.Tag);
-            if (_state.Directory.TryFind(_state.Hash(entry.Key), out var current) && current == place)
+            if (_state.Directory.TryFind(hash, out var current) && current == place)
                 Output.AddPut(entry.Lsn, _reader.Operation(entry, out var bytes), bytes);
         }
 
@@ -232,7 +235,7 @@ internal sealed class MergeJob : IDisposable
             for (var at = BatchHeader.Bytes; at < batch.Length;)
             {
                 var record = RecordView.FromTrusted(batch[at..][..RecordView.LengthAt(batch[at..])]);
-                Add(record, (uint)segment.Number, offset + at);
+                Add(record, (uint)segment.Number, offset + at, batch[(at + record.Length)..]);
                 at += record.Length;
             }
 
@@ -252,7 +255,7 @@ internal sealed class MergeJob : IDisposable
         Done(SegmentHeader.Bytes);
     }
 
-    private void Add(in RecordView record, uint file, long offset)
+    private void Add(in RecordView record, uint file, long offset, ReadOnlySpan<byte> later)
     {
         if (record.Term > _term)
         {
@@ -265,7 +268,7 @@ internal sealed class MergeJob : IDisposable
         switch (record.Kind)
         {
             case RecordKind.Keys:
-                AddOperations(record, file, offset + record.PayloadOffset);
+                AddOperations(record, file, offset + record.PayloadOffset, later);
                 break;
             case RecordKind.FlushKeys:
                 DropsOlder = true;
@@ -291,20 +294,21 @@ internal sealed class MergeJob : IDisposable
     private static ControlRecord Copy(in RecordView record) =>
         new(record.Kind, record.Lsn, record.Term, record.Timestamp, record.Payload.ToArray());
 
-    private void AddOperations(in RecordView record, uint file, long offset)
+    private void AddOperations(in RecordView record, uint file, long offset, ReadOnlySpan<byte> later)
     {
         for (var rest = record.Payload; !rest.IsEmpty;)
         {
             KeyOperationView.TryParse(rest, out var operation);
             var length = operation.Length;
+            var hash = _lookups.Next(rest, later);
             if (operation.Kind == KeyOperationKind.Delete)
             {
-                AddTombstone(record.Lsn, operation.Key);
+                AddTombstone(record.Lsn, operation.Key, hash);
             }
             else
             {
                 var place = new ValueLocation(file, checked((uint)offset), length, operation.HasExpiry, operation.Tag);
-                if (_state.Directory.TryFind(_state.Hash(operation.Key), out var current) && current == place)
+                if (_state.Directory.TryFind(hash, out var current) && current == place)
                     Output.AddPut(record.Lsn, operation, rest[..length]);
             }
 
@@ -317,9 +321,9 @@ internal sealed class MergeJob : IDisposable
     /// Keeps a tombstone only if an older file outside the run may hold the key and the key has not been written again. A newer write is
     /// either in this run's output or in the log that recovery replays.
     /// </summary>
-    private void AddTombstone(Lsn lsn, ReadOnlySpan<byte> key)
+    private void AddTombstone(Lsn lsn, ReadOnlySpan<byte> key, in KeyHash hash)
     {
-        if (_olderClean < lsn && !_state.Directory.TryFind(_state.Hash(key), out _))
+        if (_olderClean < lsn && !_state.Directory.TryFind(hash, out _))
             Output.AddTombstone(lsn, key);
     }
 }

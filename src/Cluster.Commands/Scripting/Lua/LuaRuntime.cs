@@ -18,6 +18,7 @@ internal sealed unsafe class LuaRuntime : IDisposable
     private const int StepsPerError = 200;
 
     private readonly List<(string Name, LuaFunction Body)> _functions = [];
+    private readonly LuaAllocator _allocator = new();
     private readonly Action<long> _spend;
     private WeakGCHandle<LuaRuntime> _self;
     private nint _state;
@@ -112,9 +113,7 @@ internal sealed unsafe class LuaRuntime : IDisposable
         long growth = (long)newSize - (block is null ? 0 : (long)oldSize);
         if (growth > 0 && !runtime.MayGrow(growth)) return null;
         runtime.MemoryBytes += growth;
-        if (newSize > 0) return NativeMemory.Realloc(block, newSize);
-        NativeMemory.Free(block);
-        return null;
+        return runtime._allocator.Resize(block, oldSize, newSize);
     }
 
     [UnmanagedCallersOnly]
@@ -204,6 +203,7 @@ internal sealed unsafe class LuaRuntime : IDisposable
     {
         if (_state == 0) return;
         lua_close(_state);
+        _allocator.FreeKept();
         _state = 0;
         _self.Dispose();
     }

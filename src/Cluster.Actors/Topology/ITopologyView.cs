@@ -55,6 +55,9 @@ public interface ITopologyView
 {
     TopologyView Current { get; }
 
+    /// <summary>The level of <see cref="Current"/>. Cheap enough for every command.</summary>
+    int Level => Current.Level;
+
     /// <summary>Completes when there is a topology with a higher epoch.</summary>
     Task NewerThanAsync(long epoch, CancellationToken cancellation) => Task.CompletedTask;
 }

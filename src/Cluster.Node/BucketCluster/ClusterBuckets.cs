@@ -122,7 +122,7 @@ internal sealed class ClusterBuckets : IAsyncDisposable
     /// <summary>Nodes compete for the lease of the names. Adding one is idempotent, so a node that loses tries again.</summary>
     public async Task RegisterAsync(string name)
     {
-        if (_resp.Topology.Current.Level < FeatureLevels.SystemKeys)
+        if (_resp.Topology.Level < FeatureLevels.SystemKeys)
             throw Unavailable($"buckets need feature level {FeatureLevels.SystemKeys}; upgrade all nodes and run `cluster level raise`");
         long start = Environment.TickCount64;
         for (int attempt = 1; ; attempt++)

@@ -32,6 +32,8 @@ internal sealed class LiveTopology : ITopologyView
         }
     }
 
+    public int Level => _node is { Shards: not null, Topology: { } topology } ? topology.Content.Level : TopologyView.Empty.Level;
+
     public Task NewerThanAsync(long epoch, CancellationToken cancellation) =>
         _node is { } node ? node.TopologyNewerThanAsync(epoch).WaitAsync(cancellation) : Task.CompletedTask;
 

@@ -21,7 +21,7 @@ internal sealed partial class CommandRouter : ICommandSink
     /// <summary>Replies with an error and returns false while older nodes may be part of the cluster.</summary>
     public bool TryLevel(int level)
     {
-        if (services.Topology.Current.Level >= level) return true;
+        if (services.Topology.Level >= level) return true;
         Fail($"ERR this command needs feature level {level}: upgrade all nodes and run `cluster level raise`");
         return false;
     }
@@ -84,7 +84,7 @@ internal sealed partial class CommandRouter : ICommandSink
         bool read = !Command.Writes(kind);
         if (RedirectedAll(arguments, read)) return;
         if (kind != CommandKind.Get && arguments.Count > 2 && !_collecting && !(read && session.ReadOnly)
-            && services.Topology.Current.Level >= FeatureLevels.Collections)
+            && services.Topology.Level >= FeatureLevels.Collections)
         {
             CountAtomically(kind, arguments);
             return;
@@ -129,7 +129,7 @@ internal sealed partial class CommandRouter : ICommandSink
     }
 
     private bool IsOneShardEnough(CommandSpec spec) => (spec.Traits & CommandTraits.AllShards) == 0
-        || (Backend!.Router.Shards == 1 && services.Topology.Current.Level >= FeatureLevels.Collections);
+        || (Backend!.Router.Shards == 1 && services.Topology.Level >= FeatureLevels.Collections);
 
     private bool AreOfOneShard(List<int> keys, CommandArguments arguments)
     {

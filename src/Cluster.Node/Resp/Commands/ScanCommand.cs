@@ -21,7 +21,7 @@ internal static class ScanCommand
         }
 
         // An older node ignores the type, and there are only strings as long as one may be running.
-        if (scan.IsUnknownType || (scan.Type > KeyType.String && router.Services.Topology.Current.Level < FeatureLevels.Collections))
+        if (scan.IsUnknownType || (scan.Type > KeyType.String && router.Services.Topology.Level < FeatureLevels.Collections))
         {
             router.Local("*2\r\n$1\r\n0\r\n*0\r\n"u8);
             return;

@@ -45,6 +45,7 @@ internal sealed partial class RespConnection(RespServices services, ClientSessio
 
     private long _tail;
     private long _head;
+    private long _reusedAt;
     private long _replyBytesEach;
     private long _inputBytes;
     private int _chain = ReplyAllowance.NewChain();
@@ -187,6 +188,7 @@ internal sealed partial class RespConnection(RespServices services, ClientSessio
             if (_lane.HasChainEnded) _chain = ReplyAllowance.NewChain();
             _lane.HasChainEnded = false;
             if (!_isUnconfirmed) _commands.AllAnswered();
+            ReuseLastRound();
         }
 
         ref var slot = ref _ring[_tail % RoundsMax];
@@ -235,6 +237,14 @@ internal sealed partial class RespConnection(RespServices services, ClientSessio
         Volatile.Write(ref _tail, _tail + 1);
         round.Submit(_commands.Backend?.Router, services.Metrics, _chain);
         return true;
+    }
+
+    /// <summary>For an empty ring. A client that waits for each reply thus has one round, which stays in the processor's cache.</summary>
+    private void ReuseLastRound()
+    {
+        ref var next = ref _ring[_tail % RoundsMax];
+        ref var last = ref _ring[(_tail + RoundsMax - 1) % RoundsMax];
+        if (_reusedAt != _tail) (next, last, _reusedAt) = (last, next, _tail);
     }
 
     /// <summary>Returns false if the next command is incomplete or invalid. An invalid one closes the connection.</summary>

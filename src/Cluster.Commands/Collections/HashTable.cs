@@ -141,7 +141,7 @@ public sealed class HashTable
     /// <summary>The bucket whose split created this one.</summary>
     private static uint ParentOf(uint bucket) => bucket - (1u << BitOperations.Log2(bucket));
 
-    private uint HashOf(ReadOnlySpan<byte> key) => (uint)SipHash.Hash128(_seed, ~_seed, key).Low;
+    private uint HashOf(ReadOnlySpan<byte> key) => (uint)SipHash.Low(_seed, ~_seed, key);
 
     /// <param name="bits">How many low bits of the hash select that bucket.</param>
     private uint BucketOf(uint hash, out int bits)

@@ -17,7 +17,8 @@ public readonly ref struct CommandArguments(ReadOnlySpan<byte> data, ReadOnlySpa
     public CommandArguments From(int index) => new(_data, _ranges[index..]);
 
     /// <summary>Compares case-insensitively. <paramref name="word"/> must be ASCII.</summary>
-    public bool Is(int index, ReadOnlySpan<byte> word) => System.Text.Ascii.EqualsIgnoreCase(this[index], word);
+    public bool Is(int index, ReadOnlySpan<byte> word) =>
+        _ranges[index].Length == word.Length && System.Text.Ascii.EqualsIgnoreCase(this[index], word);
 
     /// <summary>A printable, truncated form of the argument for error messages.</summary>
     public string Text(int index) => Printable(this[index], 128);

@@ -22,6 +22,7 @@ public class SipHashTests
             BinaryPrimitives.WriteUInt64LittleEndian(output, hash.Low);
             BinaryPrimitives.WriteUInt64LittleEndian(output[8..], hash.High);
             Assert.Equal(Vectors[length], Convert.ToHexString(output));
+            Assert.Equal(hash.Low, SipHash.Low(secret0, secret1, message.AsSpan(0, length)));
         }
     }
 

@@ -162,7 +162,7 @@ public sealed partial class CommandBatch
 
     private void ResetReplies()
     {
-        Array.Clear(_replies);
+        _replies.AsSpan(0, Math.Min(Count, _replies.Length)).Clear();
         if (_replies.Length > 1024) _replies = new Reply[4];
         _replyBytes.Reset();
         ColdBytes = 0;

@@ -7,7 +7,14 @@ namespace Cluster.Storage.Keys;
 /// <summary>SipHash-2-4 with 128-bit output (Aumasson and Bernstein): two rounds per 8-byte word, four to finish.</summary>
 public static class SipHash
 {
-    public static KeyHash Hash128(ulong secret0, ulong secret1, ReadOnlySpan<byte> data)
+    public static KeyHash Hash128(ulong secret0, ulong secret1, ReadOnlySpan<byte> data) => Hash(secret0, secret1, data, isWhole: true);
+
+    /// <summary>The low half of <see cref="Hash128"/>, which takes four rounds less.</summary>
+    public static ulong Low(ulong secret0, ulong secret1, ReadOnlySpan<byte> data) => Hash(secret0, secret1, data, isWhole: false).Low;
+
+    // Inlined into a large caller, it would use up the compiler's budget, and each round would become a call.
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private static KeyHash Hash(ulong secret0, ulong secret1, ReadOnlySpan<byte> data, bool isWhole)
     {
         var v0 = 0x736f6d6570736575UL ^ secret0;
         var v1 = 0x646f72616e646f6dUL ^ secret1 ^ 0xee;
@@ -27,8 +34,16 @@ public static class SipHash
 
         // The last word holds the remaining bytes and, in its top byte, the length modulo 256.
         var last = (ulong)(uint)data.Length << 56;
-        for (var i = 0; i < rest.Length; i++)
-            last |= (ulong)rest[i] << (8 * i);
+        if (data.Length < 8)
+        {
+            for (var i = 0; i < rest.Length; i++)
+                last |= (ulong)rest[i] << (8 * i);
+        }
+        else if (!rest.IsEmpty)
+        {
+            last |= BinaryPrimitives.ReadUInt64LittleEndian(data[^8..]) >> (64 - 8 * rest.Length);
+        }
+
         v3 ^= last;
         Round(ref v0, ref v1, ref v2, ref v3);
         Round(ref v0, ref v1, ref v2, ref v3);
@@ -36,6 +51,8 @@ public static class SipHash
 
         v2 ^= 0xee;
         var low = Finish(ref v0, ref v1, ref v2, ref v3);
+        if (!isWhole)
+            return new KeyHash(low, 0);
         v1 ^= 0xdd;
         var high = Finish(ref v0, ref v1, ref v2, ref v3);
         return new KeyHash(low, high);

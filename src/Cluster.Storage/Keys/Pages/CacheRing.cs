@@ -96,7 +96,7 @@ internal sealed unsafe class CacheRing(byte* memory, int bytes)
             Sse.Prefetch0(SetOf(hash));
     }
 
-    /// <summary>Needs no lock, because it only names addresses. Four lines hold a usual bucket.</summary>
+    /// <summary>Needs no lock, because it only names addresses. Five lines hold a usual bucket.</summary>
     public void PrefetchCopy(uint hash)
     {
         var set = SetOf(hash);
@@ -104,7 +104,7 @@ internal sealed unsafe class CacheRing(byte* memory, int bytes)
         if (matches == 0 || !Sse.IsSupported)
             return;
         var copy = (byte*)CopyOf(set[BitOperations.TrailingZeroCount(matches)]);
-        for (var line = 0; line < 4; line++)
+        for (var line = 0; line < 5; line++)
             Sse.Prefetch0(copy + line * LineBytes);
     }
 

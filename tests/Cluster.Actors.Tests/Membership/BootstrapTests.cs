@@ -38,6 +38,36 @@ public sealed class BootstrapTests
     }
 
     [Fact]
+    public void No_cluster_forms_if_any_one_founder_has_heard_of_an_existing_one()
+    {
+        for (int seed = 1; seed <= 30; seed++)
+        {
+            var run = new Run(seed, nodes: 3);
+            var member = new NodeEntry(Guid.NewGuid(), "member", "akka.tcp://cluster@127.0.0.1:5053", "", "", "");
+            run.Nodes[0].Core.Heard(new ContactInfo(false, member, 1, 1, true, Guid.NewGuid(), 3, [], "", [], 1), now: 1);
+            run.Settle(20);
+            Assert.All(run.Nodes, node => Assert.Null(node.Core.Committed));
+            Assert.Null(run.Nodes[0].Store.State.Stored);
+        }
+    }
+
+    [Fact]
+    public void No_cluster_forms_while_any_one_founder_waits_for_a_seed_node()
+    {
+        for (int seed = 1; seed <= 30; seed++)
+        {
+            var run = new Run(seed, nodes: 3);
+            run.Nodes[0].SilentSeed = "a seed";
+            run.Settle(20);
+            Assert.All(run.Nodes, node => Assert.Null(node.Core.Committed));
+            Assert.Contains("waiting for the seed node a seed", run.Nodes[0].Core.Waiting);
+            run.Nodes[0].SilentSeed = null;
+            run.Settle(20);
+            Assert.All(run.Nodes, node => Assert.NotNull(node.Core.Committed));
+        }
+    }
+
+    [Fact]
     public void Sole_founders_that_start_together_form_one_cluster()
     {
         for (int seed = 1; seed <= 30; seed++)
@@ -251,6 +281,8 @@ public sealed class BootstrapTests
         public required BootstrapCore Core { get; set; }
 
         public bool Up { get; set; } = true;
+
+        public string? SilentSeed { get; set; }
     }
 
     private sealed class Run
@@ -333,7 +365,7 @@ public sealed class BootstrapTests
                         node.Core.Sees(_now), "", [], 0, Levels: LevelsOf(node.Entry.Name))));
                 }
 
-                node.Core.Tick(_now, _silentSeed);
+                node.Core.Tick(_now, node.SilentSeed ?? _silentSeed);
                 Collect(node);
             }
 

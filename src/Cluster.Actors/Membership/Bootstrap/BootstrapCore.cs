@@ -14,7 +14,7 @@ namespace Cluster.Actors.Membership;
 /// B3 A node holds at most one proposal. It accepts another only after every member of the first has refused the first.
 /// B4 A node that refused a proposal never confirms or commits it. So two proposals that share a node never both commit.
 /// B5 A node's own refusal proves nothing about the others: it may have confirmed earlier, and the proposer may have committed.
-/// B6 A node that has heard from a member of a cluster joins it and makes no new proposal.
+/// B6 A node that has heard from a member of a cluster joins it. It makes and confirms no new proposal, nor while it waits for a seed.
 /// A crash leaves the state from before or after a save. <see cref="Tick"/> resends every message until it is obsolete.
 /// </summary>
 public sealed class BootstrapCore
@@ -38,6 +38,7 @@ public sealed class BootstrapCore
 
     private Proposal? _abandoning;
     private BootstrapState _state;
+    private bool _waitsForSeed;
 
     /// <param name="self">This node's topology entry.</param>
     /// <param name="expect">bootstrap-expect. With 0 the node only joins.</param>
@@ -68,6 +69,9 @@ public sealed class BootstrapCore
     /// <summary>What the node is waiting for, as text for the operator. Empty if it is not waiting.</summary>
     public string Waiting { get; private set; } = "";
 
+    /// <summary>A node that has a cluster, if one was ever heard.</summary>
+    public ContactInfo? KnownMember => _contacts.Values.Select(contact => contact.Info).FirstOrDefault(info => info.Lineage is not null);
+
     /// <summary>The sorted ids of recently seen possible founders, including this node.</summary>
     public ImmutableArray<Guid> Sees(long now)
     {
@@ -96,9 +100,10 @@ public sealed class BootstrapCore
     }
 
     /// <param name="now">Monotonic µs.</param>
-    /// <param name="silentSeed">A seed node that has not replied yet. It blocks new proposals.</param>
+    /// <param name="unreachableSeed">A seed node that has not replied yet. It blocks new proposals until the next tick.</param>
     public void Tick(long now, string? unreachableSeed = null)
     {
+        _waitsForSeed = unreachableSeed is not null;
         if (_state.Committed is not null)
         {
             Waiting = "";
@@ -125,13 +130,12 @@ public sealed class BootstrapCore
             return;
         }
 
-        var member = _contacts.Values.Select(contact => contact.Info).FirstOrDefault(info => info.ClusterId != Guid.Empty);
-        if (member is not null) Waiting = $"waiting to be admitted to the cluster of {member.Node.Name} at {member.Node.Remote}";
+        if (KnownMember is { } member) Waiting = $"waiting to be admitted to the cluster of {member.Node.Name} at {member.Node.Remote}";
         else if (_expect == 0) Waiting = "waiting for an existing cluster at the configured seed nodes";
         else if (_expect == 1 && !agreed) Waiting = $"waiting for {Names([seen[0]])} to form the cluster";
         else if (!agreed)
             Waiting = $"waiting for {_expect} nodes with bootstrap-expect = {_expect} that see each other; seen: {Names(seen)}";
-        else if (seen[0] != _self.Id) Waiting = $"waiting for the proposal of {Names([seen[0]])}";
+        else if (seen[0] != _self.Id && !_waitsForSeed) Waiting = $"waiting for the proposal of {Names([seen[0]])}";
         else if (CommonLevel(seen) is not { } level) Waiting =
             $"the builds of {Names(seen)} have no feature level in common (see `cluster version`): run the same build on all nodes";
         else if (unreachableSeed is not null) Waiting =
@@ -150,7 +154,8 @@ public sealed class BootstrapCore
         else if (_state.Stored?.Id == proposal.Id) Reply(sender, new ProposalConfirmed(proposal.Id, _self.Id));
         else if (_state.Stored is { } held && !message.Dead.Contains(held.Id))
             Reply(sender, new ProposalConflict(proposal.Id, _self.Id, held));
-        else
+        // B6. The proposer may not know what this node knows. It asks again at its next tick.
+        else if (KnownMember is null && !_waitsForSeed)
         {
             Save(_state with { Stored = proposal, Refused = Refuse(message.Dead) });
             Reply(sender, new ProposalConfirmed(proposal.Id, _self.Id));

@@ -25,10 +25,20 @@ public sealed partial class DiscoveryActor
             Sender.Tell(new NodesMoved(remotes), Self);
     }
 
-    /// <summary>M3 needs the founders to see each other, even if each knows only this node.</summary>
+    /// <summary>
+    /// M3 needs the founders to see each other, even if each knows only this node. Only a fellow founder introduces them, because they
+    /// need its confirmation. A node that knows of a cluster names a member instead.
+    /// </summary>
     private void IntroduceFounders(ContactInfo info, long now)
     {
-        if (Topology is not null || info.IsAnswer || info.Lineage is not null || info.Expect < 2) return;
+        if (Topology is not null || info.IsAnswer || info.Lineage is not null) return;
+        if (_bootstrap.KnownMember is { } member)
+        {
+            Sender.Tell(new NodesMoved([member.Node.Remote]), Self);
+            return;
+        }
+
+        if (info.Expect < 2 || info.Expect != _settings.Expect) return;
         var others = _contacts.Values
             .Where(other => now - other.At <= BootstrapCore.SeenMicros && other.Info.Lineage is null && other.Info.Expect == info.Expect)
             .Where(other => other.Info.Node.Id != info.Node.Id && !info.Sees.Contains(other.Info.Node.Id));
@@ -39,7 +49,7 @@ public sealed partial class DiscoveryActor
     private void OnNodesMoved(NodesMoved message)
     {
         if (_ended) return;
-        foreach (string remote in message.Remotes.Take(Topology?.Nodes.Length ?? _settings.Expect).Except(ContactPoints()))
+        foreach (string remote in message.Remotes.Take(Topology?.Nodes.Length ?? Math.Max(1, _settings.Expect)).Except(ContactPoints()))
             if (remote != _settings.Self.Remote) At(remote).Tell(OwnInfo(isAnswer: false, Now), Self);
     }
 }

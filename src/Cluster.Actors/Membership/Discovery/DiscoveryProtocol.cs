@@ -40,7 +40,7 @@ public sealed record ContactInfo(
     public ClusterLineage? Lineage => ClusterId == Guid.Empty ? null : new ClusterLineage(ClusterId, RecoveryGeneration, Recovery);
 }
 
-/// <summary>Sent after a contact reply: addresses of moved nodes or of other founders, which no topology lists yet.</summary>
+/// <summary>Sent after a contact reply: addresses of nodes that have moved, or that a node without a cluster should see.</summary>
 public sealed record NodesMoved(ImmutableArray<string> Remotes) : IControlMessage;
 
 /// <summary>A node was heard at another address. From DiscoveryActor to TopologyActor; local.</summary>

@@ -12,10 +12,13 @@ internal sealed class IdleMemory(IdleMemory.Usage last)
     public static readonly TimeSpan Interval = TimeSpan.FromSeconds(10);
 
     /// <summary>A node that uses more than this in an interval is at work, and will need its memory again.</summary>
-    private static readonly TimeSpan IdleProcessorTimeMax = Interval / 50;
+    private static readonly TimeSpan IdleProcessorTimeMax = Interval / 10;
 
     /// <summary>A larger heap means a busy node: it needs the memory, and a full collection would pause its clients too long.</summary>
     private const long HeapBytesMax = 32 << 20;
+
+    /// <summary>The C library holds a lock while it returns memory. With gigabytes, a shard could wait for it too long.</summary>
+    private const long ResidentBytesMax = 1 << 30;
 
     /// <summary>The runtime frees the compiler's scratch memory in steps, after its last use.</summary>
     private const int TrimsAfterWork = 3;
@@ -42,8 +45,8 @@ internal sealed class IdleMemory(IdleMemory.Usage last)
         Trim = 4,
     }
 
-    /// <summary>Totals since the process began, and the present size of the heap.</summary>
-    public readonly record struct Usage(TimeSpan ProcessorTime, long CompiledMethods, long HeapBytes);
+    /// <summary>Totals since the process began, and its present sizes.</summary>
+    public readonly record struct Usage(TimeSpan ProcessorTime, long CompiledMethods, long HeapBytes, long ResidentBytes);
 
     /// <summary>For a node that has become ready.</summary>
     public static IDisposable Start()
@@ -63,17 +66,23 @@ internal sealed class IdleMemory(IdleMemory.Usage last)
         (last, _hasBegun) = (now, true);
         if (isFirst) return Everything(now);
         if (!isIdle) return Steps.None;
-        if (_trimsLeft > 0) return --_trimsLeft > 0 ? Steps.Trim : Everything(now) | Steps.Trim;
+        if (_trimsLeft > 0) return --_trimsLeft > 0 ? Preparation(now) : Everything(now) | TrimOf(now);
         _smallestHeapBytes = Math.Min(_smallestHeapBytes, now.HeapBytes);
         if (now.HeapBytes - _smallestHeapBytes < GarbageBytesMax) return Steps.None;
         _smallestHeapBytes = long.MaxValue;
         return Steps.CollectYoung;
     }
 
-    private static Steps Everything(in Usage now) => now.HeapBytes > HeapBytesMax ? Steps.None : Steps.CollectAll | Steps.Trim;
+    /// <summary>A heap that is large may be mostly new garbage.</summary>
+    private static Steps Preparation(in Usage now) => TrimOf(now) | (now.HeapBytes > HeapBytesMax ? Steps.CollectYoung : Steps.None);
 
-    private static Usage Measure() =>
-        new(Environment.CpuUsage.TotalTime, JitInfo.GetCompiledMethodCount(), GC.GetTotalMemory(forceFullCollection: false));
+    private static Steps Everything(in Usage now) => now.HeapBytes > HeapBytesMax ? Steps.None : Steps.CollectAll | TrimOf(now);
+
+    private static Steps TrimOf(in Usage now) => now.ResidentBytes > ResidentBytesMax ? Steps.None : Steps.Trim;
+
+    private static Usage Measure() => new(
+        Environment.CpuUsage.TotalTime, JitInfo.GetCompiledMethodCount(), GC.GetTotalMemory(forceFullCollection: false),
+        Environment.WorkingSet);
 
     private static unsafe void Take(Steps steps)
     {

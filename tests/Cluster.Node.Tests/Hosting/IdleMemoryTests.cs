@@ -9,7 +9,7 @@ public class IdleMemoryTests
     private const Steps None = Steps.None, Trim = Steps.Trim, All = Steps.CollectAll | Steps.Trim;
 
     private readonly IdleMemory _memory = new(default);
-    private Usage _usage = new(TimeSpan.Zero, 0, HeapBytes: 4 << 20);
+    private Usage _usage = new(TimeSpan.Zero, 0, HeapBytes: 4 << 20, ResidentBytes: 100 << 20);
 
     [Fact]
     public void The_garbage_of_the_start_is_collected_at_once_and_again_after_some_rest()
@@ -21,8 +21,15 @@ public class IdleMemoryTests
     [Fact]
     public void A_large_heap_gets_no_full_collection()
     {
-        _usage = _usage with { HeapBytes = 1L << 30 };
-        Assert.Equal([None, Trim, Trim, Trim, None], Idle(5));
+        _usage = _usage with { HeapBytes = 200 << 20 };
+        Assert.Equal([None, Trim | Steps.CollectYoung, Trim | Steps.CollectYoung, Trim, None], Idle(5));
+    }
+
+    [Fact]
+    public void A_process_of_gigabytes_is_not_trimmed()
+    {
+        _usage = _usage with { ResidentBytes = 4L << 30 };
+        Assert.Equal([Steps.CollectAll, None, None, Steps.CollectAll, None], Idle(5));
     }
 
     [Fact]
@@ -31,7 +38,7 @@ public class IdleMemoryTests
         Idle(10);
         for (int i = 0; i < 3; i++)
         {
-            Assert.Equal(None, After(milliseconds: 500));
+            Assert.Equal(None, After(milliseconds: 1500));
             Assert.Equal([Trim, Trim], Idle(2));
         }
 
@@ -56,7 +63,8 @@ public class IdleMemoryTests
         Assert.Equal([Steps.CollectYoung, None], Idle(2));
     }
 
-    private Steps[] Idle(int intervals) => [.. Enumerable.Range(0, intervals).Select(_ => After(milliseconds: 100))];
+    /// <summary>The heartbeats of a cluster take this much on a slow machine.</summary>
+    private Steps[] Idle(int intervals) => [.. Enumerable.Range(0, intervals).Select(_ => After(milliseconds: 400))];
 
     private Steps After(int milliseconds) =>
         _memory.Decide(_usage = _usage with { ProcessorTime = _usage.ProcessorTime + TimeSpan.FromMilliseconds(milliseconds) });

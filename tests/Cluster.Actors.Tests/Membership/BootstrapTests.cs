@@ -102,6 +102,29 @@ public sealed class BootstrapTests
     }
 
     [Fact]
+    public void Too_many_founders_form_no_cluster_and_say_how_to_go_on()
+    {
+        var run = new Run(seed: 1, nodes: 3);
+        run.Add();
+        run.AwaitSeeds();
+        run.Settle(20);
+        Assert.All(run.Nodes, node => Assert.Null(node.Core.Committed));
+        Assert.All(run.Nodes, node => Assert.Contains("1 too many: set bootstrap-expect = 4 on all", node.Core.Waiting));
+    }
+
+    [Fact]
+    public void A_founder_names_its_silent_seed_and_a_founder_that_expects_another_number()
+    {
+        var run = new Run(seed: 1, nodes: 3);
+        var core = run.Nodes[0].Core;
+        core.Tick(now: 1, unreachableSeed: "a seed");
+        Assert.EndsWith("the seed node a seed does not answer", core.Waiting);
+        core.Heard(new ContactInfo(false, run.Nodes[1].Entry, 1, 1, false, Guid.Empty, Expect: 5, [], "", [], 0), now: 2);
+        core.Tick(now: 2);
+        Assert.Contains("node-2 has bootstrap-expect = 5", core.Waiting);
+    }
+
+    [Fact]
     public void Exactly_one_cluster_forms_despite_message_loss_and_crashes()
     {
         for (int seed = 1; seed <= 300; seed++)

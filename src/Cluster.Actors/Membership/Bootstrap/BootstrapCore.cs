@@ -133,8 +133,8 @@ public sealed class BootstrapCore
         if (KnownMember is { } member) Waiting = $"waiting to be admitted to the cluster of {member.Node.Name} at {member.Node.Remote}";
         else if (_expect == 0) Waiting = "waiting for an existing cluster at the configured seed nodes";
         else if (_expect == 1 && !agreed) Waiting = $"waiting for {Names([seen[0]])} to form the cluster";
-        else if (!agreed)
-            Waiting = $"waiting for {_expect} nodes with bootstrap-expect = {_expect} that see each other; seen: {Names(seen)}";
+        else if (!agreed) Waiting = $"waiting for {_expect} nodes with bootstrap-expect = {_expect} that see each other; "
+            + $"seen: {Names(seen)}{Obstacle(seen, unreachableSeed)}";
         else if (seen[0] != _self.Id && !_waitsForSeed) Waiting = $"waiting for the proposal of {Names([seen[0]])}";
         else if (CommonLevel(seen) is not { } level) Waiting =
             $"the builds of {Names(seen)} have no feature level in common (see `cluster version`): run the same build on all nodes";
@@ -338,6 +338,16 @@ public sealed class BootstrapCore
         foreach (var id in proposals)
             if (!refused.Contains(id)) refused = refused.Add(id);
         return refused;
+    }
+
+    private string Obstacle(ImmutableArray<Guid> seen, string? unreachableSeed)
+    {
+        foreach (var id in seen)
+            if (id != _self.Id && _contacts[id].Info is var other && other.Expect != _expect)
+                return $"; {other.Node.Name} has bootstrap-expect = {other.Expect}: give all founders the same number";
+        if (seen.Length > _expect)
+            return $"; that is {seen.Length - _expect} too many: set bootstrap-expect = {seen.Length} on all, or 0 on those that only join";
+        return unreachableSeed is null ? "" : $"; the seed node {unreachableSeed} does not answer";
     }
 
     private bool AllSee(ImmutableArray<Guid> seen)

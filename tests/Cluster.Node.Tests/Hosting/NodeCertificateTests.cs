@@ -34,6 +34,21 @@ public class NodeCertificateTests
     }
 
     [Fact]
+    public async Task A_new_certificate_of_an_untrusted_authority_is_used_with_a_warning()
+    {
+        using var folder = new TemporaryFolder();
+        var (certificate, key, _) = Issue();
+        var files = new TlsFiles(folder.File("node.pem", $"{certificate}\n{key}"), "", "", Verify: true);
+        var log = new LogSignals();
+        using var shown = new NodeCertificate(files, log);
+
+        (certificate, key, string thumbprint) = Issue();
+        File.Move(folder.File("node.new", $"{certificate}\n{key}"), files.Certificate, overwrite: true);
+        await log.Warned.WaitAsync(Patience);
+        Assert.Equal(thumbprint, shown.Current.Thumbprint);
+    }
+
+    [Fact]
     public async Task Expiry_is_logged_when_it_happens()
     {
         using var folder = new TemporaryFolder();

@@ -65,6 +65,9 @@ internal sealed class NodeCertificate : IDisposable
             if (ThumbprintsOf(renewed).SequenceEqual(ThumbprintsOf(_chain))) return;
             _chain = renewed; // handshakes in progress still use the previous one
             _log.LogInformation("the certificate {File} was renewed: valid until {NotAfter:u}", _files.Certificate, NotAfter);
+            if (Verify && !IsTrusted(renewed))
+                _log.LogWarning("this node does not trust the authority of its new certificate {File} ({Issuer}): "
+                    + "other nodes and clients with the same trust will refuse new connections", _files.Certificate, Current.Issuer);
         }
         catch (SettingsException e)
         {
@@ -89,6 +92,24 @@ internal sealed class NodeCertificate : IDisposable
                 _files.Certificate, NotAfter);
         else _log.LogWarning(
             "this node's certificate {File} expires at {NotAfter:u}: replace the file; no restart is needed", _files.Certificate, NotAfter);
+    }
+
+    private static bool IsTrusted(SslStreamCertificateContext certificate)
+    {
+        using var chain = new X509Chain();
+        chain.ChainPolicy.RevocationMode = X509RevocationMode.NoCheck;
+        chain.ChainPolicy.DisableCertificateDownloads = true;
+        chain.ChainPolicy.VerificationFlags = X509VerificationFlags.IgnoreNotTimeValid;
+        chain.ChainPolicy.ExtraStore.AddRange(certificate.IntermediateCertificates.ToArray());
+        try
+        {
+            return chain.Build(certificate.TargetCertificate);
+        }
+        catch (CryptographicException)
+        {
+            // A peer's check would fail on it too.
+            return false;
+        }
     }
 
     private static IEnumerable<string> ThumbprintsOf(SslStreamCertificateContext chain) =>

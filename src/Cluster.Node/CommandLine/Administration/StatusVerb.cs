@@ -51,6 +51,11 @@ internal static class StatusVerb
         {
             throw new NodeRefusedException($"the node at {address} needs the cluster's shared secret in {OperatorSecret.Variable}");
         }
+        catch (HttpRequestException e) when (e.StatusCode == HttpStatusCode.NotFound)
+        {
+            throw new NodeRefusedException($"no status from {address}: it is no node, or one of an older release, "
+                + "for which `cluster placement` lists the nodes");
+        }
         catch (Exception e) when (e is HttpRequestException or OperationCanceledException or JsonException)
         {
             throw new NodeRefusedException($"no status from {address}; --http takes the HTTP address of a running node: {e.Message}");

@@ -27,6 +27,9 @@ internal sealed partial record ConfigLayer(string Origin, Config Config)
             throw new SettingsException($"{path}: cannot be read: {e.Message}", e);
         }
 
+        if (text.AsSpan(0, Math.Min(2, text.Length)).Contains('\0'))
+            throw new SettingsException($"{path}: it looks like UTF-16 without a byte order mark; save it as UTF-8");
+
         // HOCON trims strings, and an empty password means none.
         if (BlankCredential().IsMatch(text))
             throw new SettingsException($"{path}: a password or secret of only spaces would disable authentication");

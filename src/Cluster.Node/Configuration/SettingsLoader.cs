@@ -250,6 +250,8 @@ public static class SettingsLoader
     {
         foreach (string path in KeyPaths.Of(layer.Config))
         {
+            if (layer.IsFile && layer.Config.GetValue(path) is SourceValue { Doubt: { } doubt })
+                warnings.Add(Located($"the value of {path} {doubt}"));
             if (path.StartsWith("akka.", StringComparison.Ordinal))
             {
                 if (!Reference.HasPath(path) && !AkkaKeys.IsKnown(path))
@@ -260,7 +262,8 @@ public static class SettingsLoader
             if (Known.Value.Contains(path)) continue;
             if (Known.Value.FirstOrDefault(known => known.StartsWith(path + ".", StringComparison.Ordinal)) is { } child)
                 throw new SettingsException(Located($"{path} is a group of keys, such as {child}, and cannot have a value"));
-            throw new SettingsException(Located($"unknown key {path}; did you mean {EditDistance.Nearest(path, Known.Value)}?"));
+            string meant = Known.Value.Contains("cluster." + path) ? "cluster." + path : EditDistance.Nearest(path, Known.Value);
+            throw new SettingsException(Located($"unknown key {path}; did you mean {meant}?"));
 
             string Located(string problem) => $"{layer.Origin}: {problem}{layer.LineOf(path)}";
         }

@@ -152,5 +152,38 @@ public class AwkwardSettingTests
         Assert.DoesNotContain("hunter2", node.Errors);
     }
 
+    [Theory]
+    [InlineData("hunter#2", "begins a comment")]
+    [InlineData("hunter//2", "begins a comment")]
+    [InlineData("'hunter2' # note", "includes its quotes")]
+    [InlineData("\u201chunter2\u201d", "includes its quotes")]
+    public void A_value_that_is_probably_misread_gets_a_warning_with_its_line_and_without_its_text(string value, string reading)
+    {
+        string warning = Assert.Single(LoadFile($"\ncluster.resp.password = {value}\n").Warnings);
+        Assert.Matches($@"node\.conf: the value of cluster\.resp\.password .*{reading}.* \(line 2\)", warning);
+        Assert.DoesNotContain("hunter", warning);
+    }
+
+    [Theory]
+    [InlineData("cluster.resp.password = hunter2 # note")]
+    [InlineData("cluster.resp.password = \"'hunter#2'\"# note")]
+    [InlineData("cluster.resp.password = hunter's")]
+    [InlineData("\ufeffcluster.region = a\r\n\ufeffcluster.node-name = b\r\n")]
+    [InlineData("akka.actor.serialization-bindings { \"System.Uri, System.Private.Uri\" = bytes }")]
+    public void A_file_that_reads_as_it_looks_gets_no_warning(string text) => Assert.Empty(LoadFile(text).Warnings);
+
+    [Theory]
+    [InlineData("node-name = a", "did you mean cluster.node-name?")]
+    [InlineData("a\0=\01\0", "UTF-16")]
+    [InlineData("\0a\0=\01", "UTF-16")]
+    public void A_refused_file_names_the_cause(string text, string cause) =>
+        Assert.Contains(cause, Assert.Throws<SettingsException>(() => LoadFile(text)).Message);
+
+    private static LoadedSettings LoadFile(string text)
+    {
+        using var folder = new TemporaryFolder();
+        return SettingsLoader.Load([folder.File("node.conf", text)], [], null);
+    }
+
     private static LoadedSettings Load(string definition) => SettingsLoader.Load([], [definition], null);
 }

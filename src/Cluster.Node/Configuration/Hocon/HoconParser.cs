@@ -71,14 +71,22 @@ internal sealed class HoconParser
         // On a later line, anything but a bracket could be the next key.
         if (_source.AtEnd || AtValueEnd || (_source.Line > value.Line && _source.Next is not ('{' or '[')))
             throw HoconScanner.Error(value.Line, "the value is missing; write \"\" for none, and quote a value that begins with # or //");
+        bool isUnquoted = _source.Next != '"';
         while (!AtValueEnd)
         {
             if (_source.Take("{")) return ObjectAfter(value.Parts, depth);
             value.Parts.Add(Part(depth));
         }
 
+        if (isUnquoted && value.Parts is [ValuePart.Text only]) value.Doubt = DoubtAbout(only.Value);
         return value;
     }
+
+    private string? DoubtAbout(string unquoted) =>
+        _source.AtComment && !char.IsWhiteSpace(unquoted[^1]) ? "ends where # or // begins a comment; write it in double quotes"
+        : unquoted.TrimEnd() is ['\'', .., '\''] or ['\u201c', .., '\u201d']
+            ? "includes its quotes; only straight double quotes enclose a value"
+        : null;
 
     private bool AtValueEnd => _source.AtLineEnd || _source.Next is ',' or '}' or ']';
 

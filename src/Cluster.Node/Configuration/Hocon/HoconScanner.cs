@@ -9,7 +9,7 @@ internal sealed class HoconScanner(string text)
     private const string EndsUnquoted = "$\"{}[]:=,#`^?!@*&\\\r\n";
     private const string TripleQuote = "\"\"\"";
 
-    private int _at = text.StartsWith('\ufeff') ? 1 : 0;
+    private int _at;
 
     public int Line { get; private set; } = 1;
 
@@ -20,7 +20,7 @@ internal sealed class HoconScanner(string text)
 
     public bool AtLineEnd => Next is '\r' or '\n' || AtComment;
 
-    private bool AtComment => Next == '#' || (Next == '/' && Rest.StartsWith("//"));
+    public bool AtComment => Next == '#' || (Next == '/' && Rest.StartsWith("//"));
 
     private ReadOnlySpan<char> Rest => text.AsSpan(_at);
 
@@ -35,9 +35,10 @@ internal sealed class HoconScanner(string text)
         return true;
     }
 
+    /// <summary>Byte order marks count as blanks, because joined files have them in the middle.</summary>
     public void SkipBlanks()
     {
-        while (Next is ' ' or '\t' or '\u00a0') _at++;
+        while (Next is ' ' or '\t' or '\u00a0' or '\ufeff') _at++;
     }
 
     /// <summary>Skips blanks, comments and line ends.</summary>

@@ -10,6 +10,9 @@ internal sealed class SourceValue(int line) : HoconValue
     /// <summary>The concatenated parts in the source. Empty for an object.</summary>
     public List<ValuePart> Parts { get; } = [];
 
+    /// <summary>How it is read, if that is valid but probably not what was meant. It quotes nothing of the value.</summary>
+    public string? Doubt { get; set; }
+
     /// <summary>The number of values and characters after substitution; 0 until resolved.</summary>
     public long Size { get; set; }
 

@@ -10,7 +10,6 @@ namespace Cluster.Actors.Remoting;
 /// </summary>
 internal static class FrameFilter
 {
-    private const int MembershipSerializer = 5;
     private const int SelectionSerializer = 6;
 
     /// <summary>For each wrapper around a message. Akka caches the actor paths in it.</summary>
@@ -19,7 +18,7 @@ internal static class FrameFilter
     private const int Varint = 0, Fixed64 = 1, Delimited = 2;
 
     /// <exception cref="InvalidDataException">The frame is damaged, or no node sends such a message.</exception>
-    public static void Check(ReadOnlySpan<byte> frame)
+    public static void Check(ReadOnlySpan<byte> frame, MembershipGuard membership)
     {
         var container = Unwrap(frame, field: 1);
         if (container.IsEmpty) return; // handshake, heartbeat or goodbye
@@ -29,20 +28,23 @@ internal static class FrameFilter
         // Akka holds back system messages until the gaps in their numbers close. All bits set means no number.
         var sequence = Find(envelope, field: 5, Fixed64);
         if (sequence.IsEmpty || sequence.ContainsAnyExcept(byte.MaxValue)) throw new InvalidDataException("nodes send no system messages");
-        CheckPayload(Unwrap(envelope, field: 2), isSelected: false);
+        CheckPayload(Unwrap(envelope, field: 2), membership, isSelected: false);
     }
 
-    private static void CheckPayload(ReadOnlySpan<byte> payload, bool isSelected)
+    private static void CheckPayload(ReadOnlySpan<byte> payload, MembershipGuard membership, bool isSelected)
     {
         var message = Unwrap(payload, field: 1);
         var serializer = Find(payload, field: 2, Varint);
         switch (ReadVarint(ref serializer))
         {
             case PeerFrameSerializer.SerializerId or ControlSerializer.SerializerId:
-            case MembershipSerializer when Find(payload, field: 3, Delimited).IndexOf("Rout"u8) < 0: // a router's settings nest
+                break;
+            // A router's settings nest.
+            case MembershipGuard.SerializerId when Find(payload, field: 3, Delimited) is var manifest && manifest.IndexOf("Rout"u8) < 0:
+                membership.Check(message, manifest);
                 break;
             case SelectionSerializer when !isSelected:
-                CheckPayload(Unwrap(message, field: 1), isSelected: true);
+                CheckPayload(Unwrap(message, field: 1), membership, isSelected: true);
                 break;
             case var other:
                 throw new InvalidDataException($"nodes send no such message (serializer {other})");

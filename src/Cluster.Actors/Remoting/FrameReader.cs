@@ -21,6 +21,7 @@ internal sealed class FrameReader
 
     private readonly Stream _stream;
     private readonly BufferBudget _budget;
+    private readonly MembershipGuard _membership;
     private readonly IHandleEventListener _listener;
     private readonly MessageDispatcher _dispatcher;
     private readonly Action<Exception?> _ended;
@@ -34,9 +35,10 @@ internal sealed class FrameReader
 
     /// <param name="ended">Called once, after the last frame. Null: the peer has closed the connection.</param>
     public FrameReader(
-        Stream stream, BufferBudget budget, IHandleEventListener listener, MessageDispatcher dispatcher, Action<Exception?> ended)
+        Stream stream, BufferBudget budget, MembershipGuard membership, IHandleEventListener listener, MessageDispatcher dispatcher,
+        Action<Exception?> ended)
     {
-        (_stream, _budget, _listener, _dispatcher, _ended) = (stream, budget, listener, dispatcher, ended);
+        (_stream, _budget, _membership, _listener, _dispatcher, _ended) = (stream, budget, membership, listener, dispatcher, ended);
         _run = Run;
     }
 
@@ -92,7 +94,7 @@ internal sealed class FrameReader
             throw new InvalidDataException($"it sent a frame of {length} bytes; maximum-frame-size is {_budget.FrameBytesMax}");
         if (unread.Length - sizeof(int) < length) return false;
         var frame = unread.Slice(sizeof(int), (int)length);
-        FrameFilter.Check(frame);
+        FrameFilter.Check(frame, _membership);
         _start += sizeof(int) + frame.Length;
         _listener.Notify(new InboundPayload(ByteString.CopyFrom(frame)));
         return true;

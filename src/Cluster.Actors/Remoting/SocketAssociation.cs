@@ -14,10 +14,11 @@ internal sealed class SocketAssociation : AssociationHandle
     private readonly TaskCompletionSource<Exception?> _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Stream _stream;
     private readonly FrameWriter _writer;
+    private readonly MembershipGuard _membership;
 
-    public SocketAssociation(Address local, Address remote, Stream stream) : base(local, remote)
+    public SocketAssociation(Address local, Address remote, Stream stream, MembershipGuard membership) : base(local, remote)
     {
-        _stream = stream;
+        (_stream, _membership) = (stream, membership);
         _writer = new FrameWriter(stream, End);
     }
 
@@ -46,7 +47,7 @@ internal sealed class SocketAssociation : AssociationHandle
     private async Task ReadAsync(BufferBudget budget, MessageDispatcher dispatcher)
     {
         var listener = await ReadHandlerSource.Task.ConfigureAwait(false);
-        new FrameReader(_stream, budget, listener, dispatcher, cause =>
+        new FrameReader(_stream, budget, _membership, listener, dispatcher, cause =>
         {
             End(cause);
             listener.Notify(new Disassociated(DisassociateInfo.Unknown));

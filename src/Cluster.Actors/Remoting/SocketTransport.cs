@@ -218,7 +218,7 @@ public sealed class SocketTransport : Transport
     private SocketAssociation Serve(LoopStream socket, Stream stream, Address remote)
     {
         socket.StaysOnLoop = true;
-        var association = new SocketAssociation(_address, remote, stream);
+        var association = new SocketAssociation(_address, remote, stream, new MembershipGuard(System.Serialization, TimeProvider.System));
         _ = RunAsync();
         return association;
 

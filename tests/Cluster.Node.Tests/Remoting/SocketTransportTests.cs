@@ -8,6 +8,7 @@ using Akka.Remote.Transport;
 using Cluster.Actors.Peers;
 using Cluster.Actors.Remoting;
 using Cluster.Node.Configuration;
+using Cluster.TestSupport.Storage;
 using Google.Protobuf;
 using Xunit;
 
@@ -16,6 +17,11 @@ namespace Cluster.Node.Tests.Remoting;
 /// <summary>The transport of a node, with plain sockets at the other end.</summary>
 public sealed class SocketTransportTests : IAsyncLifetime, IAssociationEventListener, IHandleEventListener
 {
+    private const string ClusterSerializer = """
+        akka.actor.serializers.akka-cluster = "Akka.Cluster.Serialization.ClusterMessageSerializer, Akka.Cluster"
+        akka.actor.serialization-identifiers."Akka.Cluster.Serialization.ClusterMessageSerializer, Akka.Cluster" = 5
+        """;
+
     private static readonly Dictionary<string, byte[]> Refused = new()
     {
         ["2 GiB"] = BitConverter.GetBytes(int.MaxValue),
@@ -26,6 +32,9 @@ public sealed class SocketTransportTests : IAsyncLifetime, IAssociationEventList
         ["nested selections"] = Framed(Envelope(Selected(Selected(Payload(PeerFrameSerializer.SerializerId, [1]))))),
         ["a second serializer"] = Framed(Envelope([.. Payload(PeerFrameSerializer.SerializerId, [1]), 0x10, 3])),
         ["a huge path"] = Framed(Envelope(Payload(PeerFrameSerializer.SerializerId, [1]), pathBytes: 100_000)),
+        ["damaged gossip"] = Framed(Envelope(Membership("Akka.Cluster.GossipEnvelope, Akka.Cluster", [0xFF, 0xFF]))),
+        ["an unknown membership message"] = Framed(Envelope(Selected(Membership("System.Object", [])))),
+        ["a huge heartbeat"] = Framed(Envelope(Membership("HB", Heartbeat(MembershipGuard.MessageBytesMax)))),
     };
 
     private readonly CancellationTokenSource _patience = new(TimeSpan.FromSeconds(90));
@@ -44,7 +53,8 @@ public sealed class SocketTransportTests : IAsyncLifetime, IAssociationEventList
     {
         const string tcp = "akka.remote.dot-netty.tcp";
         string[] settings = [$"{tcp}.port=0", $"{tcp}.connection-timeout=100s"];
-        _system = ActorSystem.Create("cluster", "akka.actor.provider = remote" + SettingsLoader.Load([], settings, null).AkkaConfig);
+        var config = "akka.actor.provider = remote" + SettingsLoader.Load([], settings, null).AkkaConfig;
+        _system = ActorSystem.Create("cluster", config.WithFallback(ClusterSerializer));
         _system.EventStream.Subscribe(_system.ActorOf(Props.Create(() => new Problems(_lines.Writer))), typeof(LogEvent));
         _transport = new SocketTransport(_system, _system.Settings.Config);
         (_address, var listener) = await _transport.Listen();
@@ -98,17 +108,32 @@ public sealed class SocketTransportTests : IAsyncLifetime, IAssociationEventList
     public void Damaged_frames_pass_the_filter_or_are_refused_as_invalid()
     {
         var random = new Random(2);
+        var membership = new MembershipGuard(_system.Serialization, TimeProvider.System);
         int refused = 0;
         for (int i = 0; i < 5000; i++)
         {
             byte[] frame = Envelope(Selected(Payload(PeerFrameSerializer.SerializerId, [1, 2, 3])));
             for (int changes = random.Next(1, 4); changes > 0; changes--) frame[random.Next(frame.Length)] = (byte)random.Next(256);
-            if (Record.Exception(() => FrameFilter.Check(frame)) is not { } error) continue;
+            if (Record.Exception(() => FrameFilter.Check(frame, membership)) is not { } error) continue;
             Assert.IsType<InvalidDataException>(error);
             refused++;
         }
 
         Assert.InRange(refused, 1000, 4999);
+    }
+
+    [Fact]
+    public void Sound_membership_messages_pass_up_to_a_limit_in_each_second()
+    {
+        var time = new ManualTimeProvider(DateTimeOffset.UtcNow);
+        var membership = new MembershipGuard(_system.Serialization, time);
+        byte[] heartbeat = Heartbeat(100_000);
+        for (int second = 0; second < 2; second++)
+        {
+            for (int i = 0; i < MembershipGuard.BytesPerSecondMax / heartbeat.Length; i++) membership.Check(heartbeat, "HB"u8);
+            Assert.Contains("too many", Assert.Throws<InvalidDataException>(() => membership.Check(heartbeat, "HB"u8)).Message);
+            time.Advance(TimeSpan.FromSeconds(1));
+        }
     }
 
     [Fact]
@@ -239,6 +264,16 @@ public sealed class SocketTransportTests : IAsyncLifetime, IAssociationEventList
         Field(1, Field(2, [.. Field(1, new byte[pathBytes]), .. Field(2, payload), 0x29, .. BitConverter.GetBytes(ulong.MaxValue)]));
 
     private static byte[] Selected(byte[] payload) => Payload(6, Field(1, payload));
+
+    private static byte[] Membership(string manifest, byte[] message) =>
+        [.. Payload(MembershipGuard.SerializerId, message), .. Field(3, Encoding.ASCII.GetBytes(manifest))];
+
+    /// <summary>It has a sender, and a field that Akka does not know.</summary>
+    private static byte[] Heartbeat(int padding) =>
+    [
+        .. Field(1, [.. Field(1, [.. "cluster"u8]), .. Field(2, [.. "host"u8]), 0x18, 1, .. Field(4, [.. "akka.tcp"u8])]),
+        .. Field(15, new byte[padding]),
+    ];
 
     private static byte[] Payload(byte serializer, byte[] message) => [.. Field(1, message), 0x10, serializer];
 

@@ -109,6 +109,12 @@ public sealed class ClockScenarios(ITestOutputHelper output) : IDisposable
     private static async Task SetRightAndLeadAsync(Member node, WallClock clock)
     {
         await Poll.UntilAsync("the node reports its clock", () => node.Log.Find(0, "clock of this node is wrong").Length > 0);
+        await Poll.UntilAsync("a transfer to it is refused with the cause", async () =>
+        {
+            using var client = node.Connect();
+            string reply = $"{await client.CallAsync("CLUSTER", "TRANSFER", "0", node.Name)}";
+            return reply.Contains("the clock of that node is wrong", StringComparison.Ordinal) ? null : reply;
+        }, Poll.Seldom);
         int from = node.Log.Count;
         clock.Set(0);
         await Poll.UntilAsync("its clock agrees", () => node.Log.Find(from, "within the permitted skew of its peers").Length > 0);

@@ -41,6 +41,12 @@ internal sealed class LeadershipTransfer(
             return;
         }
 
+        if (registry.IsClockWrong(target))
+        {
+            batch.Reject("TRYAGAIN the clock of that node is wrong: it leads no shard until that is corrected"u8);
+            return;
+        }
+
         var verdict = Begin(target, TransferReason.Requested, now);
         if (verdict == TransferVerdict.Started) _commands.Add((batch, target));
         else batch.Reject(ErrorFor(verdict));

@@ -49,6 +49,8 @@ internal sealed class ReplicaRegistry(int shard, Guid self, IShardPeers peers)
     /// <summary>Its node is leaving or has a wrong clock. Writers would wait for a transfer to it in vain.</summary>
     public bool DeclinesLeadership(Guid node) => _heard.GetValueOrDefault(node) is { State: ShardState.Stopping } or { IsClockWrong: true };
 
+    public bool IsClockWrong(Guid node) => _heard.GetValueOrDefault(node).IsClockWrong;
+
     /// <summary>By its last status.</summary>
     public bool IsDiskFull(Guid node) => _heard.TryGetValue(node, out var heard) && heard.IsDiskFull;
 

@@ -72,6 +72,7 @@ public class CertificateScenarios(ITestOutputHelper output)
             await third.Process!.ReadyAsync();
             await cluster.IsWholeUnderLoadAsync();
             await load.StopAsync();
+            output.WriteLine($"longest pause: {load.LongestPause.TotalMilliseconds:F0} ms");
             Assert.Equal(0, load.Closed);
             Assert.All(others, node => Assert.Single(Refusals(node)));
             Assert.All(others, node => Assert.Empty(node.Log.Find(0, "new ActorSystem")));
@@ -89,6 +90,47 @@ public class CertificateScenarios(ITestOutputHelper output)
             Certificates.Issue(at, days);
             File.Move($"{at}/node.pem", $"{at}/third.pem", overwrite: true);
             Certificates.Issue(at, days: 90);
+        }
+    }
+
+    [Fact]
+    public async Task A_node_whose_certificate_expires_gives_up_its_shards_so_that_a_restarted_peer_serves_all()
+    {
+        using var folder = new Folder();
+        string at = folder.Path;
+        Certificates.Issue(at, days: 90);
+        File.Copy($"{at}/node.pem", $"{at}/third.pem");
+        using var cluster = new EncryptedNodes(at, 3, $"cluster.tls.certificate={at}/third.pem");
+        var (second, third, sound) = (cluster.All[1], cluster.All[2], cluster.All[..2]);
+        try
+        {
+            await cluster.StartAsync();
+            await cluster.IsWholeAsync();
+            await cluster.AreMembersAsync();
+            Certificates.IssueExpiring(at, $"{at}/third.pem", TimeSpan.FromSeconds(8));
+            await Poll.UntilAsync("the certificate has expired", () => third.Log.Find(0, "this node's certificate").Length > 1);
+            await Poll.UntilAsync(
+                "the others lead", async () => (await third.TopologyAsync()).NotLedBy([.. sound.Select(node => node.Name)]), Poll.Seldom);
+
+            await second.KillAsync();
+            await Poll.UntilAsync(
+                "the first leads all", async () => (await third.TopologyAsync()).NotLedBy([cluster.All[0].Name]), Poll.Seldom);
+            await second.StartAsync();
+            await using var load = new CountingLoad([.. cluster.All.Select(node => node.RespPort)]);
+            await Poll.UntilAsync("Akka notices", () => third.Log.Find(0, "as UNREACHABLE").Length > 0);
+            await Poll.UntilAsync("the second says why", () => second.Log.Find(0, "runs, but has no link with this node").Length > 0);
+
+            // Each connection makes at most 100 rounds a second, so this outlasts cluster.down-after.
+            await load.MoreAsync(10_000);
+            await load.StopAsync();
+            output.WriteLine($"longest pause: {load.LongestPause.TotalMilliseconds:F0} ms");
+            Assert.Equal(0, load.Closed);
+            Assert.All(cluster.All, node => Assert.Empty(node.Log.Find(0, "new ActorSystem")));
+        }
+        catch
+        {
+            output.WriteLine(cluster.Logs());
+            throw;
         }
     }
 

@@ -9,7 +9,8 @@ using AkkaCluster = Akka.Cluster.Cluster;
 
 /// <summary>
 /// The akka.cluster.downing-provider-class. Only the meta shard's leader downs unreachable members, after confirming its quorum. So a
-/// minority downs no node, not even itself, and two sides never down each other.
+/// minority downs no node, not even itself, and two sides never down each other. A member that the leader itself reaches is not downed:
+/// Akka reports both ends of a cut link as unreachable, and a new ActorSystem would mend neither.
 /// </summary>
 public sealed class MetaQuorumDowningProvider : IDowningProvider
 {
@@ -59,7 +60,7 @@ internal sealed class DowningActor : ReceiveActor, IWithTimers
     {
         if (_extension.Context is not { } node) return;
         long now = Environment.TickCount64;
-        var unreachable = AkkaCluster.Get(Context.System).State.Unreachable;
+        var unreachable = Unreachable(AkkaCluster.Get(Context.System));
         var known = new HashSet<UniqueAddress>();
         bool due = false;
         foreach (var member in unreachable)
@@ -81,7 +82,7 @@ internal sealed class DowningActor : ReceiveActor, IWithTimers
         if (!message.Confirmed || !_round.Equals(message.Tag) || _extension.Context is not { } node) return;
         long now = Environment.TickCount64;
         var cluster = AkkaCluster.Get(Context.System);
-        foreach (var member in cluster.State.Unreachable)
+        foreach (var member in Unreachable(cluster))
         {
             if (member.Status is MemberStatus.Down or MemberStatus.Removed) continue;
             if (!_unreachableSince.TryGetValue(member.UniqueAddress, out long since)
@@ -92,6 +93,9 @@ internal sealed class DowningActor : ReceiveActor, IWithTimers
             cluster.Down(member.Address);
         }
     }
+
+    private static IEnumerable<Member> Unreachable(AkkaCluster cluster) => cluster.State.Unreachable
+        .Where(member => !cluster.FailureDetector.IsMonitoring(member.Address) || !cluster.FailureDetector.IsAvailable(member.Address));
 
     private sealed class Tick
     {

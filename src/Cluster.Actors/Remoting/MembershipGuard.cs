@@ -11,7 +11,7 @@ internal sealed class MembershipGuard(Serialization serialization, TimeProvider 
 {
     public const int SerializerId = 5;
 
-    /// <summary>The gossip of 500 nodes takes less.</summary>
+    /// <summary>Gossip takes some hundred bytes for each node.</summary>
     public const int MessageBytesMax = 256 << 10;
 
     public const int BytesPerSecondMax = 4 << 20;

@@ -19,6 +19,9 @@ public sealed class RemotingTls(Func<SslStreamCertificateContext> certificate) :
     /// <summary>Null: the roots of the machine.</summary>
     public X509Certificate2Collection? Roots { get; init; }
 
+    /// <summary>Whether peers will refuse this node's certificate on a new connection. It must not block.</summary>
+    public Func<bool> IsRefused { get; init; } = static () => false;
+
     public SslStreamCertificateContext Certificate => certificate();
 
     public Task ConnectAsync(IDisposable socket, SslStream stream, CancellationToken cancellation)
@@ -73,11 +76,14 @@ public sealed class RemotingTls(Func<SslStreamCertificateContext> certificate) :
     private static string NameOf(SslStreamCertificateContext own) =>
         own.TargetCertificate.GetNameInfo(X509NameType.DnsName, forIssuer: false);
 
-    private X509ChainPolicy? Policy()
+    private X509ChainPolicy? Policy() => PolicyOf(Roots);
+
+    /// <summary>Null stands for the default, which trusts the roots of the machine.</summary>
+    public static X509ChainPolicy? PolicyOf(X509Certificate2Collection? roots)
     {
-        if (Roots is null) return null;
+        if (roots is null) return null;
         var policy = new X509ChainPolicy { TrustMode = X509ChainTrustMode.CustomRootTrust, RevocationMode = X509RevocationMode.NoCheck };
-        policy.CustomTrustStore.AddRange(Roots);
+        policy.CustomTrustStore.AddRange(roots);
         return policy;
     }
 }

@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
 using Akka.Actor;
+using Akka.Event;
 using Cluster.Actors.Peers;
+using Cluster.Actors.Remoting;
 using Cluster.Actors.Shards;
 
 namespace Cluster.Actors.Topology;
@@ -13,7 +15,20 @@ public sealed partial class TopologyActor
     private readonly NodePeers _peers;
     private readonly MonotonicClock _clock;
     private readonly LedShards _led;
+    private readonly LeaderPenalties _penalties;
+    private readonly RemotingTls? _tls = Context.System.Settings.Setup.Get<RemotingTls>().GetOrElse(null!);
     private long _reportedAt = long.MinValue / 2;
+
+    private bool Hears(Guid node) => node == _node.Contact.Self.Id || _sweep.IsHere(_node.Members, node, _clock.Now);
+
+    private void ReviewPenalties(long now)
+    {
+        var cutBefore = _penalties.Cut;
+        if (_penalties.Review(_content, Hears, _tls?.IsRefused() == true, now)) _reportedAt = long.MinValue / 2;
+        foreach (var node in _content.Nodes)
+            if (_penalties.Cut.Contains(node.Id) && !cutBefore.Contains(node.Id))
+                _log.Warning("{0} runs, but has no link with this node: leaders move to nodes that reach both", node.Name);
+    }
 
     private void SendReport(long now)
     {
@@ -29,11 +44,13 @@ public sealed partial class TopologyActor
     }
 
     private NodeReport Report(long after, ImmutableArray<LedShard> shards) => new(
-        _node.Contact.Self.Id, _node.Contact.ProcessId, _content.Epoch, after, _led.Version, shards, _node.Contact.Levels, _storedLevel);
+        _node.Contact.Self.Id, _node.Contact.ProcessId, _content.Epoch, after, _led.Version, shards, _node.Contact.Levels, _storedLevel,
+        _penalties.Own, _penalties.Unheard);
 
     private void OnReport(NodeReport report)
     {
         if (_content.Find(report.Node) is not { } node) return;
+        _penalties.Take(report);
         if (!_node.Members.Take(report, _clock.Now, OnMembersChanged)) Sender.Tell(new NodeReportRequest(), Self);
         ContinueRaise();
         if (report.Epoch < _content.Epoch && _node.LeadsMeta && !_node.Members[ShardId.Meta].Voters.Contains(report.Node)) Push(node);

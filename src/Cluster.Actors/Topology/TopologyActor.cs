@@ -53,6 +53,7 @@ public sealed partial class TopologyActor : ReceiveActor, IWithTimers
         _peers = peers;
         _clock = new MonotonicClock(node.Time);
         _led = new LedShards(node.Contact.Self.Id, node.Members.VersionOf(node.Contact.Self.Id));
+        _penalties = new LeaderPenalties(node.Contact.Self.Id);
         _sweep = new PlacementSweep(node.Membership);
         _content = content;
         // A node begins with what is on its disk.
@@ -104,6 +105,7 @@ public sealed partial class TopologyActor : ReceiveActor, IWithTimers
     private void OnTick()
     {
         long now = _clock.Now;
+        ReviewPenalties(now);
         Publish();
         SendReport(now);
         RetryAdminRequests(now);
@@ -181,9 +183,9 @@ public sealed partial class TopologyActor : ReceiveActor, IWithTimers
         var statuses = Statuses();
         var levels = Levels();
         if (_published is { } last && ReferenceEquals(last.Content, _content) && last.Statuses.AsSpan().SequenceEqual(statuses.AsSpan())
-            && last.Levels.AsSpan().SequenceEqual(levels.AsSpan()))
+            && last.Levels.AsSpan().SequenceEqual(levels.AsSpan()) && ReferenceEquals(last.Penalties, _penalties.All))
             return;
-        var snapshot = new TopologySnapshot(++_version, _content, statuses) { Levels = levels };
+        var snapshot = new TopologySnapshot(++_version, _content, statuses) { Levels = levels, Penalties = _penalties.All };
         _node.Topology = _published = snapshot;
         Context.System.EventStream.Publish(snapshot);
     }
@@ -199,7 +201,8 @@ public sealed partial class TopologyActor : ReceiveActor, IWithTimers
             foreach (var member in state.Members)
             {
                 if (member.Address.ToString() != node.Remote) continue;
-                status = state.Unreachable.Contains(member) ? NodeStatus.Unreachable : StatusOf(member.Status);
+                // Akka reports a member as unreachable if any one node cannot reach it.
+                status = state.Unreachable.Contains(member) && !Hears(node.Id) ? NodeStatus.Unreachable : StatusOf(member.Status);
                 break;
             }
 

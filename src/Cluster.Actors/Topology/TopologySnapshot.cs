@@ -13,6 +13,12 @@ public sealed record TopologySnapshot(long Version, TopologyContent Content, Imm
     /// <summary>Each node's supported levels, in the same order; null if it is unreachable.</summary>
     public ImmutableArray<FeatureRange?> Levels { get; init; } = [];
 
+    /// <summary>Of two voters, the one with the lower penalty should lead. Most nodes have none.</summary>
+    public IReadOnlyDictionary<Guid, int> Penalties { get; init; } = ImmutableDictionary<Guid, int>.Empty;
+
+    /// <summary>That node has no link with some node that runs.</summary>
+    public bool HasCutLink(Guid node) => Penalties.GetValueOrDefault(node) >= LeaderPenalties.CutLink;
+
     /// <summary>Made once for all shards of the node.</summary>
     public IReadOnlyDictionary<Guid, int> Regions { get; } = NodeRegions.Of(Content.Nodes);
 

@@ -62,7 +62,7 @@ public static class SettingsLoader
         var merged = AkkaOverrides.Apply(given, layers, reader, settings.EnableSsl);
         PersistenceRules.Check(reader, settings.DataDir);
         keysRead = reader.KeysRead;
-        SettingsRules.Check(settings, warnings);
+        reader.Locating(() => SettingsRules.Check(settings, warnings));
         // Remove the secret so that printing the ActorSystem's configuration does not reveal it.
         var akka = HoconParser.Parse($"""
             {StoredFormats}

@@ -94,6 +94,20 @@ internal sealed class SettingsReader(Config merged, IReadOnlyList<ConfigLayer> l
         return new SettingsException($"{Origin(key)}{key}: expected {expected}, got {shown}{line}");
     }
 
+    /// <summary>Adds file and line to an error of <paramref name="check"/>, whose message begins with a key.</summary>
+    public void Locating(Action check)
+    {
+        try
+        {
+            check();
+        }
+        catch (SettingsException e) when (e.Message.Split(' ', ':')[0] is var key
+            && layers.FirstOrDefault(layer => layer.Config.HasPath(key))?.LineOf(key) is { Length: > 0 } line)
+        {
+            throw new SettingsException($"{Origin(key)}{e.Message}{line}", e);
+        }
+    }
+
     /// <summary>The message prefix for a key: "FILE: " or "-D ".</summary>
     private string Origin(string key)
     {

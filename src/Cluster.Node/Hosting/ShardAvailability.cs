@@ -11,6 +11,8 @@ internal sealed class ShardAvailability(NodeContext node, ShardDirectory directo
     /// <summary>Whether every shard's leader is known, even if the local replica is still opening.</summary>
     public bool KnowsAllLeaders => Cells(from: 0).All(cell => LeaderOf(cell) is not null);
 
+    public bool HasCutLink => node.Topology?.HasCutLink(node.Contact.Self.Id) == true;
+
     /// <summary>The leader according to the running local replica, or else according to the node reports.</summary>
     public Guid? LeaderOf(ShardCell cell) => cell.IsRunning ? cell.Leadership.Leader : ReportedLeader(cell);
 

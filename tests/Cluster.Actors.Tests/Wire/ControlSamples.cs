@@ -35,7 +35,7 @@ internal static class ControlSamples
         new AnnounceRefused("because"),
         new GrantRequest(Guid.NewGuid(), 5),
         new GrantAnswer(Guid.NewGuid(), true, "there"),
-        new NodeReport(Node.Id, 1, 2, 3, 4, [new LedShard(5, 6, true, [Node.Id], [Guid.NewGuid()])]),
+        new NodeReport(Node.Id, 1, 2, 3, 4, [new LedShard(5, 6, true, [Node.Id], [Guid.NewGuid()])], Penalty: 2, Unheard: [Node.Id]),
         new NodeReportRequest(),
         new AdminRequest(1, AdminOperation.Drain, Node.Id, 2),
         new AdminReply(1, "ERR no"),

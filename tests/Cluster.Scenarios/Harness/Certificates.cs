@@ -1,3 +1,6 @@
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+
 namespace Cluster.Scenarios.Harness;
 
 internal static class Certificates
@@ -8,6 +11,17 @@ internal static class Certificates
         var root = new DirectoryInfo(AppContext.BaseDirectory);
         while (!File.Exists(Path.Combine(root!.FullName, "Cluster.sln"))) root = root.Parent;
         Shell.Run("env", $"DAYS={days}", Path.Combine(root.FullName, "hocon", "three-nodes-tls", "make-secrets"), folder);
+    }
+
+    /// <summary>Replaces a file with a certificate of the folder's authority that expires soon.</summary>
+    public static void IssueExpiring(string folder, string file, TimeSpan validity)
+    {
+        using var authority = X509Certificate2.CreateFromPemFile($"{folder}/authority.pem", $"{folder}/authority.key");
+        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        var request = new CertificateRequest("CN=cluster.internal", key, HashAlgorithmName.SHA256);
+        using var issued = request.Create(authority, authority.NotBefore, DateTimeOffset.UtcNow + validity, [1]);
+        File.WriteAllText(file + ".new", $"{issued.ExportCertificatePem()}\n{key.ExportPkcs8PrivateKeyPem()}\n");
+        File.Move(file + ".new", file, overwrite: true);
     }
 
     /// <summary>The -D definition for seed nodes that speak TLS.</summary>

@@ -38,7 +38,11 @@ public sealed class ReadyToLeave
 public sealed record ShardLedElsewhere(Guid Leader, long Term);
 
 /// <summary>The nodes that should have a replica, the preferred leader first, and the region of each node of the cluster.</summary>
-internal sealed record ShardPlacement(ImmutableArray<Guid> Nodes, IReadOnlyDictionary<Guid, int> Regions);
+internal sealed record ShardPlacement(ImmutableArray<Guid> Nodes, IReadOnlyDictionary<Guid, int> Regions)
+{
+    /// <inheritdoc cref="Topology.TopologySnapshot.Penalties"/>
+    public IReadOnlyDictionary<Guid, int> Penalties { get; init; } = ImmutableDictionary<Guid, int>.Empty;
+}
 
 /// <summary>A message that expects a reply.</summary>
 internal sealed record ShardRequest(object Message, IShardMailbox ReplyTo);

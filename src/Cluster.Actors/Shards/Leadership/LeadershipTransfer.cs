@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Cluster.Actors.Shards.Core;
 
 namespace Cluster.Actors.Shards;
@@ -25,6 +26,11 @@ internal sealed class LeadershipTransfer(
 
     public bool HasWaiting => _commands.Count + _leavers.Count > 0;
 
+    /// <inheritdoc cref="Topology.TopologySnapshot.Penalties"/>
+    public IReadOnlyDictionary<Guid, int> Penalties { get; set; } = ImmutableDictionary<Guid, int>.Empty;
+
+    public int PenaltyOf(Guid node) => Penalties.GetValueOrDefault(node);
+
     /// <summary>CLUSTER TRANSFER. The reply leaves when the next leader is known.</summary>
     public void Execute(CommandBatch batch, Guid target, long now)
     {
@@ -44,6 +50,12 @@ internal sealed class LeadershipTransfer(
         if (registry.IsClockWrong(target))
         {
             batch.Reject("TRYAGAIN the clock of that node is wrong: it leads no shard until that is corrected"u8);
+            return;
+        }
+
+        if (PenaltyOf(target) > PenaltyOf(context.Self))
+        {
+            batch.Reject("TRYAGAIN not every node can connect to that one: it has a cut link, or its certificate is not valid"u8);
             return;
         }
 
@@ -82,18 +94,19 @@ internal sealed class LeadershipTransfer(
     /// <summary>A voter with a full disk is the last choice: it still serves reads.</summary>
     public Guid? ChooseTarget(long now) => ChooseTarget(now, voter => !registry.IsDiskFull(voter)) ?? ChooseTarget(now, static _ => true);
 
-    /// <summary>Of the voters that could take over soon, the one that leads the fewest shards.</summary>
+    /// <summary>Of the voters that could take over soon, the one with the lowest penalty that leads the fewest shards.</summary>
     public Guid? ChooseTarget(long now, Func<Guid, bool> isEligible)
     {
         Guid? chosen = null;
-        int fewest = int.MaxValue;
+        var best = (Penalty: int.MaxValue, Leads: int.MaxValue);
         foreach (var voter in _core.Configuration.Voters)
         {
             if (!_core.IsNear(voter.Node, now) || registry.DeclinesLeadership(voter.Node) || !isEligible(voter.Node)) continue;
             int leads = 0;
             for (int shard = 0; shard < directory.Shards; shard++)
                 if (directory[shard].Leadership.Leader == voter.Node) leads++;
-            if (leads < fewest) (chosen, fewest) = (voter.Node, leads);
+            var rank = (PenaltyOf(voter.Node), leads);
+            if (rank.CompareTo(best) < 0) (chosen, best) = (voter.Node, rank);
         }
 
         return chosen;

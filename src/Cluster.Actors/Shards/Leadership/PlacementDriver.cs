@@ -7,7 +7,7 @@ namespace Cluster.Actors.Shards;
 /// <summary>
 /// Moves the shard towards its placement, one <see cref="PlacementStep"/> at a time, while this replica leads.
 /// The steps depend only on the newest configuration, so the next leader continues where this one stopped.
-/// It also moves leadership off a node that is leaving or whose disk is full.
+/// It also moves leadership off a node that is leaving, has a full disk, or has a higher penalty than another voter.
 /// </summary>
 internal sealed class PlacementDriver(
     ReplicaContext context, LeadershipTransfer transfer, ReplicaRegistry registry, ReplicaParking parking, LeadershipThrottle throttle)
@@ -18,7 +18,7 @@ internal sealed class PlacementDriver(
     private const long QuickRetryMicros = 5_000;
 
     /// <summary>Pauses after a failed transfer. They are long, because each attempt makes clients wait.</summary>
-    private const long BalanceRetryMicros = 30_000_000, FullDiskRetryMicros = 2_000_000;
+    private const long BalanceRetryMicros = 30_000_000, UnfitRetryMicros = 2_000_000;
 
     /// <summary>The records that the target of a balancing transfer may lack. Writers wait until it has them.</summary>
     private const long BalanceLagMax = 4_096;
@@ -32,9 +32,12 @@ internal sealed class PlacementDriver(
 
     public long DueAt { get; private set; } = long.MaxValue;
 
-    /// <summary>The preferred leader comes first.</summary>
-    public void Changed(ImmutableArray<Guid> nodes, long now)
+    private bool IsUnfit => context.Cell.IsDiskFull || transfer.PenaltyOf(context.Self) > 0;
+
+    public void Changed(ShardPlacement placement, long now)
     {
+        if (!ReferenceEquals(transfer.Penalties, placement.Penalties)) (transfer.Penalties, DueAt) = (placement.Penalties, now);
+        var nodes = placement.Nodes;
         if (_nodes.AsSpan().SequenceEqual(nodes.AsSpan())) return;
         if (!_nodes.IsEmpty && _nodes[0] != nodes[0]) _preferredChangedAt = now;
         (_nodes, DueAt) = (nodes, now);
@@ -60,12 +63,12 @@ internal sealed class PlacementDriver(
         DueAt = long.MaxValue;
         if (!_leadership.IsActive) return;
         if (_leavingSince is not null) PassOn(now);
-        else if (!TryLeaveFullDisk(now) && !_nodes.IsEmpty) Take(PlacementStep.Next(_nodes, _core.Configuration, context.Self), now);
+        else if (!TryLeaveUnfit(now) && !_nodes.IsEmpty) Take(PlacementStep.Next(_nodes, _core.Configuration, context.Self), now);
     }
 
     public void TransferFailed(long now)
     {
-        if (_holdsThrottle) DueAt = now + (context.Cell.IsDiskFull ? FullDiskRetryMicros : BalanceRetryMicros);
+        if (_holdsThrottle) DueAt = now + (IsUnfit ? UnfitRetryMicros : BalanceRetryMicros);
         EndTransfer();
     }
 
@@ -113,24 +116,25 @@ internal sealed class PlacementDriver(
     }
 
     /// <summary>
-    /// Returns true if a transfer is in progress or is the next step. If no voter has room, this leader stays and serves reads.
-    /// Elections ignore the disk, because the full replica may be the only one whose log can win.
+    /// Returns true if a transfer is in progress or is the next step. If no voter is fitter, this leader stays.
+    /// Elections ignore disks and penalties, because the unfit replica may be the only one whose log can win.
     /// </summary>
-    private bool TryLeaveFullDisk(long now)
+    private bool TryLeaveUnfit(long now)
     {
-        if (!context.Cell.IsDiskFull) return false;
+        if (!IsUnfit) return false;
         DueAt = now + RetryMicros;
         if (_holdsThrottle || _core.IsTransferring) return true;
-        if (!_core.Configuration.Voters.Any(voter => CanRelieve(voter.Node))) return false;
+        if (!_core.Configuration.Voters.Any(voter => IsFitter(voter.Node))) return false;
         parking.Unpark(now);
-        if (transfer.ChooseTarget(now, CanRelieve) is not { } target)
+        if (transfer.ChooseTarget(now, IsFitter) is not { } target)
         {
             if (now - _leadership.Since < RetryMicros) DueAt = now + QuickRetryMicros;
             return false;
         }
 
+        string cause = context.Cell.IsDiskFull ? "the disk here is full or cannot be written" : "not every node can connect to this one";
         if (!TryTransfer(target, now)) DueAt = now + QuickRetryMicros;
-        else context.Journal.Info($"transferring leadership to {target}, because the disk here is full or cannot be written");
+        else context.Journal.Info($"transferring leadership to {target}, because {cause}");
         return true;
     }
 
@@ -147,6 +151,7 @@ internal sealed class PlacementDriver(
 
         DueAt = Math.Min(DueAt, now + RetryMicros);
         if (registry.IsDiskFull(preferred) || registry.DeclinesLeadership(preferred) || _core.IsTransferring) return;
+        if (transfer.PenaltyOf(preferred) > transfer.PenaltyOf(context.Self)) return;
         // A parked leader has no recent contact to judge by.
         parking.Unpark(now);
         if (IsCloseBehind(preferred, now)) TryTransfer(preferred, now);
@@ -164,6 +169,9 @@ internal sealed class PlacementDriver(
     /// <summary>A voter outside the placement would transfer leadership straight back.</summary>
     private bool CanRelieve(Guid voter) =>
         voter != context.Self && !registry.IsDiskFull(voter) && (_nodes.IsEmpty || _nodes.Contains(voter));
+
+    private bool IsFitter(Guid voter) =>
+        CanRelieve(voter) && (context.Cell.IsDiskFull || transfer.PenaltyOf(voter) < transfer.PenaltyOf(context.Self));
 
     private bool IsCloseBehind(Guid node, long now)
     {

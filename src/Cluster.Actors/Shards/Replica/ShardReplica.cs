@@ -352,7 +352,7 @@ internal sealed class ShardReplica
                 break; // Unparking is all that it asks for.
             case ShardPlacement placement:
                 _parts.Policies.RegionsChanged(placement.Regions);
-                _parts.Placement.Changed(placement.Nodes, now);
+                _parts.Placement.Changed(placement, now);
                 break;
             case SnapshotWanted wanted:
                 // Only a leader's log is safe from truncation while the archiver reads the snapshot.

@@ -17,10 +17,15 @@ public sealed record LedShard(int Shard, long Term, bool Leads, ImmutableArray<G
 /// <param name="Version">Counts the changes.</param>
 /// <param name="Levels">The feature levels that the node supports; null for a build that predates levels.</param>
 /// <param name="StoredLevel">The level that its stored topology requires.</param>
+/// <param name="Penalty">See <see cref="LeaderPenalties"/>. Negative for a build that reports neither it nor the next field.</param>
+/// <param name="Unheard">The nodes whose reports do not reach it.</param>
 public sealed record NodeReport(
     Guid Node, long ProcessId, long Epoch, long After, long Version, ImmutableArray<LedShard> Shards,
-    FeatureRange? Levels = null, int StoredLevel = FeatureLevels.First) : IControlMessage
+    FeatureRange? Levels = null, int StoredLevel = FeatureLevels.First, int Penalty = -1, ImmutableArray<Guid> Unheard = default)
+    : IControlMessage
 {
+    public ImmutableArray<Guid> Unheard { get; } = Unheard.IsDefault ? [] : Unheard;
+
     public NodeLevels NodeLevels => new(Levels ?? FeatureRange.Unsaid, StoredLevel);
 }
 

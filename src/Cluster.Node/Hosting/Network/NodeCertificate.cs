@@ -1,6 +1,7 @@
 using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using Cluster.Actors.Remoting;
 using Cluster.Node.Configuration;
 using Microsoft.Extensions.Logging;
 
@@ -25,6 +26,7 @@ internal sealed class NodeCertificate : IDisposable
     private readonly TimeProvider _time;
     private readonly Lock _logging = new();
     private volatile SslStreamCertificateContext _chain;
+    private volatile bool _isUntrusted;
     private (DateTime NotAfter, bool HasExpired) _reported;
     private long _reportedAt;
 
@@ -51,6 +53,13 @@ internal sealed class NodeCertificate : IDisposable
 
     public DateTime NotAfter => Current.NotAfter.ToUniversalTime();
 
+    /// <summary>The roots by which peers judge a renewed certificate. Null: those of the machine.</summary>
+    public X509Certificate2Collection? Roots { get; set; }
+
+    /// <summary>Peers that verify will refuse it: its time is not valid, or it was renewed by an authority that is not trusted.</summary>
+    public bool IsRefused =>
+        Verify && (_isUntrusted || _time.GetUtcNow() is var now && (now >= NotAfter || now < Current.NotBefore));
+
     public void Dispose()
     {
         _watch.Dispose();
@@ -65,7 +74,8 @@ internal sealed class NodeCertificate : IDisposable
             if (ThumbprintsOf(renewed).SequenceEqual(ThumbprintsOf(_chain))) return;
             _chain = renewed; // handshakes in progress still use the previous one
             _log.LogInformation("the certificate {File} was renewed: valid until {NotAfter:u}", _files.Certificate, NotAfter);
-            if (Verify && !IsTrusted(renewed))
+            _isUntrusted = Verify && !IsTrusted(renewed);
+            if (_isUntrusted)
                 _log.LogWarning("this node does not trust the authority of its new certificate {File} ({Issuer}): "
                     + "other nodes and clients with the same trust will refuse new connections", _files.Certificate, Current.Issuer);
         }
@@ -94,9 +104,9 @@ internal sealed class NodeCertificate : IDisposable
             "this node's certificate {File} expires at {NotAfter:u}: replace the file; no restart is needed", _files.Certificate, NotAfter);
     }
 
-    private static bool IsTrusted(SslStreamCertificateContext certificate)
+    private bool IsTrusted(SslStreamCertificateContext certificate)
     {
-        using var chain = new X509Chain();
+        using var chain = new X509Chain { ChainPolicy = RemotingTls.PolicyOf(Roots) ?? new X509ChainPolicy() };
         chain.ChainPolicy.RevocationMode = X509RevocationMode.NoCheck;
         chain.ChainPolicy.DisableCertificateDownloads = true;
         chain.ChainPolicy.VerificationFlags = X509VerificationFlags.IgnoreNotTimeValid;

@@ -23,6 +23,7 @@ internal sealed class RemotingCertificate : IDisposable
         var ssl = config.GetConfig(Section) ?? Config.Empty;
         bool verifies = !ssl.GetBoolean("suppress-validation");
         Func<SslStreamCertificateContext> current;
+        Func<bool> isRefused;
         X509Certificate2Collection? roots;
         try
         {
@@ -31,6 +32,7 @@ internal sealed class RemotingCertificate : IDisposable
             {
                 var stored = FromStore(ssl.GetConfig("certificate"));
                 current = () => stored;
+                isRefused = () => verifies && DateTime.UtcNow >= stored.TargetCertificate.NotAfter.ToUniversalTime();
             }
             else
             {
@@ -43,7 +45,9 @@ internal sealed class RemotingCertificate : IDisposable
                 var file = _owned ?? ofNode
                     ?? throw new SettingsException("akka.remote.dot-netty.tcp.enable-ssl = on needs cluster.tls.certificate");
                 verifies = file.Verify;
+                file.Roots = roots;
                 current = () => file.Chain;
+                isRefused = () => file.IsRefused;
             }
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or CryptographicException)
@@ -51,7 +55,10 @@ internal sealed class RemotingCertificate : IDisposable
             throw new SettingsException($"{Section}: {e.Message}", e);
         }
 
-        Tls = new RemotingTls(current) { Verifies = verifies, IsMutual = ssl.GetBoolean("require-mutual-authentication"), Roots = roots };
+        Tls = new RemotingTls(current)
+        {
+            Verifies = verifies, IsMutual = ssl.GetBoolean("require-mutual-authentication"), Roots = roots, IsRefused = isRefused,
+        };
     }
 
     public RemotingTls Tls { get; }

@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Net;
 using System.Text.Json;
 using Cluster.Actors.Topology;
 using Cluster.Node.Resp;
@@ -34,6 +35,10 @@ internal sealed class StatusGatherer(RespServices resp, NodeHealth health, Topol
             byte[] answer = await topology.Client.GetByteArrayAsync($"http://{node.Http}{Path}?view=local").ConfigureAwait(false);
             var view = JsonSerializer.Deserialize<LocalView>(answer, ClusterStatus.Json);
             return view?.Node == node.Id ? view : null;
+        }
+        catch (HttpRequestException e) when (e.StatusCode == HttpStatusCode.NotFound)
+        {
+            return new LocalView(node.Id, [$"{node.Name}: it runs an older release, which reports no alarms"]);
         }
         catch (Exception e) when (e is HttpRequestException or OperationCanceledException or JsonException or UriFormatException)
         {

@@ -5,6 +5,8 @@ namespace Cluster.Actors.Tests.Shards;
 
 public sealed class PlacementDriverTests : PartTestKit
 {
+    private Dictionary<Guid, int> _penalties = [];
+
     public PlacementDriverTests() => Lead();
 
     [Fact]
@@ -42,9 +44,28 @@ public sealed class PlacementDriverTests : PartTestKit
         Assert.Equal(transfers, Core.IsTransferring);
     }
 
+    [Theory]
+    [InlineData(0, true)]
+    [InlineData(1, false)]
+    public void A_leader_with_a_penalty_transfers_only_to_a_voter_with_a_lower_one(int ofOthers, bool transfers)
+    {
+        _penalties = new() { [Self] = 1, [Second] = ofOthers, [Third] = ofOthers };
+        Place(Self, Second, Third);
+        Assert.Equal(transfers, Core.IsTransferring);
+    }
+
+    [Fact]
+    public void A_preferred_leader_with_a_penalty_is_passed_over()
+    {
+        _penalties = new() { [Second] = 2 };
+        Place(Self, Second, Third);
+        Place(Second, Self, Third);
+        Assert.False(Core.IsTransferring);
+    }
+
     private void Place(params Guid[] nodes)
     {
-        Parts.Placement.Changed([.. nodes], Now);
+        Parts.Placement.Changed(new ShardPlacement([.. nodes], new Dictionary<Guid, int>()) { Penalties = _penalties }, Now);
         Parts.Placement.Tick(Now);
         Commit();
     }

@@ -1,0 +1,104 @@
+using Cluster.Actors.Tests.Wire;
+using Cluster.Actors.Topology;
+using Xunit;
+
+namespace Cluster.Actors.Tests.Topology;
+
+/// <summary>Three nodes that exchange a report in each step of half a second.</summary>
+public class LeaderPenaltiesTests
+{
+    private const long StepMicros = 500_000;
+
+    private readonly Guid[] _ids = [Guid.NewGuid(), Guid.NewGuid(), Guid.NewGuid()];
+    private readonly TopologyContent _content;
+    private readonly LeaderPenalties[] _nodes;
+    private readonly HashSet<(int From, int To)> _cut = [];
+    private int _refused = -1, _older = -1;
+    private long _now;
+
+    public LeaderPenaltiesTests()
+    {
+        _content = TopologyContent.Initial(
+            Guid.NewGuid(), 4, 3, [.. _ids.Select(id => ControlSamples.Node with { Id = id, Name = $"{id}" })]);
+        _nodes = [.. _ids.Select(id => new LeaderPenalties(id))];
+        Run(steps: 2);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Both_ends_of_a_cut_link_have_a_penalty_until_it_heals(bool bothWays)
+    {
+        _cut.Add((1, 2));
+        if (bothWays) _cut.Add((2, 1));
+        Run(steps: 8);
+        Assert.Equal([0, 2, 2], PenaltiesSeenBy(0));
+        Assert.Equal([_ids[2]], _nodes[1].Cut.ToArray());
+
+        _cut.Clear();
+        Run(steps: 3);
+        Assert.All(_nodes, node => Assert.Empty(node.All));
+    }
+
+    [Fact]
+    public void A_node_that_dies_causes_no_penalty_although_one_survivor_notices_later()
+    {
+        _cut.UnionWith([(2, 0), (0, 2)]);
+        Run(steps: 3);
+        Assert.All(_nodes, node => Assert.Equal(0, node.Own));
+
+        _cut.UnionWith([(2, 1), (1, 2)]);
+        Run(steps: 20);
+        Assert.All(_nodes, node => Assert.Empty(node.All));
+    }
+
+    [Fact]
+    public void A_refused_certificate_counts_at_once_and_weighs_less_than_a_cut_link()
+    {
+        _refused = 2;
+        Run(steps: 2);
+        Assert.Equal([0, 0, 1], PenaltiesSeenBy(0));
+
+        _cut.Add((1, 2));
+        Run(steps: 8);
+        Assert.Equal([0, 2, 3], PenaltiesSeenBy(0));
+    }
+
+    [Fact]
+    public void An_older_build_is_no_witness_that_a_dead_node_runs()
+    {
+        _older = 1;
+        _cut.UnionWith([(2, 0), (0, 2), (2, 1), (1, 2)]);
+        Run(steps: 20);
+        Assert.Empty(_nodes[0].All);
+    }
+
+    [Fact]
+    public void Unchanged_penalties_stay_the_same_instance()
+    {
+        _refused = 2;
+        Run(steps: 2);
+        var before = _nodes[0].All;
+        Run(steps: 2);
+        Assert.Same(before, _nodes[0].All);
+    }
+
+    private int[] PenaltiesSeenBy(int node) => [.. _ids.Select(id => _nodes[node].All.GetValueOrDefault(id))];
+
+    private void Run(int steps)
+    {
+        for (int step = 0; step < steps; step++, _now += StepMicros)
+        {
+            for (int to = 0; to < _ids.Length; to++)
+                _nodes[to].Review(_content, node => !_cut.Contains((Array.IndexOf(_ids, node), to)), to == _refused, _now);
+            for (int from = 0; from < _ids.Length; from++)
+            {
+                var report = from == _older
+                    ? new NodeReport(_ids[from], 1, _content.Epoch, 0, 1, [])
+                    : new NodeReport(_ids[from], 1, _content.Epoch, 0, 1, [], Penalty: _nodes[from].Own, Unheard: _nodes[from].Unheard);
+                for (int to = 0; to < _ids.Length; to++)
+                    if (to != from && !_cut.Contains((from, to))) _nodes[to].Take(report);
+            }
+        }
+    }
+}

@@ -1,0 +1,47 @@
+using Cluster.Scenarios.Harness;
+using Xunit;
+using Xunit.Abstractions;
+
+namespace Cluster.Scenarios;
+
+/// <summary>Two nodes cannot reach each other, and the third reaches both.</summary>
+public class CutLinkScenarios(ITestOutputHelper output)
+{
+    [FaultFact]
+    public async Task Leaders_move_to_the_node_that_reaches_both_ends_and_return_when_the_link_heals()
+    {
+        using var cluster = new FaultyCluster(3, "cluster.shards=6", "cluster.balance-leaders-after=1s");
+        var (middle, ends) = (cluster.All[0], cluster.All[1..]);
+        try
+        {
+            await cluster.StartAsync();
+            await cluster.IsWholeAsync();
+            await cluster.AreMembersAsync();
+            cluster.Network.Cut(CutKind.Silent, [1], [2]);
+            foreach (var end in ends)
+            {
+                await Poll.UntilAsync($"{end.Name} says why", () => end.Log.Find(0, "runs, but has no link with this node").Length > 0);
+                using var client = end.Connect();
+                await Poll.UntilAsync($"{end.Name} serves every shard", async () =>
+                {
+                    await client.SendAsync(Enumerable.Range(0, 60).Select(i => (string[])["SET", $"key:{i}", end.Name]));
+                    return (await client.ReceiveAsync(60)).Where(reply => !reply.IsOk).Select(reply => reply.Text).FirstOrDefault();
+                });
+            }
+
+            await Poll.UntilAsync("the middle leads all", async () => (await middle.TopologyAsync()).NotLedBy([middle.Name]), Poll.Seldom);
+            using var direct = middle.Connect();
+            await direct.SendAsync([["CLUSTER", "TRANSFER", "0", ends[0].Name]]);
+            Assert.StartsWith("TRYAGAIN not every node can connect", (await direct.ReceiveAsync(1))[0].Text);
+
+            cluster.Network.Heal();
+            await Poll.UntilAsync(
+                "each node leads again", async () => (await middle.TopologyAsync()).LedBy(middle.Name) == 2 ? null : "not so", Poll.Seldom);
+        }
+        catch
+        {
+            output.WriteLine(cluster.Logs());
+            throw;
+        }
+    }
+}

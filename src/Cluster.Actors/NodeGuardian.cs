@@ -29,7 +29,7 @@ public sealed class LeadershipsTransferred
 /// shard actors and topology actor. A failed child is restarted and recovers from the disk and the network. A shard handles its own
 /// failures by fencing itself or stopping.
 /// </summary>
-public sealed class NodeGuardian : ReceiveActor, IWithTimers
+public sealed class NodeGuardian : UntypedActor, IWithTimers
 {
     public const string Name = "node";
 
@@ -49,23 +49,6 @@ public sealed class NodeGuardian : ReceiveActor, IWithTimers
     {
         _node = node;
         _peers = new NodePeers(node.Time, node.Links);
-        Receive<TopologyKnown>(OnTopologyKnown);
-        Receive<ShardsOpened>(OnShardsOpened);
-        Receive<Status.Failure>(OnOpenFailed);
-        Receive<TransferAllLeaderships>(_ => OnTransferAllLeaderships());
-        Receive<SlotManagerEnded>(_ => OnSlotManagerEnded());
-        Receive<SlotManagerDue>(_ => StartSlotManager());
-        Receive<ReadyToLeave>(_ =>
-        {
-            _transfers?.Ended();
-            StartNextTransfers();
-        });
-        Receive<TransfersOverdue>(_ =>
-        {
-            _transfers?.Overdue();
-            StartNextTransfers();
-        });
-        Receive<ThisActorSystemQuarantinedEvent>(_ => _node.Host.RebuildNeeded("a peer has quarantined this ActorSystem"));
     }
 
     public ITimerScheduler Timers { get; set; } = null!;
@@ -74,6 +57,23 @@ public sealed class NodeGuardian : ReceiveActor, IWithTimers
 
     /// <summary>Path of a shard's actor under the guardian.</summary>
     public static string ShardName(int shard) => shard == ShardId.Meta ? "shard-meta" : $"shard-{shard}";
+
+    protected override void OnReceive(object message)
+    {
+        switch (message)
+        {
+            case TopologyKnown known: OnTopologyKnown(known); break;
+            case ShardsOpened opened: OnShardsOpened(opened); break;
+            case Status.Failure failure: OnOpenFailed(failure); break;
+            case TransferAllLeaderships: OnTransferAllLeaderships(); break;
+            case SlotManagerEnded: OnSlotManagerEnded(); break;
+            case SlotManagerDue: StartSlotManager(); break;
+            case ReadyToLeave: _transfers?.Ended(); StartNextTransfers(); break;
+            case TransfersOverdue: _transfers?.Overdue(); StartNextTransfers(); break;
+            case ThisActorSystemQuarantinedEvent: _node.Host.RebuildNeeded("a peer has quarantined this ActorSystem"); break;
+            default: Unhandled(message); break;
+        }
+    }
 
     protected override void PreStart()
     {

@@ -12,7 +12,7 @@ namespace Cluster.Actors.Archive;
 /// Archives the shards that this node leads (/user/node/archiver). It passes them to the <see cref="NodeArchiver"/>, schedules its tasks,
 /// requests snapshots and logs stalls. It persists nothing: the next leader finds its position in the archive.
 /// </summary>
-public sealed class ArchiveSchedulerActor : ReceiveActor, IWithTimers
+public sealed class ArchiveSchedulerActor : UntypedActor, IWithTimers
 {
     public const string Name = "archiver";
 
@@ -94,18 +94,26 @@ public sealed class ArchiveSchedulerActor : ReceiveActor, IWithTimers
                 () => MayUpload() && _heartbeat.HasGoodNews),
         ];
         (_lease, _takeover, _newest) = (_rounds[0], _rounds[1], _rounds[2]);
-        Receive<Tick>(_ => OnTick());
-        Receive<RoundEnded>(OnRoundEnded);
-        Receive<DescribeNow>(_ => Describe());
-        Receive<Described>(OnDescribed);
-        Receive<SnapshotEnded>(OnSnapshotEnded);
-        Receive<SlotAnswer>(OnSlotAnswer);
     }
 
     public ITimerScheduler Timers { get; set; } = null!;
 
     public static Props Props(NodeContext node, NodeShards shards, ArchiveContext archive) =>
         Akka.Actor.Props.Create(() => new ArchiveSchedulerActor(node, shards, archive));
+
+    protected override void OnReceive(object message)
+    {
+        switch (message)
+        {
+            case Tick: OnTick(); break;
+            case RoundEnded ended: OnRoundEnded(ended); break;
+            case DescribeNow: Describe(); break;
+            case Described described: OnDescribed(described); break;
+            case SnapshotEnded snapshotEnded: OnSnapshotEnded(snapshotEnded); break;
+            case SlotAnswer answer: OnSlotAnswer(answer); break;
+            default: Unhandled(message); break;
+        }
+    }
 
     protected override void PreStart()
     {

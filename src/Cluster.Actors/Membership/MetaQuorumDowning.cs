@@ -36,7 +36,7 @@ public sealed class MetaQuorumDowningProvider : IDowningProvider
 }
 
 /// <summary>Checks twice a second for members that have been unreachable too long.</summary>
-internal sealed class DowningActor : ReceiveActor, IWithTimers
+internal sealed class DowningActor : UntypedActor, IWithTimers
 {
     private static readonly TimeSpan TickInterval = TimeSpan.FromMilliseconds(500);
 
@@ -48,11 +48,19 @@ internal sealed class DowningActor : ReceiveActor, IWithTimers
     public DowningActor(NodeExtension extension)
     {
         _extension = extension;
-        Receive<Tick>(_ => OnTick());
-        Receive<MetaLeadership>(OnLeadership);
     }
 
     public ITimerScheduler Timers { get; set; } = null!;
+
+    protected override void OnReceive(object message)
+    {
+        switch (message)
+        {
+            case Tick: OnTick(); break;
+            case MetaLeadership leadership: OnLeadership(leadership); break;
+            default: Unhandled(message); break;
+        }
+    }
 
     protected override void PreStart() => Timers.StartPeriodicTimer("tick", Tick.Instance, TickInterval);
 

@@ -10,7 +10,7 @@ namespace Cluster.Actors.Peers;
 /// The entry point for other nodes (/user/node/peers). It validates hellos and keeps one <see cref="PeerLink"/> per node of the topology.
 /// After a restart it reopens the links.
 /// </summary>
-public sealed class PeerGate : ReceiveActor
+public sealed class PeerGate : UntypedActor
 {
     public const string Name = "peers";
 
@@ -28,12 +28,20 @@ public sealed class PeerGate : ReceiveActor
         _settings = settings;
         _peers = peers;
         _clocks = clocks;
-        Receive<PeersChanged>(OnPeersChanged);
-        Receive<Hello>(OnHello);
     }
 
     public static Props Props(PeerSettings settings, NodePeers peers, NodeClocks clocks) =>
         Akka.Actor.Props.Create(() => new PeerGate(settings, peers, clocks));
+
+    protected override void OnReceive(object message)
+    {
+        switch (message)
+        {
+            case PeersChanged changed: OnPeersChanged(changed); break;
+            case Hello hello: OnHello(hello); break;
+            default: Unhandled(message); break;
+        }
+    }
 
     protected override void PreStart()
     {

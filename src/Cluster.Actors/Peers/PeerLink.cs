@@ -23,7 +23,7 @@ namespace Cluster.Actors.Peers;
 /// P5 With a shared secret, only frames sealed with the keys of a mutually authenticated handshake are delivered.
 /// Links exist only within one lineage (ClusterLineage.L3), so messages need not carry it.
 /// </summary>
-public sealed partial class PeerLink : ReceiveActor, IWithTimers
+public sealed partial class PeerLink : UntypedActor, IWithTimers
 {
     /// <summary>
     /// The longest retry interval for an unreachable peer. An attempt costs one packet, and recovery should be noticed quickly.
@@ -59,25 +59,32 @@ public sealed partial class PeerLink : ReceiveActor, IWithTimers
         _port = new LinkPort(Self, settings.WaitingBytesMax);
         _status = peers.Links.Of(address.Node);
         _out = new WireWriter(settings.FrameBytesTarget * 2);
-
-        Receive<Wake>(_ => Pump());
-        Receive<PeerFrame>(OnFrame);
-        Receive<HeartbeatTick>(_ => OnHeartbeatTick());
-        Receive<HelloTick>(_ => SayHello());
-        Receive<Hello>(OnHello);
-        Receive<HelloChallenge>(OnChallenge);
-        Receive<HelloProof>(OnProof);
-        Receive<HelloAccepted>(OnAccepted);
-        Receive<HelloRefused>(OnRefused);
-        Receive<PeerAddress>(OnMoved);
-        Receive<DisassociatedEvent>(OnDisassociated);
-        Receive<ParkingNews>(_ => OnParkingNews());
     }
 
     public ITimerScheduler Timers { get; set; } = null!;
 
     public static Props Props(PeerSettings settings, PeerAddress address, NodePeers peers, NodeClocks clocks) =>
         Akka.Actor.Props.Create(() => new PeerLink(settings, address, peers, clocks)).WithDispatcher(BatchingExecutor.DispatcherId);
+
+    protected override void OnReceive(object message)
+    {
+        switch (message)
+        {
+            case Wake: Pump(); break;
+            case PeerFrame frame: OnFrame(frame); break;
+            case HeartbeatTick: OnHeartbeatTick(); break;
+            case HelloTick: SayHello(); break;
+            case Hello hello: OnHello(hello); break;
+            case HelloChallenge challenge: OnChallenge(challenge); break;
+            case HelloProof proof: OnProof(proof); break;
+            case HelloAccepted accepted: OnAccepted(accepted); break;
+            case HelloRefused refused: OnRefused(refused); break;
+            case PeerAddress address: OnMoved(address); break;
+            case DisassociatedEvent disassociatedEvent: OnDisassociated(disassociatedEvent); break;
+            case ParkingNews: OnParkingNews(); break;
+            default: Unhandled(message); break;
+        }
+    }
 
     protected override void PreStart()
     {

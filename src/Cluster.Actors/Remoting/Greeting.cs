@@ -27,15 +27,20 @@ internal sealed record Greeting(int Version, Address? Origin)
     public static async Task<Greeting?> ReadAsync(Stream stream, CancellationToken cancellation)
     {
         var head = new byte[HeadBytes];
-        int count = await stream.ReadAtLeastAsync(head, HeadBytes, throwOnEndOfStream: false, cancellation).ConfigureAwait(false);
-        if (count < HeadBytes) return null;
+        int count = await stream.ReadAtLeastAsync(head, sizeof(int), throwOnEndOfStream: false, cancellation).ConfigureAwait(false);
+        if (count < sizeof(int)) return null;
         int restBytes = BinaryPrimitives.ReadInt32LittleEndian(head) - (HeadBytes - sizeof(int));
-        if (restBytes is < 0 or > FrameBytesMax || !head.AsSpan(5).StartsWith(Magic))
-            throw new InvalidDataException("it does not speak the protocol of the remoting port");
+        if (restBytes is < 0 or > FrameBytesMax) throw Foreign();
+        count += await stream.ReadAtLeastAsync(head.AsMemory(count), HeadBytes - count, throwOnEndOfStream: false, cancellation)
+            .ConfigureAwait(false);
+        if (count < HeadBytes) return null;
+        if (!head.AsSpan(5).StartsWith(Magic)) throw Foreign();
         var rest = new byte[restBytes];
         await stream.ReadExactlyAsync(rest, cancellation).ConfigureAwait(false);
         return new Greeting(head[^1], OriginIn(rest));
     }
+
+    private static InvalidDataException Foreign() => new("it does not speak the protocol of the remoting port");
 
     private static byte[] Frame(byte kind, byte[] rest)
     {

@@ -34,7 +34,7 @@ public sealed class RemotingTls(Func<SslStreamCertificateContext> certificate) :
             AllowTlsResume = false, // a resumed session would continue with a certificate that was replaced
             CertificateChainPolicy = Policy(),
             RemoteCertificateValidationCallback = (_, _, chain, errors) =>
-                !Verifies || errors == SslPolicyErrors.None ? true : throw new CertificateRefusedException(errors, chain),
+                !Verifies || errors == SslPolicyErrors.None ? true : throw new CertificateRefusedException(errors, chain, NameOf(own)),
         };
         return OnOwnThreadAsync(socket, () => stream.AuthenticateAsClient(options), cancellation);
     }
@@ -73,7 +73,8 @@ public sealed class RemotingTls(Func<SslStreamCertificateContext> certificate) :
         }
     }
 
-    private static string NameOf(SslStreamCertificateContext own) =>
+    /// <summary>The name that the certificates of peers must have.</summary>
+    public static string NameOf(SslStreamCertificateContext own) =>
         own.TargetCertificate.GetNameInfo(X509NameType.DnsName, forIssuer: false);
 
     private X509ChainPolicy? Policy() => PolicyOf(Roots);

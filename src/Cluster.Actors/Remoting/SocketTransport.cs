@@ -92,6 +92,7 @@ public sealed class SocketTransport : Transport
         catch (Exception e)
         {
             stream?.Dispose();
+            if (stream is null) ForgetProcessAt(remoteAddress);
             if (e.GetBaseException() is CertificateRefusedException refused) ReportPeer(remoteAddress, refused.Message);
             else if (e is AuthenticationException)
                 ReportPeer(remoteAddress, "the TLS handshake failed; use cluster.tls on all nodes or none");
@@ -139,6 +140,12 @@ public sealed class SocketTransport : Transport
         if (greeting.Origin is { } own && (own.System, own.Host, own.Port) != (remote.System, remote.Host, remote.Port))
             throw new InvalidDataException($"the node there has the address {own}, and answers to no other");
         if (!greetsFirst) await stream.WriteAsync(Greeting.Hello, timeout.Token).ConfigureAwait(false);
+    }
+
+    /// <summary>Nothing listens there. The next process at that address gets a greeting, so that it can say why it refuses.</summary>
+    private void ForgetProcessAt(Address remote)
+    {
+        lock (_unanswered) _unanswered.Remove(remote);
     }
 
     private async Task AcceptAsync(Socket listener, Task<IAssociationEventListener> started)

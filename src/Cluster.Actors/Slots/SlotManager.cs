@@ -12,7 +12,7 @@ namespace Cluster.Actors.Slots;
 /// state, so a journal failure loses only settings and history, never retained log.
 /// After a crash, acknowledged settings are intact. Events of the last second may be missing.
 /// </summary>
-public sealed class SlotManager : ReceivePersistentActor, IWithTimers
+public sealed class SlotManager : UntypedPersistentActor, IWithTimers
 {
     private const int HistoryMax = 1000;
     private const int EventsPerSnapshot = 200;
@@ -23,7 +23,7 @@ public sealed class SlotManager : ReceivePersistentActor, IWithTimers
     private readonly SlotPolicies _policies;
     private readonly TimeProvider _time;
     private readonly SlotSweep _sweep;
-    private readonly ILoggingAdapter _log = Context.GetLogger();
+    private readonly ILoggingAdapter _log = Logging.GetLogger(Context.System.EventStream, "slots");
     private readonly SetSlotLimits _configured;
     private SlotManagerState _state;
     private int _sinceSnapshot;
@@ -39,31 +39,6 @@ public sealed class SlotManager : ReceivePersistentActor, IWithTimers
         var configured = policies.Current.Others;
         _configured = new SetSlotLimits(configured.Records, configured.Bytes, configured.IdleMicros);
         _state = new SlotManagerState(IsSet: false, _configured, []);
-        Recover<SnapshotOffer>(offer => TakeOver((SlotManagerState)offer.Snapshot));
-        Recover<SlotLimitsChanged>(changed => SetLimits(changed.Limits));
-        Recover<SlotEvent>(Remember);
-        Command<Sweep>(_ => Look());
-        Command<GetSlotSettings>(_ => Sender.Tell(new SlotSettings(_state.Limits, _state.History)));
-        Command<SetSlotLimits>(set => Persist(new SlotLimitsChanged(set), _ =>
-        {
-            SetLimits(set);
-            _log.Info("default slot limits set to {0} bytes, {1} records and {2} s idle (0: no limit)",
-                set.MaxBytes, set.MaxRecords, set.MaxIdleMicros / 1_000_000);
-            Sender.Tell(new SlotSettings(_state.Limits, _state.History));
-            NoteEvent();
-        }));
-        Command<SaveSnapshotSuccess>(saved =>
-        {
-            DeleteMessages(saved.Metadata.SequenceNr);
-            DeleteSnapshots(new SnapshotSelectionCriteria(saved.Metadata.SequenceNr - 1));
-        });
-        Command<SaveSnapshotFailure>(failed => _log.Warning("saving a snapshot of the slot limits and history failed; "
-            + "their journal grows until the next attempt: {0}",
-            failed.Cause.Message));
-        Command<DeleteMessagesSuccess>(static _ => { });
-        Command<DeleteMessagesFailure>(static _ => { });
-        Command<DeleteSnapshotsSuccess>(static _ => { });
-        Command<DeleteSnapshotsFailure>(static _ => { });
     }
 
     public override string PersistenceId => "slot-manager";
@@ -72,6 +47,36 @@ public sealed class SlotManager : ReceivePersistentActor, IWithTimers
 
     public static Props Props(Guid self, ShardDirectory directory, SlotPolicies policies, TimeProvider time) =>
         Akka.Actor.Props.Create(() => new SlotManager(self, directory, policies, time));
+
+    protected override void OnRecover(object message)
+    {
+        switch (message)
+        {
+            case SnapshotOffer offer: TakeOver((SlotManagerState)offer.Snapshot); break;
+            case SlotLimitsChanged changed: SetLimits(changed.Limits); break;
+            case SlotEvent happened: Remember(happened); break;
+        }
+    }
+
+    protected override void OnCommand(object message)
+    {
+        switch (message)
+        {
+            case Sweep: Look(); break;
+            case GetSlotSettings: Sender.Tell(new SlotSettings(_state.Limits, _state.History)); break;
+            case SetSlotLimits limits: Persist(new SlotLimitsChanged(limits), OnLimitsStored); break;
+            case SaveSnapshotSuccess saved:
+                DeleteMessages(saved.Metadata.SequenceNr);
+                DeleteSnapshots(new SnapshotSelectionCriteria(saved.Metadata.SequenceNr - 1));
+                break;
+            case SaveSnapshotFailure failed:
+                _log.Warning("saving a snapshot of the slot limits and history failed; their journal grows until the next attempt: {0}",
+                    failed.Cause.Message);
+                break;
+            case DeleteMessagesSuccess or DeleteMessagesFailure or DeleteSnapshotsSuccess or DeleteSnapshotsFailure: break;
+            default: Unhandled(message); break;
+        }
+    }
 
     protected override void OnReplaySuccess()
     {
@@ -84,6 +89,16 @@ public sealed class SlotManager : ReceivePersistentActor, IWithTimers
 
         Apply();
         Timers.StartPeriodicTimer(Sweep.Instance, Sweep.Instance, SweepInterval);
+    }
+
+    private void OnLimitsStored(SlotLimitsChanged changed)
+    {
+        var limits = changed.Limits;
+        SetLimits(limits);
+        _log.Info("default slot limits set to {0} bytes, {1} records and {2} s idle (0: no limit)",
+            limits.MaxBytes, limits.MaxRecords, limits.MaxIdleMicros / 1_000_000);
+        Sender.Tell(new SlotSettings(_state.Limits, _state.History));
+        NoteEvent();
     }
 
     private void Look()

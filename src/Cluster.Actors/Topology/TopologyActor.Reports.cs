@@ -24,7 +24,8 @@ public sealed partial class TopologyActor
     private void ReviewPenalties(long now)
     {
         var cutBefore = _penalties.Cut;
-        if (_penalties.Review(_content, Hears, _tls?.IsRefused() == true, now)) _reportedAt = long.MinValue / 2;
+        if (!_penalties.Review(_content, Hears, _tls?.IsRefused() == true, now)) return;
+        _reportedAt = long.MinValue / 2;
         foreach (var node in _content.Nodes)
             if (_penalties.Cut.Contains(node.Id) && !cutBefore.Contains(node.Id))
                 _log.Warning("{0} runs, but has no link with this node: leaders move to nodes that reach both", node.Name);

@@ -23,7 +23,7 @@ using AkkaCluster = Akka.Cluster.Cluster;
 /// T3 A node publishes an administrative change before it replies OK to its client.
 /// A restart keeps only the published topology.
 /// </summary>
-public sealed partial class TopologyActor : ReceiveActor, IWithTimers
+public sealed partial class TopologyActor : UntypedActor, IWithTimers
 {
     public const string Name = "topology";
 
@@ -61,27 +61,35 @@ public sealed partial class TopologyActor : ReceiveActor, IWithTimers
         _gate = gate;
         _contact = contact;
         _version = node.Topology?.Version ?? 0;
-        Receive<Tick>(_ => OnTick());
-        Receive<TopologyKnown>(m => Adopt(m.Content));
-        Receive<TopologyCommitted>(m => Adopt(m.Content));
-        Receive<AddressesChanged>(_ => PublishPeers());
-        Receive<TopologyRecordCommitted>(OnRecord);
-        Receive<TopologyProposed>(OnProposed);
-        Receive<TopologyStored>(OnStored);
-        Receive<Announce>(OnAnnounce);
-        Receive<NodeReport>(OnReport);
-        Receive<NodeReportRequest>(_ => Sender.Tell(Report(after: 0, _led.All), Self));
-        Receive<AdminRequestsQueued>(_ => DequeueAdminRequests());
-        Receive<AdminRequest>(OnAdminRequest);
-        Receive<AdminReply>(OnAdminReply);
-        Receive<ClusterEvent.IClusterDomainEvent>(_ => Publish());
-        Receive<ClusterEvent.CurrentClusterState>(_ => Publish());
     }
 
     public ITimerScheduler Timers { get; set; } = null!;
 
     public static Props Props(NodeContext node, TopologyContent content, NodePeers peers, IActorRef gate, IActorRef contact) =>
         Akka.Actor.Props.Create(() => new TopologyActor(node, content, peers, gate, contact));
+
+    protected override void OnReceive(object message)
+    {
+        switch (message)
+        {
+            case Tick: OnTick(); break;
+            case TopologyKnown known: Adopt(known.Content); break;
+            case TopologyCommitted committed: Adopt(committed.Content); break;
+            case AddressesChanged: PublishPeers(); break;
+            case TopologyRecordCommitted recordCommitted: OnRecord(recordCommitted); break;
+            case TopologyProposed proposed: OnProposed(proposed); break;
+            case TopologyStored stored: OnStored(stored); break;
+            case Announce announce: OnAnnounce(announce); break;
+            case NodeReport report: OnReport(report); break;
+            case NodeReportRequest: Sender.Tell(Report(after: 0, _led.All), Self); break;
+            case AdminRequestsQueued: DequeueAdminRequests(); break;
+            case AdminRequest request: OnAdminRequest(request); break;
+            case AdminReply reply: OnAdminReply(reply); break;
+            case ClusterEvent.IClusterDomainEvent: Publish(); break;
+            case ClusterEvent.CurrentClusterState: Publish(); break;
+            default: Unhandled(message); break;
+        }
+    }
 
     protected override void PreStart()
     {

@@ -14,7 +14,7 @@ public sealed record TopologySnapshot(long Version, TopologyContent Content, Imm
     public ImmutableArray<FeatureRange?> Levels { get; init; } = [];
 
     /// <summary>Of two voters, the one with the lower penalty should lead. Most nodes have none.</summary>
-    public IReadOnlyDictionary<Guid, int> Penalties { get; init; } = ImmutableDictionary<Guid, int>.Empty;
+    public IReadOnlyDictionary<Guid, int> Penalties { get; init; } = LeaderPenalties.None;
 
     /// <summary>That node has no link with some node that runs.</summary>
     public bool HasCutLink(Guid node) => Penalties.GetValueOrDefault(node) >= LeaderPenalties.CutLink;

@@ -11,12 +11,17 @@ namespace Cluster.Node.CommandLine;
 /// <summary>Dispatches to the verb. A rejected invocation becomes one line on stderr and exit code 2.</summary>
 internal static class ClusterProgram
 {
+    /// <summary>For the process's first moment, so that the second core works while the first sets up the console.</summary>
+    public static void Preload(string[] arguments)
+    {
+        if (WithVerb(arguments)[0] == "node") Preloading.Begin();
+    }
+
     public static async Task<int> RunAsync(string[] arguments, TextWriter output, TextWriter errors)
     {
         if (arguments is ["help", .. var topic]) arguments = [.. topic, "--help"];
         if (arguments is [SqliteVerb.Name, ..]) return await SqliteVerb.RunAsync(arguments, output, errors).ConfigureAwait(false);
         bool isNode = WithVerb(arguments)[0] == "node";
-        if (isNode) Preloading.Begin();
         var root = new RootCommand("A sharded, replicated, durable store that speaks the Redis protocol.") { HelpName = "cluster" };
         root.Add(NodeVerb.Create());
         if (!isNode) AddOtherVerbs(root, arguments);

@@ -89,7 +89,8 @@ internal sealed class AkkaRules(SettingsReader reader)
         {
             var kind = name == "loggers" ? typeof(object) : typeof(IExtensionId);
             const string expected = "a list of types that exist, as [\"Type, Assembly\"]";
-            Require(key, reader.TextList(key, expected).All(type => kind.IsAssignableFrom(TypeOf(type))), expected);
+            foreach (string type in reader.TextList(key, expected))
+                Require(key, kind.IsAssignableFrom(TypeOf(type)), $"{expected}, without '{type}'");
         }
         else if (name == "depends-on")
         {

@@ -28,6 +28,9 @@ internal sealed class ActorSystemRunner(
 
     private static readonly TimeSpan TerminateTimeout = TimeSpan.FromSeconds(5);
 
+    /// <summary>Enough to tell the reachable nodes of the leave.</summary>
+    private static readonly TimeSpan UnconfirmedLeave = TimeSpan.FromSeconds(1);
+
     private readonly ILogger _log = logs.CreateLogger("node");
     private Config _config = config;
     private readonly CancellationTokenSource _stop = new();
@@ -67,6 +70,9 @@ internal sealed class ActorSystemRunner(
         if (_running is not null) await _running.ConfigureAwait(false);
         _remotingCertificate?.Dispose();
         if (_system is null) return;
+        // Akka confirms a leave only when all members reach each other.
+        if (_running is not null && !_system.WhenTerminated.IsCompleted && !Akka.Cluster.Cluster.Get(_system).State.Unreachable.IsEmpty)
+            timeout = UnconfirmedLeave;
         var leaving = _running is null
             ? TerminateWithoutLeave(_system) // it has never joined
             : CoordinatedShutdown.Get(_system).Run(CoordinatedShutdown.ClusterLeavingReason.Instance);

@@ -81,8 +81,8 @@ internal sealed class ClockService : IAsyncDisposable
             warnAt = long.MaxValue;
             _log.LogWarning(
                 "this node leads no shard until the wall clocks of a majority of the nodes agree: "
-                + "start the other nodes and set their clocks, "
-                + "or check this clock and restart with -D cluster.trust-clock=on");
+                + "start the other nodes, see to errors about links with them, and set their clocks. "
+                + "If they are lost, check this clock and restart with -D cluster.trust-clock=on");
         }
     }
 

@@ -24,7 +24,7 @@ internal sealed class IdleMemory(IdleMemory.Usage last)
     private const int TrimsAfterWork = 3;
 
     /// <summary>The runtime would wait for about the size of the processor's largest cache.</summary>
-    private const long GarbageBytesMax = 4 << 20;
+    private const long GarbageBytesMax = 512 << 10;
 
     private bool _hasBegun;
     private long _smallestHeapBytes = long.MaxValue;

@@ -16,7 +16,7 @@ internal sealed class BrowserGuard(ClusterSettings settings)
 
     private readonly HashSet<string> _own = new(StringComparer.OrdinalIgnoreCase)
     {
-        "localhost", Dns.GetHostName(), settings.Http.Host, settings.Resp.Host, settings.RespAnnounced.Host, settings.Remoting.Host,
+        "localhost", settings.Http.Host, settings.Resp.Host, settings.RespAnnounced.Host, settings.Remoting.Host,
     };
 
     /// <summary>Why the request is refused; null if it is not.</summary>
@@ -63,5 +63,6 @@ internal sealed class BrowserGuard(ClusterSettings settings)
             || (agent.StartsWith("Mozilla/", StringComparison.Ordinal) && !agent.Contains("PowerShell", StringComparison.Ordinal));
     }
 
-    private bool IsKnown(string host) => IPAddress.TryParse(host, out _) || _own.Contains(host) || _allowed.Contains(host);
+    private bool IsKnown(string host) => IPAddress.TryParse(host, out _) || _own.Contains(host) || _allowed.Contains(host)
+        || host.Equals(Dns.GetHostName(), StringComparison.OrdinalIgnoreCase);
 }

@@ -20,7 +20,7 @@ internal sealed class NodeStateContent
 
     public Guid ClusterId { get; set; }
 
-    public SortedDictionary<int, StoredShard> Shards { get; } = [];
+    public SortedList<int, StoredShard> Shards { get; } = [];
 
     /// <summary>State is null for a shard that only has a mark.</summary>
     internal readonly record struct StoredShard(ShardReplicaState? State, bool Poisoned);

@@ -52,7 +52,7 @@ public sealed class NodeStateFile : IStorageParticipant
         get
         {
             lock (_gate)
-                return [.. _durable.Shards.Where(static entry => entry.Value.State is not null).Select(static entry => entry.Key)];
+                return [.. _durable.Shards.Keys.Where(shard => _durable.Shards[shard].State is not null)];
         }
     }
 

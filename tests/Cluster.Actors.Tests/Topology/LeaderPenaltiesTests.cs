@@ -65,6 +65,18 @@ public class LeaderPenaltiesTests
     }
 
     [Fact]
+    public void A_node_that_returns_is_no_better_than_a_penalized_one_until_it_has_all_links()
+    {
+        _cut.UnionWith([(2, 0), (0, 2), (2, 1), (1, 2)]);
+        _refused = 1;
+        Run(steps: 8);
+        _cut.ExceptWith([(2, 1), (1, 2)]);
+        Run(steps: 3);
+        Assert.Equal(0, _nodes[2].Own);
+        Assert.Equal([2, 1, 2], PenaltiesSeenBy(1));
+    }
+
+    [Fact]
     public void An_older_build_is_no_witness_that_a_dead_node_runs()
     {
         _older = 1;

@@ -54,12 +54,12 @@ public class IdleMemoryTests
     }
 
     [Fact]
-    public void A_few_megabytes_of_new_garbage_get_one_young_collection()
+    public void Half_a_megabyte_of_new_garbage_gets_one_young_collection()
     {
         Idle(10);
-        _usage = _usage with { HeapBytes = _usage.HeapBytes + (3 << 20) };
+        _usage = _usage with { HeapBytes = _usage.HeapBytes + (384 << 10) };
         Assert.Equal([None], Idle(1));
-        _usage = _usage with { HeapBytes = _usage.HeapBytes + (1 << 20) };
+        _usage = _usage with { HeapBytes = _usage.HeapBytes + (128 << 10) };
         Assert.Equal([Steps.CollectYoung, None], Idle(2));
     }
 

@@ -15,7 +15,7 @@ public class TopologyGathererTests
     private static readonly Guid Three = new("33333333-3333-3333-3333-333333333333");
 
     [Fact]
-    public void Each_replica_state_comes_from_its_own_node_and_the_newest_term_wins()
+    public void Each_replica_state_comes_from_its_own_node_and_one_that_missed_the_newest_term_is_not_in_service()
     {
         var own = View(new ShardView(0, 1, Three, 5,
             [Replica(One, ShardState.Replicating, 5), Replica(Two, ShardState.Replicating, 0), Replica(Three, ShardState.Leading, 0)]));
@@ -26,7 +26,7 @@ public class TopologyGathererTests
 
         Assert.Equal((2, Two, 9), (shard.Term, shard.Leader, shard.CommitLsn));
         Assert.Equal(
-            [Replica(One, ShardState.Replicating, 5), Replica(Two, ShardState.Leading, 9), Replica(Three, ShardState.Recovering, 3)],
+            [Replica(One, ShardState.CatchingUp, 5), Replica(Two, ShardState.Leading, 9), Replica(Three, ShardState.Recovering, 3)],
             shard.Replicas.AsEnumerable());
     }
 

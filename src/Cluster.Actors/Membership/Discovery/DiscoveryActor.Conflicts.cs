@@ -64,6 +64,9 @@ public sealed partial class DiscoveryActor
     private void LogSecretConflict(SecretProblem problem, bool ownIsSender)
     {
         var other = Sender.Path.Address;
+        // While its other messages pass, this one was damaged on the line. After a change of secrets none passes, and they keep coming.
+        if (_contacts.Values.Any(contact => contact.Info.Node.Remote == other.ToString() && Now - contact.At < 2 * SettledProbeEveryMicros))
+            return;
         string cause = problem switch
         {
             SecretProblem.TheyDiffer => "its shared secret differs from this node's",

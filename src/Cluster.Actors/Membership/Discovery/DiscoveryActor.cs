@@ -5,6 +5,7 @@ using Cluster.Actors.Remoting;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Topology;
 using Cluster.Actors.Wire;
+using Cluster.Storage;
 
 namespace Cluster.Actors.Membership;
 
@@ -20,7 +21,7 @@ using AkkaCluster = Akka.Cluster.Cluster;
 /// Forming: also runs the bootstrap. Ends when a topology is committed, or immediately if one is on disk.
 /// Settled: also handles the Akka join, announcements and newer topologies. Never ends.
 /// </summary>
-public sealed partial class DiscoveryActor : ReceiveActor, IWithTimers
+public sealed partial class DiscoveryActor : UntypedActor, IWithTimers
 {
     /// <summary>Other builds address this actor by its path, so the name must not change.</summary>
     public const string Name = "bootstrap";
@@ -50,6 +51,7 @@ public sealed partial class DiscoveryActor : ReceiveActor, IWithTimers
     private long _probedAt = long.MinValue / 2;
     private long _joinedAt = long.MinValue / 2;
     private long _announcedAt = long.MinValue / 2;
+    private TopologyContent? _unstored;
     private bool _ended;
 
     public DiscoveryActor(NodeContext node)
@@ -62,24 +64,6 @@ public sealed partial class DiscoveryActor : ReceiveActor, IWithTimers
             settings.Self, settings.Expect, settings.Shards, settings.Replicas, node.BootstrapStore, Guid.NewGuid, settings.Levels);
         _join = new JoinCore(settings.Self);
         _startedAt = Now;
-
-        Receive<Tick>(_ => OnTick());
-        Receive<ContactInfo>(OnContact);
-        Receive<NodesMoved>(OnNodesMoved);
-        Receive<Propose>(OnPropose);
-        Receive<ProposalConfirmed>(OnConfirmed);
-        Receive<ProposalConflict>(OnConflict);
-        Receive<AbandonProposal>(OnAbandon);
-        Receive<ProposalRefused>(OnProposalRefused);
-        Receive<TopologyCommitted>(OnTopologyCommitted);
-        Receive<TopologyChanged>(OnTopologyChanged);
-        Receive<TopologyRequest>(_ => OnTopologyRequest());
-        Receive<Announce>(OnAnnounce);
-        Receive<AnnounceRefused>(OnAnnounceRefused);
-        Receive<GrantRequest>(OnGrantRequest);
-        Receive<GrantAnswer>(OnGrantAnswer);
-        Receive<UnauthenticatedMessage>(OnUnproven);
-        Receive<SecretRefused>(OnSecretRefused);
     }
 
     public ITimerScheduler Timers { get; set; } = null!;
@@ -88,6 +72,31 @@ public sealed partial class DiscoveryActor : ReceiveActor, IWithTimers
 
     public static Props Props(NodeContext node) =>
         Akka.Actor.Props.Create(() => new DiscoveryActor(node)).WithDispatcher("akka.actor.default-blocking-io-dispatcher");
+
+    protected override void OnReceive(object message)
+    {
+        switch (message)
+        {
+            case Tick: OnTick(); break;
+            case ContactInfo info: OnContact(info); break;
+            case NodesMoved moved: OnNodesMoved(moved); break;
+            case Propose propose: OnPropose(propose); break;
+            case ProposalConfirmed confirmed: OnConfirmed(confirmed); break;
+            case ProposalConflict conflict: OnConflict(conflict); break;
+            case AbandonProposal proposal: OnAbandon(proposal); break;
+            case ProposalRefused refused: OnProposalRefused(refused); break;
+            case TopologyCommitted committed: OnTopologyCommitted(committed); break;
+            case TopologyChanged changed: OnTopologyChanged(changed); break;
+            case TopologyRequest: OnTopologyRequest(); break;
+            case Announce announce: OnAnnounce(announce); break;
+            case AnnounceRefused announceRefused: OnAnnounceRefused(announceRefused); break;
+            case GrantRequest request: OnGrantRequest(request); break;
+            case GrantAnswer answer: OnGrantAnswer(answer); break;
+            case UnauthenticatedMessage unproven: OnUnproven(unproven); break;
+            case SecretRefused secretRefused: OnSecretRefused(secretRefused); break;
+            default: Unhandled(message); break;
+        }
+    }
 
     protected override void PreStart()
     {
@@ -125,6 +134,7 @@ public sealed partial class DiscoveryActor : ReceiveActor, IWithTimers
     private void Probe(long now)
     {
         _probedAt = now;
+        if (_unstored is { } content) Store(content);
         var info = OwnInfo(isAnswer: false, now);
         foreach (string remote in ContactPoints()) At(remote).Tell(info, Self);
     }
@@ -289,8 +299,23 @@ public sealed partial class DiscoveryActor : ReceiveActor, IWithTimers
     /// <summary>Stores the topology actor's newer topology for the next start.</summary>
     private void OnTopologyChanged(TopologyChanged message)
     {
-        _bootstrap.Keep(message.Content);
+        Store(message.Content);
         Sender.Tell(new TopologyStored(Topology!.RequiredLevel), Self);
+    }
+
+    /// <summary>An older topology on the disk is safe: a node that starts asks its peers for a newer one.</summary>
+    private void Store(TopologyContent content)
+    {
+        try
+        {
+            _bootstrap.Keep(content);
+            _unstored = null;
+        }
+        catch (StorageFailedException e) when (e.IsTransient)
+        {
+            if (_unstored is null) _log.Warning("the new topology is not stored yet; trying again each second: {0}", e.Message);
+            _unstored = content;
+        }
     }
 
     /// <summary>The meta shard's leader resolves name conflicts, by whether the current holder is reachable.</summary>
@@ -329,11 +354,11 @@ public sealed partial class DiscoveryActor : ReceiveActor, IWithTimers
         foreach (var holder in Topology.Nodes)
         {
             if (holder.Name != message.Node.Name || holder.Id == message.Node.Id) continue;
-            // A holder that runs under another name now has given this one up.
+            // A holder that runs under another name now has given this one up. One whose address the new node has does not run.
             bool holds = holder.Id == _settings.Self.Id
                 ? _settings.Self.Name == holder.Name
                 : _contacts.TryGetValue(holder.Id, out var contact) && now - contact.At <= NameHeldMicros
-                    && contact.Info.Node.Name == holder.Name;
+                    && contact.Info.Node.Name == holder.Name && contact.Info.Node.Remote != message.Node.Remote;
             if (!holds) continue;
             Sender.Tell(new AnnounceRefused($"the name {holder.Name} is in use by the running node {holder.Id} at {holder.Remote}: "
                 + "give this node another cluster.node-name"), Self);

@@ -38,7 +38,8 @@ public sealed class ShardActor : UntypedActor
                 _host.Receive(new ShardRequest(message, new ActorMailbox(Sender)));
                 break;
             case TopologySnapshot topology:
-                _host.Receive(new ShardPlacement(topology.Content.PlacementOf(_shard), topology.Regions) { Penalties = topology.Penalties });
+                var nodes = topology.Content.PlacementOf(_shard);
+                _host.Receive(new ShardPlacement(nodes, topology.Regions) { Penalties = topology.Penalties });
                 break;
             case SubscribeTopology subscribe:
                 _host.Meta?.Subscribe(new ActorMailbox(Context.Watch(subscribe.Subscriber)));

@@ -41,7 +41,7 @@ public sealed record ShardLedElsewhere(Guid Leader, long Term);
 internal sealed record ShardPlacement(ImmutableArray<Guid> Nodes, IReadOnlyDictionary<Guid, int> Regions)
 {
     /// <inheritdoc cref="Topology.TopologySnapshot.Penalties"/>
-    public IReadOnlyDictionary<Guid, int> Penalties { get; init; } = ImmutableDictionary<Guid, int>.Empty;
+    public IReadOnlyDictionary<Guid, int> Penalties { get; init; } = Topology.LeaderPenalties.None;
 }
 
 /// <summary>A message that expects a reply.</summary>

@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using Cluster.Actors.Shards.Core;
 
 namespace Cluster.Actors.Shards;
@@ -27,7 +26,7 @@ internal sealed class LeadershipTransfer(
     public bool HasWaiting => _commands.Count + _leavers.Count > 0;
 
     /// <inheritdoc cref="Topology.TopologySnapshot.Penalties"/>
-    public IReadOnlyDictionary<Guid, int> Penalties { get; set; } = ImmutableDictionary<Guid, int>.Empty;
+    public IReadOnlyDictionary<Guid, int> Penalties { get; set; } = Topology.LeaderPenalties.None;
 
     public int PenaltyOf(Guid node) => Penalties.GetValueOrDefault(node);
 

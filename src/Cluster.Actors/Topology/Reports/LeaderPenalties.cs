@@ -4,7 +4,7 @@ namespace Cluster.Actors.Topology;
 
 /// <summary>
 /// Finds the nodes that should not lead, because some clients cannot reach them through their own node (docs/design/membership.md).
-/// Each node computes its own penalty and reports it. So all nodes compare the same numbers, and leadership does not circle.
+/// Each node computes its own penalty and reports it. No node takes another's for less, so leadership does not circle.
 /// A penalty affects only the choice of leader, never safety.
 /// </summary>
 internal sealed class LeaderPenalties(Guid self)
@@ -18,6 +18,8 @@ internal sealed class LeaderPenalties(Guid self)
     /// <summary>When a node starts or dies, the others do not all notice at the same moment.</summary>
     private const long CutMicros = 2_000_000;
 
+    public static readonly IReadOnlyDictionary<Guid, int> None = new Dictionary<Guid, int>();
+
     private readonly Dictionary<Guid, NodeReport> _reports = [];
     private readonly Dictionary<Guid, long> _cutSince = [];
 
@@ -30,12 +32,31 @@ internal sealed class LeaderPenalties(Guid self)
     public int Own { get; private set; }
 
     /// <summary>The penalties above zero. The instance changes only when they do.</summary>
-    public IReadOnlyDictionary<Guid, int> All { get; private set; } = ImmutableDictionary<Guid, int>.Empty;
+    public IReadOnlyDictionary<Guid, int> All { get; private set; } = None;
 
     public void Take(NodeReport report) => _reports[report.Node] = report;
 
     /// <summary>Returns true if this node's report changes.</summary>
     public bool Review(TopologyContent content, Func<Guid, bool> isHeard, bool isCertificateRefused, long now)
+    {
+        bool isSettled = Own == 0 && Unheard.IsEmpty && All.Count == 0 && _cutSince.Count == 0;
+        return !(isSettled && !isCertificateRefused && AreAllLinked(content, isHeard))
+            && Recompute(content, isHeard, isCertificateRefused, now);
+    }
+
+    /// <summary>The usual case, which allocates nothing.</summary>
+    private bool AreAllLinked(TopologyContent content, Func<Guid, bool> isHeard)
+    {
+        foreach (var node in content.Nodes)
+        {
+            if (node.Id == self) continue;
+            if (!isHeard(node.Id) || _reports.GetValueOrDefault(node.Id) is { Penalty: > 0 } or { Unheard.IsEmpty: false }) return false;
+        }
+
+        return true;
+    }
+
+    private bool Recompute(TopologyContent content, Func<Guid, bool> isHeard, bool isCertificateRefused, long now)
     {
         ImmutableArray<Guid> others = [.. content.Nodes.Select(node => node.Id).Where(node => node != self)];
         ImmutableArray<Guid> unheard = [.. others.Where(node => !isHeard(node))];
@@ -56,9 +77,21 @@ internal sealed class LeaderPenalties(Guid self)
         bool isNews = own != Own || !unheard.SequenceEqual(Unheard);
         (Own, Unheard) = (own, unheard);
 
-        var all = _reports.Values.Where(report => report.Penalty > 0).ToDictionary(report => report.Node, report => report.Penalty);
-        if (own > 0) all[self] = own;
+        var all = _reports.Values
+            .Select(report => (report.Node, Penalty: Math.Max(report.Penalty, own > 0 ? Suspect(report, witnesses) : 0)))
+            .Append((Node: self, Penalty: own)).Where(node => node.Penalty > 0).ToDictionary();
         if (all.Count != All.Count || all.Except(All).Any()) All = all;
         return isNews;
+    }
+
+    /// <summary>
+    /// The penalty that a node will report if its links stay as they are. A node that returns has none at first, and is still no better
+    /// leader than this one.
+    /// </summary>
+    private int Suspect(NodeReport other, NodeReport[] witnesses)
+    {
+        var running = other.Unheard.Where(node => node == self || _reports.ContainsKey(node) || _cutSince.ContainsKey(node));
+        var deaf = witnesses.Where(witness => witness.Unheard.Contains(other.Node)).Select(witness => witness.Node);
+        return running.Union(deaf).Count() * CutLink;
     }
 }

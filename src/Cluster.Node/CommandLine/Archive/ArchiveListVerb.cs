@@ -39,8 +39,8 @@ internal static class ArchiveListVerb
         output.WriteLine($"{"shard",-10} {"records",-25} {"through",-28} snapshots");
         foreach (var shard in points.Shards)
         {
-            string records = shard.Newest is { } newest
-                ? string.Create(CultureInfo.InvariantCulture, $"{Lsn.Max(newest.StartMark.Lsn, Lsn.First)} to {newest.End}")
+            string records = shard.Chains.FirstOrDefault(chain => chain.End == shard.Newest!.End) is { } longest
+                ? string.Create(CultureInfo.InvariantCulture, $"{Lsn.Max(longest.StartMark.Lsn, Lsn.First)} to {longest.End}")
                 : "none";
             string through = shard.Newest is { } last ? RestorePlanner.Moment(shard.Times.CompleteThrough(last.End)) : "-";
             output.WriteLine($"{ArchiveNames.Shard(shard.Shard),-10} {records,-25} {through,-28} "

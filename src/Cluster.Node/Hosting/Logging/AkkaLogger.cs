@@ -11,7 +11,7 @@ namespace Cluster.Node.Hosting;
 /// <summary>
 /// The Akka logger named in reference.conf. It forwards events to the node's log, or drops them without a <see cref="NodeLogSetup"/>.
 /// </summary>
-public sealed class AkkaLogger : ReceiveActor
+public sealed class AkkaLogger : UntypedActor
 {
     private const string Remoting = "remoting";
 
@@ -30,8 +30,16 @@ public sealed class AkkaLogger : ReceiveActor
     {
         var setup = Context.System.Settings.Setup.Get<NodeLogSetup>();
         _logs = setup.HasValue ? setup.Value.Logs : NullLoggerFactory.Instance;
-        Receive<InitializeLogger>(_ => Sender.Tell(new LoggerInitialized()));
-        Receive<LogEvent>(Write);
+    }
+
+    protected override void OnReceive(object message)
+    {
+        switch (message)
+        {
+            case InitializeLogger: Sender.Tell(new LoggerInitialized()); break;
+            case LogEvent logEvent: Write(logEvent); break;
+            default: Unhandled(message); break;
+        }
     }
 
     private void Write(LogEvent entry)

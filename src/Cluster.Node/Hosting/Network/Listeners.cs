@@ -67,7 +67,7 @@ internal sealed class Listeners : IAsyncDisposable
             respOptions = listen;
             listen.Use(clientGate.Wrap);
             // New connections get the current certificate. Open ones are not affected by a renewal.
-            if (settings.RespTls) listen.UseHttps(TlsOf(() => health.Certificate!.Chain));
+            if (settings.RespTls) UseTlsForClients(listen, health);
             listen.Run(new RespConnectionHandler(resp, logs).OnConnectedAsync);
         });
         kestrel.Listen(httpAddress, listen =>
@@ -75,7 +75,7 @@ internal sealed class Listeners : IAsyncDisposable
             httpOptions = listen;
             listen.Use(httpGate.Wrap);
             listen.Protocols = HttpProtocols.Http1;
-            if (settings.EnableSsl) OptionalTls.Use(listen, TlsOf(() => health.PeerTls!.Certificate), () => health.PeerTls is not null);
+            if (settings.EnableSsl) OfferTlsForHttp(listen, health);
         });
 
         var server = new KestrelServer(Options.Create(kestrel), transports, logs);
@@ -146,6 +146,13 @@ internal sealed class Listeners : IAsyncDisposable
         return (new ConnectionGate(() => resp.Guard.Limits.ConnectionsMax, toClient, resp.Metrics),
             new ConnectionGate(() => capacity.Http, toHttp, resp.Metrics));
     }
+
+    // These are methods of their own so that a node without TLS does not load its libraries.
+    private static void UseTlsForClients(ListenOptions listen, NodeHealth health) =>
+        listen.UseHttps(TlsOf(() => health.Certificate!.Chain));
+
+    private static void OfferTlsForHttp(ListenOptions listen, NodeHealth health) =>
+        OptionalTls.Use(listen, TlsOf(() => health.PeerTls!.Certificate), () => health.PeerTls is not null);
 
     private static TlsHandshakeCallbackOptions TlsOf(Func<SslStreamCertificateContext> certificate) => new()
     {

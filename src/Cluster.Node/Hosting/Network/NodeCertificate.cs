@@ -26,6 +26,8 @@ internal sealed class NodeCertificate : IDisposable
     private readonly TimeProvider _time;
     private readonly Lock _logging = new();
     private volatile SslStreamCertificateContext _chain;
+    private readonly Lock _judging = new();
+    private X509Certificate2Collection? _roots;
     private volatile bool _isUntrusted;
     private (DateTime NotAfter, bool HasExpired) _reported;
     private long _reportedAt;
@@ -53,12 +55,20 @@ internal sealed class NodeCertificate : IDisposable
 
     public DateTime NotAfter => Current.NotAfter.ToUniversalTime();
 
-    /// <summary>The roots by which peers judge a renewed certificate. Null: those of the machine.</summary>
-    public X509Certificate2Collection? Roots { get; set; }
+    /// <summary>This node does not trust its authority, so peers will hardly do so.</summary>
+    public bool IsUntrusted => _isUntrusted;
 
-    /// <summary>Peers that verify will refuse it: its time is not valid, or it was renewed by an authority that is not trusted.</summary>
+    /// <summary>Peers that verify will refuse it: its time is not valid, or its authority is not trusted.</summary>
     public bool IsRefused =>
         Verify && (_isUntrusted || _time.GetUtcNow() is var now && (now >= NotAfter || now < Current.NotBefore));
+
+    /// <summary>Checks the certificate as peers will. Reading the machine's roots takes a while, so it does not wait.</summary>
+    /// <param name="roots">Null: those of the machine.</param>
+    public void ShowToPeers(X509Certificate2Collection? roots)
+    {
+        lock (_judging) _roots = roots;
+        _ = Task.Factory.StartNew(JudgeAuthority, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+    }
 
     public void Dispose()
     {
@@ -72,16 +82,32 @@ internal sealed class NodeCertificate : IDisposable
         {
             var renewed = Load(_files, mayHaveExpired: false);
             if (ThumbprintsOf(renewed).SequenceEqual(ThumbprintsOf(_chain))) return;
+            var (nameBefore, name) = (RemotingTls.NameOf(_chain), RemotingTls.NameOf(renewed));
             _chain = renewed; // handshakes in progress still use the previous one
             _log.LogInformation("the certificate {File} was renewed: valid until {NotAfter:u}", _files.Certificate, NotAfter);
-            _isUntrusted = Verify && !IsTrusted(renewed);
-            if (_isUntrusted)
-                _log.LogWarning("this node does not trust the authority of its new certificate {File} ({Issuer}): "
-                    + "other nodes and clients with the same trust will refuse new connections", _files.Certificate, Current.Issuer);
+            if (Verify && name != nameBefore)
+                _log.LogWarning("the first DNS name of the certificate {File} is now {Name}, not {Before}: new connections between nodes "
+                    + "fail unless each certificate has the first name of every other", _files.Certificate, name, nameBefore);
+            if (Current.NotBefore > _time.GetUtcNow())
+                _log.LogWarning("the certificate {File} is not valid before {NotBefore:u}: until then new connections to this node fail",
+                    _files.Certificate, Current.NotBefore.ToUniversalTime());
+            JudgeAuthority();
         }
         catch (SettingsException e)
         {
             _log.LogError("the previous certificate stays in use, valid until {NotAfter:u}: {Cause}", NotAfter, e.Message);
+        }
+    }
+
+    private void JudgeAuthority()
+    {
+        lock (_judging)
+        {
+            _isUntrusted = Verify && !IsTrusted(_chain);
+            if (_isUntrusted)
+                _log.LogWarning("this node does not trust the authority of its certificate {File} ({Issuer}): other nodes and clients "
+                    + "with the same trust will refuse new connections. Check the file and SSL_CERT_FILE",
+                    _files.Certificate, Current.Issuer);
         }
     }
 
@@ -106,7 +132,7 @@ internal sealed class NodeCertificate : IDisposable
 
     private bool IsTrusted(SslStreamCertificateContext certificate)
     {
-        using var chain = new X509Chain { ChainPolicy = RemotingTls.PolicyOf(Roots) ?? new X509ChainPolicy() };
+        using var chain = new X509Chain { ChainPolicy = RemotingTls.PolicyOf(_roots) ?? new X509ChainPolicy() };
         chain.ChainPolicy.RevocationMode = X509RevocationMode.NoCheck;
         chain.ChainPolicy.DisableCertificateDownloads = true;
         chain.ChainPolicy.VerificationFlags = X509VerificationFlags.IgnoreNotTimeValid;

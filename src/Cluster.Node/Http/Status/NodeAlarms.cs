@@ -12,7 +12,8 @@ internal static class NodeAlarms
     private static readonly TimeSpan CertificateNotice = TimeSpan.FromDays(7);
 
     public static string[] Of(RespServices resp, NodeHealth health) =>
-        [.. OfProcess(health).Concat(resp.Backend is { } backend ? OfData(backend, resp.NodeId) : [])
+        [.. OfProcess(health, hasPeers: resp.Topology.Current.Nodes.Length > 1)
+            .Concat(resp.Backend is { } backend ? OfData(backend, resp.NodeId) : [])
             .Select(alarm => $"{resp.NodeName}: {alarm}")];
 
     /// <summary>One line for all shards that have the same alarm; none without shards.</summary>
@@ -24,7 +25,7 @@ internal static class NodeAlarms
         return [$"{(all.Length == 1 ? "shard" : "shards")} {string.Join(", ", all.Take(ShardsListedMax))}{more}: {alarm}"];
     }
 
-    private static IEnumerable<string> OfProcess(NodeHealth health)
+    private static IEnumerable<string> OfProcess(NodeHealth health, bool hasPeers)
     {
         if (health.NotReadyBecause is { } cause) yield return $"not ready: {cause}";
         if (health.Space?.Shortage is not null) yield return "the disk is nearly full";
@@ -32,6 +33,7 @@ internal static class NodeAlarms
         if (health.Shards is { HasCutLink: true }) yield return "it has no link with a node that runs; its log names that node";
         if (health.Certificate?.NotAfter.ToUniversalTime() is { } end && end - DateTime.UtcNow < CertificateNotice)
             yield return $"the certificate is not valid after {end:u}";
+        if (hasPeers && health.Certificate is { IsUntrusted: true }) yield return "it does not trust the authority of its own certificate";
         foreach (string alarm in health.Sqlite?.Alarms ?? []) yield return alarm;
         foreach (string alarm in health.Buckets is { IsValueCreated: true } buckets ? buckets.Value.Alarms : []) yield return alarm;
     }

@@ -9,7 +9,7 @@ namespace Cluster.Node.Http;
 /// <summary>
 /// Merges all nodes' views of the topology. A node has first-hand state only for its own replicas and the shards it leads, so each
 /// replica's state is taken from its own node. If that node is unreachable, the state comes from the leader with the highest term, and the
-/// replica does not count as replicating.
+/// replica does not count as replicating. Nor does one whose node does not know the newest leader.
 /// </summary>
 internal sealed class TopologyGatherer(Guid self, ITopologyView local, SharedSecrets secrets) : IDisposable
 {
@@ -52,19 +52,26 @@ internal sealed class TopologyGatherer(Guid self, ITopologyView local, SharedSec
                 ? Find(leading, shard.Shard) ?? newest
                 : newest;
             var replicas = ImmutableArray.CreateBuilder<ReplicaStatus>(leader.Replicas.Length);
-            foreach (var replica in leader.Replicas) replicas.Add(StatusOf(replica, shard.Shard, views));
+            foreach (var replica in leader.Replicas) replicas.Add(StatusOf(replica, newest, views));
             shards.Add(newest with { CommitLsn = commit, Replicas = replicas.ToImmutable() });
         }
 
         return own with { Shards = shards.MoveToImmutable() };
     }
 
-    private static ReplicaStatus StatusOf(ReplicaStatus hearsay, int shard, IReadOnlyDictionary<Guid, TopologyView> views)
+    private static ReplicaStatus StatusOf(ReplicaStatus hearsay, ShardView newest, IReadOnlyDictionary<Guid, TopologyView> views)
     {
         if (!views.TryGetValue(hearsay.Node, out var view)) return hearsay with { State = ShardState.Recovering };
-        if (Find(view, shard) is { } known)
-            foreach (var replica in known.Replicas)
-                if (replica.Node == hearsay.Node) return replica;
+        if (Find(view, newest.Shard) is not { } known) return hearsay with { State = ShardState.Recovering };
+        bool isCutOff = newest.Leader is not null && (known.Leader, known.Term) != (newest.Leader, newest.Term);
+        foreach (var replica in known.Replicas)
+        {
+            if (replica.Node != hearsay.Node) continue;
+            return isCutOff && replica.State is ShardState.Replicating or ShardState.Leading
+                ? replica with { State = ShardState.CatchingUp }
+                : replica;
+        }
+
         return hearsay with { State = ShardState.Recovering };
     }
 

@@ -1,3 +1,5 @@
+using System.Net;
+using System.Net.Sockets;
 using System.Text.Json;
 using Cluster.Node.CommandLine;
 using Cluster.Node.Configuration;
@@ -33,6 +35,18 @@ public sealed class StatusVerbTests : IDisposable
         var self = await node.Ready.WaitAsync(TimeSpan.FromSeconds(60));
         Assert.StartsWith("127.0.0.1:", self.Http);
         Assert.Contains("CLUSTER_SECRET", await RunAsync(2, "status", "--http", self.Http));
+    }
+
+    [Fact]
+    public async Task A_server_without_the_route_is_named_as_an_older_release()
+    {
+        using var server = new TcpListener(IPAddress.Loopback, 0);
+        server.Start();
+        var asking = RunAsync(2, "status", "--http", server.LocalEndpoint.ToString()!);
+        using var connection = await server.AcceptSocketAsync();
+        await connection.ReceiveAsync(new byte[4096]);
+        await connection.SendAsync("HTTP/1.1 404 Not Found\r\nContent-Length: 0\r\n\r\n"u8.ToArray());
+        Assert.Contains("older release", await asking);
     }
 
     [Fact]

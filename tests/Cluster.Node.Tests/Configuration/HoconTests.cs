@@ -59,6 +59,8 @@ public class HoconTests
     [InlineData("cluster.shards = many")]
     [InlineData("cluster.shard = 3")]
     [InlineData("akka.loglevel = verbose")]
+    [InlineData("cluster.node-name = alpha;")]
+    [InlineData("akka.cluster.seed-nodes = [\"127.0.0.1:4053\"]")]
     public void A_wrong_key_or_value_names_its_line_also_in_UTF16(string setting)
     {
         using var folder = new TemporaryFolder();

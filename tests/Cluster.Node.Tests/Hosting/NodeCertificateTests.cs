@@ -49,6 +49,37 @@ public class NodeCertificateTests
     }
 
     [Fact]
+    public async Task A_certificate_for_peers_is_judged_at_the_start_by_the_configured_roots()
+    {
+        using var folder = new TemporaryFolder();
+        var (certificate, key, _) = Issue();
+        var log = new LogSignals();
+        using var shown = new NodeCertificate(new TlsFiles(folder.File("node.pem", $"{certificate}\n{key}"), "", "", Verify: true), log);
+
+        await shown.ShowToPeers([X509Certificate2.CreateFromPem(certificate)]);
+        Assert.False(shown.IsRefused || log.Warned.IsCompleted);
+        await shown.ShowToPeers([X509Certificate2.CreateFromPem(Issue().Certificate)]);
+        Assert.True(shown.IsRefused && log.Warned.IsCompleted);
+    }
+
+    [Theory]
+    [InlineData("other.example", -1)]
+    [InlineData("cluster.internal", 1)]
+    public async Task A_renewal_with_another_name_or_a_later_start_gets_a_warning(string name, int validFromDay)
+    {
+        using var folder = new TemporaryFolder();
+        var (first, second) = (Issue(), Issue(name, validFromDay));
+        var files = new TlsFiles(folder.File("node.pem", $"{first.Certificate}\n{first.Key}"), "", "", Verify: true);
+        var log = new LogSignals();
+        using var shown = new NodeCertificate(files, log);
+        await shown.ShowToPeers([X509Certificate2.CreateFromPem(first.Certificate), X509Certificate2.CreateFromPem(second.Certificate)]);
+        Assert.False(log.Warned.IsCompleted);
+
+        File.Move(folder.File("node.new", $"{second.Certificate}\n{second.Key}"), files.Certificate, overwrite: true);
+        await log.Warned.WaitAsync(Patience);
+    }
+
+    [Fact]
     public async Task Expiry_is_logged_when_it_happens()
     {
         using var folder = new TemporaryFolder();
@@ -64,11 +95,11 @@ public class NodeCertificateTests
         await log.Reported.WaitAsync(Patience);
     }
 
-    private static (string Certificate, string Key, string Thumbprint) Issue()
+    private static (string Certificate, string Key, string Thumbprint) Issue(string name = "cluster.internal", int validFromDay = -1)
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-        using var certificate = new CertificateRequest("CN=cluster.internal", key, HashAlgorithmName.SHA256)
-            .CreateSelfSigned(DateTimeOffset.UtcNow.AddDays(-1), DateTimeOffset.UtcNow.AddDays(30));
+        using var certificate = new CertificateRequest($"CN={name}", key, HashAlgorithmName.SHA256)
+            .CreateSelfSigned(DateTimeOffset.UtcNow.AddDays(validFromDay), DateTimeOffset.UtcNow.AddDays(30));
         return (certificate.ExportCertificatePem(), key.ExportPkcs8PrivateKeyPem(), certificate.Thumbprint);
     }
 }

@@ -207,6 +207,37 @@ public sealed class SocketTransportTests : IAsyncLifetime, IAssociationEventList
     }
 
     [Fact]
+    public async Task The_next_process_at_an_address_is_greeted_although_the_last_one_refused()
+    {
+        using var first = new TcpListener(IPAddress.Loopback, 0);
+        first.Start();
+        var endpoint = (IPEndPoint)first.LocalEndpoint;
+        var address = _address.WithPort(endpoint.Port);
+        await RefuseGreetingAsync(first);
+        await Assert.ThrowsAsync<InvalidAssociationException>(() => _transport.Associate(address));
+        using var second = new TcpListener(endpoint);
+        second.Start();
+        await RefuseGreetingAsync(second);
+
+        async Task RefuseGreetingAsync(TcpListener listener)
+        {
+            var dialling = _transport.Associate(address);
+            await using var peer = new NetworkStream(await listener.AcceptSocketAsync(Patience), ownsSocket: true);
+            peer.Socket.Shutdown(SocketShutdown.Send);
+            Assert.NotNull(await Greeting.ReadAsync(peer, Patience));
+            await Assert.ThrowsAsync<InvalidAssociationException>(() => dialling);
+            listener.Stop();
+        }
+    }
+
+    [Fact]
+    public async Task A_greeting_of_an_impossible_length_is_refused_after_four_bytes()
+    {
+        using var bytes = new MemoryStream([0xff, 0xff, 0xff, 0x7f]);
+        await Assert.ThrowsAsync<InvalidDataException>(() => Greeting.ReadAsync(bytes, Patience));
+    }
+
+    [Fact]
     public async Task A_node_that_is_dialled_by_another_name_is_refused_with_its_own_address()
     {
         await Assert.ThrowsAsync<InvalidAssociationException>(() => _transport.Associate(_address.WithHost("localhost")));

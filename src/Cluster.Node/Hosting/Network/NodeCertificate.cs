@@ -62,12 +62,12 @@ internal sealed class NodeCertificate : IDisposable
     public bool IsRefused =>
         Verify && (_isUntrusted || _time.GetUtcNow() is var now && (now >= NotAfter || now < Current.NotBefore));
 
-    /// <summary>Checks the certificate as peers will. Reading the machine's roots takes a while, so it does not wait.</summary>
+    /// <summary>Checks the certificate as peers will. Reading the machine's roots takes a while, so it has a thread.</summary>
     /// <param name="roots">Null: those of the machine.</param>
-    public void ShowToPeers(X509Certificate2Collection? roots)
+    public Task ShowToPeers(X509Certificate2Collection? roots)
     {
         lock (_judging) _roots = roots;
-        _ = Task.Factory.StartNew(JudgeAuthority, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+        return Task.Factory.StartNew(JudgeAuthority, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
     }
 
     public void Dispose()

@@ -45,7 +45,7 @@ internal sealed class RemotingCertificate : IDisposable
                 var file = _owned ?? ofNode
                     ?? throw new SettingsException("akka.remote.dot-netty.tcp.enable-ssl = on needs cluster.tls.certificate");
                 verifies = file.Verify;
-                file.ShowToPeers(roots);
+                _ = file.ShowToPeers(roots);
                 current = () => file.Chain;
                 isRefused = () => file.IsRefused;
             }

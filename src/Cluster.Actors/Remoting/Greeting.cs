@@ -30,11 +30,11 @@ internal sealed record Greeting(int Version, Address? Origin)
         int count = await stream.ReadAtLeastAsync(head, sizeof(int), throwOnEndOfStream: false, cancellation).ConfigureAwait(false);
         if (count < sizeof(int)) return null;
         int restBytes = BinaryPrimitives.ReadInt32LittleEndian(head) - (HeadBytes - sizeof(int));
-        if (restBytes is < 0 or > FrameBytesMax) throw Foreign();
+        if (restBytes is < sizeof(int) - HeadBytes or > FrameBytesMax) throw Foreign();
         count += await stream.ReadAtLeastAsync(head.AsMemory(count), HeadBytes - count, throwOnEndOfStream: false, cancellation)
             .ConfigureAwait(false);
         if (count < HeadBytes) return null;
-        if (!head.AsSpan(5).StartsWith(Magic)) throw Foreign();
+        if (restBytes < 0 || !head.AsSpan(5).StartsWith(Magic)) throw Foreign();
         var rest = new byte[restBytes];
         await stream.ReadExactlyAsync(rest, cancellation).ConfigureAwait(false);
         return new Greeting(head[^1], OriginIn(rest));

@@ -126,6 +126,14 @@ public class CertificateScenarios(ITestOutputHelper output)
             output.WriteLine($"longest pause: {load.LongestPause.TotalMilliseconds:F0} ms");
             Assert.Equal(0, load.Closed);
             Assert.All(cluster.All, node => Assert.Empty(node.Log.Find(0, "new ActorSystem")));
+
+            // The first cannot join while the third is a member, whichever of the two leads the meta shard.
+            await cluster.All[0].KillAsync();
+            await cluster.All[0].StartAsync();
+            await third.KillAsync();
+            foreach (var witness in sound)
+                await Poll.UntilAsync($"{witness.Name} sees both as up", async () =>
+                    (await witness.TopologyAsync()).Nodes.Count(node => node.Status == "up") == 2 ? null : "not so", Poll.Seldom);
         }
         catch
         {

@@ -34,7 +34,19 @@ public class CutLinkScenarios(ITestOutputHelper output)
             await direct.SendAsync([["CLUSTER", "TRANSFER", "0", ends[0].Name]]);
             Assert.StartsWith("TRYAGAIN not every node can connect", (await direct.ReceiveAsync(1))[0].Text);
 
+            await Poll.UntilAsync("Akka notices", () => ends[0].Log.Find(0, "as UNREACHABLE").Length > 0);
+            await middle.KillAsync();
+            await middle.StartAsync();
+            await Poll.UntilAsync("an end sees the middle lead again, and not as failed", async () =>
+            {
+                var topology = await ends[0].TopologyAsync();
+                string status = topology.Nodes.Single(node => node.Name == middle.Name).Status;
+                return status is "up" or "joining" ? topology.NotLedBy([middle.Name]) : status;
+            }, Poll.Seldom);
+            Assert.All(ends, end => Assert.Empty(end.Log.Find(0, "new ActorSystem")));
+
             cluster.Network.Heal();
+            await cluster.AreMembersAsync();
             await Poll.UntilAsync(
                 "each node leads again", async () => (await middle.TopologyAsync()).LedBy(middle.Name) == 2 ? null : "not so", Poll.Seldom);
         }

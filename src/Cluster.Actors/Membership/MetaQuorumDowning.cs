@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Cluster;
 using Akka.Event;
+using Cluster.Actors.Shards;
 using Cluster.Actors.Topology;
 
 namespace Cluster.Actors.Membership;
@@ -40,10 +41,14 @@ internal sealed class DowningActor : UntypedActor, IWithTimers
 {
     private static readonly TimeSpan TickInterval = TimeSpan.FromMilliseconds(500);
 
+    /// <summary>15 s, which is more than a join takes.</summary>
+    private const int OutsiderTicksMax = 30;
+
     private readonly NodeExtension _extension;
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly Dictionary<UniqueAddress, long> _unreachableSince = [];
     private long _round;
+    private int _ticksAsOutsider;
 
     public DowningActor(NodeExtension extension)
     {
@@ -58,6 +63,7 @@ internal sealed class DowningActor : UntypedActor, IWithTimers
         {
             case Tick: OnTick(); break;
             case MetaLeadership leadership: OnLeadership(leadership); break;
+            case ReadyToLeave: break;
             default: Unhandled(message); break;
         }
     }
@@ -67,6 +73,14 @@ internal sealed class DowningActor : UntypedActor, IWithTimers
     private void OnTick()
     {
         if (_extension.Context is not { } node) return;
+        PassOnUnlessMember(node);
+        // A leader with a penalty cannot tell who is dead, and is about to be relieved. The next one starts its own count.
+        if (!node.LeadsMeta || node.Topology?.Penalties.ContainsKey(node.Contact.Self.Id) == true)
+        {
+            _unreachableSince.Clear();
+            return;
+        }
+
         long now = Environment.TickCount64;
         var unreachable = Unreachable(AkkaCluster.Get(Context.System));
         var known = new HashSet<UniqueAddress>();
@@ -82,7 +96,16 @@ internal sealed class DowningActor : UntypedActor, IWithTimers
         foreach (var member in _unreachableSince.Keys.ToArray())
             if (!known.Contains(member)) _unreachableSince.Remove(member);
 
-        if (due && node.LeadsMeta) node.MetaShard?.Tell(new ConfirmMetaLeadership(++_round), Self);
+        if (due) node.MetaShard?.Tell(new ConfirmMetaLeadership(++_round), Self);
+    }
+
+    /// <summary>A leader outside the Akka cluster can down no member, and its own join may wait for just that.</summary>
+    private void PassOnUnlessMember(NodeContext node)
+    {
+        _ticksAsOutsider = node.LeadsMeta && !AkkaCluster.Get(Context.System).IsUp ? _ticksAsOutsider + 1 : 0;
+        if (_ticksAsOutsider < OutsiderTicksMax) return;
+        _ticksAsOutsider = 0;
+        node.MetaShard?.Tell(TransferBeforeLeaving.Instance, Self);
     }
 
     private void OnLeadership(MetaLeadership message)

@@ -24,7 +24,7 @@ public sealed partial class TopologyActor
     private void ReviewPenalties(long now)
     {
         var cutBefore = _penalties.Cut;
-        if (!_penalties.Review(_content, Hears, _tls?.IsRefused() == true, now)) return;
+        if (!_penalties.Review(_content, _tls?.IsRefused() == true, now)) return;
         _reportedAt = long.MinValue / 2;
         foreach (var node in _content.Nodes)
             if (_penalties.Cut.Contains(node.Id) && !cutBefore.Contains(node.Id))
@@ -50,8 +50,7 @@ public sealed partial class TopologyActor
 
     private void OnReport(NodeReport report)
     {
-        if (_content.Find(report.Node) is not { } node) return;
-        _penalties.Take(report);
+        if (_content.Find(report.Node) is not { } node || !_penalties.Take(report, _content, _clock.Now)) return;
         if (!_node.Members.Take(report, _clock.Now, OnMembersChanged)) Sender.Tell(new NodeReportRequest(), Self);
         ContinueRaise();
         if (report.Epoch < _content.Epoch && _node.LeadsMeta && !_node.Members[ShardId.Meta].Voters.Contains(report.Node)) Push(node);

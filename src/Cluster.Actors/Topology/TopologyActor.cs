@@ -209,8 +209,10 @@ public sealed partial class TopologyActor : UntypedActor, IWithTimers
             foreach (var member in state.Members)
             {
                 if (member.Address.ToString() != node.Remote) continue;
-                // Akka reports a member as unreachable if any one node cannot reach it.
-                status = state.Unreachable.Contains(member) && !Hears(node.Id) ? NodeStatus.Unreachable : StatusOf(member.Status);
+                // Akka reports a member as unreachable if any one node cannot reach it. Until all can, it removes no downed member,
+                // and so cannot admit the next process at that address.
+                if (Hears(node.Id)) status = member.Status == MemberStatus.Down ? NodeStatus.Joining : StatusOf(member.Status);
+                else status = state.Unreachable.Contains(member) ? NodeStatus.Unreachable : StatusOf(member.Status);
                 break;
             }
 

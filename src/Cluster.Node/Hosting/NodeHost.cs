@@ -345,7 +345,8 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
             await timer.WaitForNextTickAsync().ConfigureAwait(false);
         }
 
-        while (MayWait() && LeaderlessShards(shards.Directory) > 0) await timer.WaitForNextTickAsync().ConfigureAwait(false);
+        while (MayWait() && (LeaderlessShards(shards.Directory) > 0 || availability.LacksLinkToLeader))
+            await timer.WaitForNextTickAsync().ConfigureAwait(false);
         // Once this node is ready, others may stop and transfer their shards to it. A failed warm-up only costs latency.
         await prepared.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (prepared.Exception is { } failure)

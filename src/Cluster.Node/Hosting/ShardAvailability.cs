@@ -11,6 +11,9 @@ internal sealed class ShardAvailability(NodeContext node, ShardDirectory directo
     /// <summary>Whether every shard's leader is known, even if the local replica is still opening.</summary>
     public bool KnowsAllLeaders => Cells(from: 0).All(cell => LeaderOf(cell) is not null);
 
+    /// <summary>A node that has just joined may learn of a leader before it has a link with it.</summary>
+    public bool LacksLinkToLeader => Cells(from: 0).Any(cell => LeaderOf(cell) is { } leader && IsUnlinked(leader));
+
     public bool HasCutLink => node.Topology?.HasCutLink(node.Contact.Self.Id) == true;
 
     /// <summary>The leader according to the running local replica, or else according to the node reports.</summary>

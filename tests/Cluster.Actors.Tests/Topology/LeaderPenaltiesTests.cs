@@ -13,6 +13,7 @@ public class LeaderPenaltiesTests
     private readonly TopologyContent _content;
     private readonly LeaderPenalties[] _nodes;
     private readonly HashSet<(int From, int To)> _cut = [];
+    private readonly bool[] _counts = new bool[3];
     private int _refused = -1, _older = -1;
     private long _now;
 
@@ -21,7 +22,7 @@ public class LeaderPenaltiesTests
         _content = TopologyContent.Initial(
             Guid.NewGuid(), 4, 3, [.. _ids.Select(id => ControlSamples.Node with { Id = id, Name = $"{id}" })]);
         _nodes = [.. _ids.Select(id => new LeaderPenalties(id))];
-        Run(steps: 2);
+        Run(steps: 3);
     }
 
     [Theory]
@@ -31,12 +32,12 @@ public class LeaderPenaltiesTests
     {
         _cut.Add((1, 2));
         if (bothWays) _cut.Add((2, 1));
-        Run(steps: 8);
+        Run(steps: 13);
         Assert.Equal([0, 2, 2], PenaltiesSeenBy(0));
         Assert.Equal([_ids[2]], _nodes[1].Cut.ToArray());
 
         _cut.Clear();
-        Run(steps: 3);
+        Run(steps: 5);
         Assert.All(_nodes, node => Assert.Empty(node.All));
     }
 
@@ -44,12 +45,13 @@ public class LeaderPenaltiesTests
     public void A_node_that_dies_causes_no_penalty_although_one_survivor_notices_later()
     {
         _cut.UnionWith([(2, 0), (0, 2)]);
-        Run(steps: 3);
-        Assert.All(_nodes, node => Assert.Equal(0, node.Own));
-
+        Run(steps: 2);
         _cut.UnionWith([(2, 1), (1, 2)]);
-        Run(steps: 20);
-        Assert.All(_nodes, node => Assert.Empty(node.All));
+        for (int step = 0; step < 20; step++)
+        {
+            Run(steps: 1);
+            Assert.All(_nodes, node => Assert.Empty(node.All));
+        }
     }
 
     [Fact]
@@ -60,7 +62,7 @@ public class LeaderPenaltiesTests
         Assert.Equal([0, 0, 1], PenaltiesSeenBy(0));
 
         _cut.Add((1, 2));
-        Run(steps: 8);
+        Run(steps: 13);
         Assert.Equal([0, 2, 3], PenaltiesSeenBy(0));
     }
 
@@ -69,11 +71,24 @@ public class LeaderPenaltiesTests
     {
         _cut.UnionWith([(2, 0), (0, 2), (2, 1), (1, 2)]);
         _refused = 1;
-        Run(steps: 8);
+        Run(steps: 13);
         _cut.ExceptWith([(2, 1), (1, 2)]);
         Run(steps: 3);
         Assert.Equal(0, _nodes[2].Own);
         Assert.Equal([2, 1, 2], PenaltiesSeenBy(1));
+    }
+
+    [Fact]
+    public void A_node_that_hears_no_other_counts_as_dead_and_causes_no_penalty()
+    {
+        _cut.UnionWith([(0, 2), (1, 2)]);
+        Run(steps: 13);
+        Assert.Equal([true, true, false], _counts);
+        Assert.All(_nodes, node => Assert.Empty(node.All));
+
+        _cut.Clear();
+        Run(steps: 2);
+        Assert.Equal([true, true, true], _counts);
     }
 
     [Fact]
@@ -83,6 +98,14 @@ public class LeaderPenaltiesTests
         _cut.UnionWith([(2, 0), (0, 2), (2, 1), (1, 2)]);
         Run(steps: 20);
         Assert.Empty(_nodes[0].All);
+    }
+
+    [Fact]
+    public void An_older_build_is_no_better_than_a_node_with_a_penalty()
+    {
+        (_older, _refused) = (1, 2);
+        Run(steps: 2);
+        Assert.Equal([0, 1, 1], PenaltiesSeenBy(2));
     }
 
     [Fact]
@@ -102,14 +125,14 @@ public class LeaderPenaltiesTests
         for (int step = 0; step < steps; step++, _now += StepMicros)
         {
             for (int to = 0; to < _ids.Length; to++)
-                _nodes[to].Review(_content, node => !_cut.Contains((Array.IndexOf(_ids, node), to)), to == _refused, _now);
+                _nodes[to].Review(_content, to == _refused, _now);
             for (int from = 0; from < _ids.Length; from++)
             {
                 var report = from == _older
                     ? new NodeReport(_ids[from], 1, _content.Epoch, 0, 1, [])
                     : new NodeReport(_ids[from], 1, _content.Epoch, 0, 1, [], Penalty: _nodes[from].Own, Unheard: _nodes[from].Unheard);
                 for (int to = 0; to < _ids.Length; to++)
-                    if (to != from && !_cut.Contains((from, to))) _nodes[to].Take(report);
+                    if (to != from && !_cut.Contains((from, to))) _counts[from] = _nodes[to].Take(report, _content, _now);
             }
         }
     }

@@ -48,6 +48,7 @@ public sealed class JoinCore(NodeEntry self)
 
     private readonly Dictionary<Guid, (ContactInfo Info, long At)> _contacts = [];
     private readonly Dictionary<Guid, long> _granted = [];
+    private readonly Dictionary<Guid, long> _answeredAt = [];
     private Guid _grantedTo;
     private long _grantedAt = long.MinValue / 2;
     private long _elsewhereSince = long.MaxValue;
@@ -56,15 +57,22 @@ public sealed class JoinCore(NodeEntry self)
     public void Heard(ContactInfo info, long now)
     {
         if (info.Node.Id != self.Id) _contacts[info.Node.Id] = (info, now);
+        if (info.IsAnswer) _answeredAt[info.Node.Id] = now;
     }
 
     /// <summary>Address of a formed cluster of this cluster id that a peer is in, or "".</summary>
     public string FormedElsewhere(TopologyContent topology, long now)
     {
-        foreach (var (_, contact) in _contacts)
-            if (IsFresh(contact.At, now) && contact.Info.ClusterId == topology.ClusterId && contact.Info.Formed.Length > 0)
-                return contact.Info.Formed;
-        return "";
+        string formed = "";
+        foreach (var (node, contact) in _contacts)
+        {
+            if (!IsFresh(contact.At, now) || contact.Info.ClusterId != topology.ClusterId || contact.Info.Formed.Length == 0) continue;
+            // A peer that has not answered may be one that this node cannot dial.
+            if (_answeredAt.TryGetValue(node, out long at) && IsFresh(at, now)) return contact.Info.Formed;
+            if (formed.Length == 0) formed = contact.Info.Formed;
+        }
+
+        return formed;
     }
 
     /// <param name="joined">This node is a member of an Akka cluster with these node ids; empty while it is not Up in one.</param>

@@ -35,7 +35,9 @@ internal sealed class ReplicaParts
         Receiver = new RecordReceiver(context, Freshness, Resync);
         Divergence = new Divergence(context, local);
         LargeValues = new LargeValueReceiver(context);
-        Slots = new ReplicaSlots(context, services.SlotPolicies, options.WalKeepBytes, Waiting, Parking);
+        // For a slot, 0 would mean no limit. The log is released in whole segments anyway.
+        long slotBytes = options.WalKeepBytes > 0 ? options.WalKeepBytes : options.SegmentBytes;
+        Slots = new ReplicaSlots(context, services.SlotPolicies, slotBytes, Waiting, Parking);
         Retention = new LogRetention(context, Registry, options.WalKeepBytes);
 
         Sweep = new ExpirySweep(store, services.Hybrid, evaluator.Watched, Events, services.Workers, mailbox);

@@ -94,7 +94,9 @@ internal sealed class Resync(ReplicaContext context, LocalShard local, SnapshotF
         if (isNew)
         {
             _cell.Resyncs.Needed(empty: _store.LastLsn.IsNone, numbers);
-            context.Journal.Error(null, $"cannot catch up from the leader's log: {numbers}; local reads are stale until the resync ends");
+            string text = $"cannot catch up from the leader's log: {numbers}; local reads are stale until the resync ends";
+            if (_store.LastLsn.IsNone) context.Journal.Info(text); // as expected of a new replica
+            else context.Journal.Error(null, text);
         }
 
         if (effect.Leader is { } source) fetch.Begin(source, numbers, NewerThan, now);

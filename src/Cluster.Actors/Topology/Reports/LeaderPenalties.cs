@@ -18,10 +18,15 @@ internal sealed class LeaderPenalties(Guid self)
     /// <summary>When a node starts or dies, the others do not all notice at the same moment.</summary>
     private const long CutMicros = 2_000_000;
 
+    /// <summary>Nodes report every second.</summary>
+    private const long HeardMicros = 2_500_000;
+
     public static readonly IReadOnlyDictionary<Guid, int> None = new Dictionary<Guid, int>();
 
     private readonly Dictionary<Guid, NodeReport> _reports = [];
     private readonly Dictionary<Guid, long> _cutSince = [];
+    private readonly Dictionary<Guid, long> _arrivedAt = [];
+    private readonly Dictionary<Guid, long> _deafSince = [];
 
     /// <summary>Nodes of the topology whose reports do not arrive here.</summary>
     public ImmutableArray<Guid> Unheard { get; private set; } = [];
@@ -34,36 +39,55 @@ internal sealed class LeaderPenalties(Guid self)
     /// <summary>The penalties above zero. The instance changes only when they do.</summary>
     public IReadOnlyDictionary<Guid, int> All { get; private set; } = None;
 
-    public void Take(NodeReport report) => _reports[report.Node] = report;
-
-    /// <summary>Returns true if this node's report changes.</summary>
-    public bool Review(TopologyContent content, Func<Guid, bool> isHeard, bool isCertificateRefused, long now)
+    /// <summary>
+    /// Returns false if its node has heard no other for a while. Such a node serves no better than a dead one, and must count as one.
+    /// </summary>
+    public bool Take(NodeReport report, TopologyContent content, long now)
     {
-        bool isSettled = Own == 0 && Unheard.IsEmpty && All.Count == 0 && _cutSince.Count == 0;
-        return !(isSettled && !isCertificateRefused && AreAllLinked(content, isHeard))
-            && Recompute(content, isHeard, isCertificateRefused, now);
+        (_reports[report.Node], _arrivedAt[report.Node]) = (report, now);
+        if (IsDeaf(report, content)) _deafSince.TryAdd(report.Node, now);
+        else _deafSince.Remove(report.Node);
+        return now - _deafSince.GetValueOrDefault(report.Node, now) < HeardMicros;
     }
 
+    /// <summary>Returns true if this node's report changes.</summary>
+    public bool Review(TopologyContent content, bool isCertificateRefused, long now)
+    {
+        bool isSettled = Own == 0 && Unheard.IsEmpty && All.Count == 0 && _cutSince.Count == 0;
+        return !(isSettled && !isCertificateRefused && AreAllLinked(content, now)) && Recompute(content, isCertificateRefused, now);
+    }
+
+    private static bool IsDeaf(NodeReport report, TopologyContent content) =>
+        !report.Unheard.IsEmpty && content.Nodes.All(node => node.Id == report.Node || report.Unheard.Contains(node.Id));
+
+    private bool IsHeard(Guid node, long now) => _arrivedAt.TryGetValue(node, out long at) && now - at < HeardMicros;
+
     /// <summary>The usual case, which allocates nothing.</summary>
-    private bool AreAllLinked(TopologyContent content, Func<Guid, bool> isHeard)
+    private bool AreAllLinked(TopologyContent content, long now)
     {
         foreach (var node in content.Nodes)
         {
             if (node.Id == self) continue;
-            if (!isHeard(node.Id) || _reports.GetValueOrDefault(node.Id) is { Penalty: > 0 } or { Unheard.IsEmpty: false }) return false;
+            if (!IsHeard(node.Id, now) || _reports[node.Id] is { Penalty: > 0 } or { Unheard.IsEmpty: false }) return false;
         }
 
         return true;
     }
 
-    private bool Recompute(TopologyContent content, Func<Guid, bool> isHeard, bool isCertificateRefused, long now)
+    private bool Recompute(TopologyContent content, bool isCertificateRefused, long now)
     {
         ImmutableArray<Guid> others = [.. content.Nodes.Select(node => node.Id).Where(node => node != self)];
-        ImmutableArray<Guid> unheard = [.. others.Where(node => !isHeard(node))];
-        foreach (var node in _reports.Keys.Except(others.Except(unheard)).ToArray()) _reports.Remove(node);
+        ImmutableArray<Guid> unheard = [.. others.Where(node => !IsHeard(node, now))];
+        foreach (var node in _reports.Keys.Except(others.Except(unheard)).ToArray())
+        {
+            _reports.Remove(node);
+            _arrivedAt.Remove(node);
+            _deafSince.Remove(node);
+        }
 
         // An older build, or a node with another topology, may list nobody although it hears nobody.
-        var witnesses = _reports.Values.Where(report => report.Penalty >= 0 && report.Epoch == content.Epoch).ToArray();
+        var witnesses = _reports.Values
+            .Where(report => report.Penalty >= 0 && report.Epoch == content.Epoch && !IsDeaf(report, content)).ToArray();
         Guid[] cut =
         [
             .. unheard.Where(node => witnesses.Any(witness => !witness.Unheard.Contains(node))),
@@ -78,7 +102,7 @@ internal sealed class LeaderPenalties(Guid self)
         (Own, Unheard) = (own, unheard);
 
         var all = _reports.Values
-            .Select(report => (report.Node, Penalty: Math.Max(report.Penalty, own > 0 ? Suspect(report, witnesses) : 0)))
+            .Select(report => (report.Node, Penalty: own > 0 ? Suspect(report, witnesses) : report.Penalty))
             .Append((Node: self, Penalty: own)).Where(node => node.Penalty > 0).ToDictionary();
         if (all.Count != All.Count || all.Except(All).Any()) All = all;
         return isNews;
@@ -86,12 +110,13 @@ internal sealed class LeaderPenalties(Guid self)
 
     /// <summary>
     /// The penalty that a node will report if its links stay as they are. A node that returns has none at first, and is still no better
-    /// leader than this one.
+    /// leader than this one. Nor is an older build, which would balance the shard back.
     /// </summary>
     private int Suspect(NodeReport other, NodeReport[] witnesses)
     {
+        if (other.Penalty < 0) return Own;
         var running = other.Unheard.Where(node => node == self || _reports.ContainsKey(node) || _cutSince.ContainsKey(node));
         var deaf = witnesses.Where(witness => witness.Unheard.Contains(other.Node)).Select(witness => witness.Node);
-        return running.Union(deaf).Count() * CutLink;
+        return Math.Max(other.Penalty, running.Union(deaf).Count() * CutLink);
     }
 }

@@ -19,6 +19,9 @@ internal sealed class NodeCertificate : IDisposable
     /// <summary>A timer set for the moment of expiry would miss a suspend or a step of the wall clock.</summary>
     private static readonly TimeSpan CheckEvery = TimeSpan.FromSeconds(1);
 
+    /// <summary>An authority may be added to the trusted ones while the node runs.</summary>
+    private const int ChecksPerJudgement = 10;
+
     private readonly TlsFiles _files;
     private readonly ILogger _log;
     private readonly WatchedFile _watch;
@@ -31,6 +34,7 @@ internal sealed class NodeCertificate : IDisposable
     private volatile bool _isUntrusted;
     private (DateTime NotAfter, bool HasExpired) _reported;
     private long _reportedAt;
+    private int _checks;
 
     /// <param name="mayHaveExpired">An expired certificate is only logged at the start.</param>
     /// <exception cref="SettingsException">It cannot be used.</exception>
@@ -43,7 +47,7 @@ internal sealed class NodeCertificate : IDisposable
 
         // The two files are not replaced atomically. A mismatched pair is retried when the other file changes.
         _watch = files.Key.Length > 0 ? new WatchedFile(Reload, files.Certificate, files.Key) : new WatchedFile(Reload, files.Certificate);
-        _expiry = new Timer(_ => LogExpiry(), null, TimeSpan.Zero, CheckEvery);
+        _expiry = new Timer(_ => Check(), null, TimeSpan.Zero, CheckEvery);
     }
 
     public X509Certificate2 Current => _chain.TargetCertificate;
@@ -109,6 +113,19 @@ internal sealed class NodeCertificate : IDisposable
                     + "with the same trust will refuse new connections. Check the file and SSL_CERT_FILE",
                     _files.Certificate, Current.Issuer);
         }
+    }
+
+    private void Check()
+    {
+        LogExpiry();
+        if (!_isUntrusted || Interlocked.Increment(ref _checks) % ChecksPerJudgement != 0) return;
+        lock (_judging)
+        {
+            if (!_isUntrusted || !IsTrusted(_chain)) return;
+            _isUntrusted = false;
+        }
+
+        _log.LogInformation("this node now trusts the authority of its certificate {File}", _files.Certificate);
     }
 
     private void LogExpiry()

@@ -30,7 +30,7 @@ internal static class NodeAlarms
         if (health.NotReadyBecause is { } cause) yield return $"not ready: {cause}";
         if (health.Space?.Shortage is not null) yield return "the disk is nearly full";
         if (health.Clocks is { Verdict: not ClockVerdict.Trusted }) yield return "the wall clock disagrees with the other nodes";
-        if (health.Shards is { HasCutLink: true }) yield return "it has no link with a node that runs; its log names that node";
+        if (health.Shards is { HasCutLink: true }) yield return "one of its links is cut; its log names the other node";
         if (health.Certificate?.NotAfter.ToUniversalTime() is { } end && end - DateTime.UtcNow < CertificateNotice)
             yield return $"the certificate is not valid after {end:u}";
         if (hasPeers && health.Certificate is { IsUntrusted: true }) yield return "it does not trust the authority of its own certificate";

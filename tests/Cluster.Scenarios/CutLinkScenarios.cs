@@ -31,8 +31,14 @@ public class CutLinkScenarios(ITestOutputHelper output)
 
             await Poll.UntilAsync("the middle leads all", async () => (await middle.TopologyAsync()).NotLedBy([middle.Name]), Poll.Seldom);
             using var direct = middle.Connect();
-            await direct.SendAsync([["CLUSTER", "TRANSFER", "0", ends[0].Name]]);
-            Assert.StartsWith("TRYAGAIN not every node can connect", (await direct.ReceiveAsync(1))[0].Text);
+
+            // The middle learns of a penalty at its next tick. An end that gets the shard before that passes it back.
+            await Poll.UntilAsync("a transfer to an end is refused", async () =>
+            {
+                await direct.SendAsync([["CLUSTER", "TRANSFER", "0", ends[0].Name]]);
+                string? reply = (await direct.ReceiveAsync(1))[0].Text;
+                return reply?.StartsWith("TRYAGAIN not every node can connect", StringComparison.Ordinal) == true ? null : $"got {reply}";
+            }, Poll.Seldom);
 
             await Poll.UntilAsync("Akka notices", () => ends[0].Log.Find(0, "as UNREACHABLE").Length > 0);
             await middle.KillAsync();

@@ -71,7 +71,7 @@ internal sealed class ActorSystemRunner(
         _remotingCertificate?.Dispose();
         if (_system is null) return;
         // Akka confirms a leave only when all members reach each other.
-        if (_running is not null && !_system.WhenTerminated.IsCompleted && !Akka.Cluster.Cluster.Get(_system).State.Unreachable.IsEmpty)
+        if (_system.TryGetExtension<Akka.Cluster.Cluster>(out var cluster) && !cluster.State.Unreachable.IsEmpty)
             timeout = UnconfirmedLeave;
         var leaving = _running is null
             ? TerminateWithoutLeave(_system) // it has never joined

@@ -94,8 +94,8 @@ public sealed class NodeContext
 
     internal void ShardStarted(int shard, IActorRef actor) => _shardActors[shard] = actor;
 
-    /// <summary>The current ActorSystem's slot manager; null before it starts, or without a journal.</summary>
-    public IActorRef? SlotManager { get; internal set; }
+    /// <summary>The current ActorSystem's slot watcher; null before it starts, or without a journal.</summary>
+    public IActorRef? SlotWatcher { get; internal set; }
 
     public bool LeadsMeta => _shards?.Directory[ShardId.Meta].Leadership.Leader == Contact.Self.Id;
 }

@@ -33,8 +33,6 @@ public sealed class NodeGuardian : UntypedActor, IWithTimers
 {
     public const string Name = "node";
 
-    private static readonly TimeSpan SlotManagerPause = TimeSpan.FromSeconds(10);
-
     private readonly NodeContext _node;
     private readonly NodePeers _peers;
     private readonly ILoggingAdapter _log = Context.GetLogger();
@@ -66,8 +64,6 @@ public sealed class NodeGuardian : UntypedActor, IWithTimers
             case ShardsOpened opened: OnShardsOpened(opened); break;
             case Status.Failure failure: OnOpenFailed(failure); break;
             case TransferAllLeaderships: OnTransferAllLeaderships(); break;
-            case SlotManagerEnded: OnSlotManagerEnded(); break;
-            case SlotManagerDue: StartSlotManager(); break;
             case ReadyToLeave: _transfers?.Ended(); StartNextTransfers(); break;
             case TransfersOverdue: _transfers?.Overdue(); StartNextTransfers(); break;
             case ThisActorSystemQuarantinedEvent: _node.Host.RebuildNeeded("a peer has quarantined this ActorSystem"); break;
@@ -136,32 +132,18 @@ public sealed class NodeGuardian : UntypedActor, IWithTimers
             PeerGate.Name);
         _node.MetaShard = StartShard(ShardId.Meta, content, shards);
         for (int shard = 0; shard < content.ShardCount; shard++) StartShard(shard, content, shards);
-        StartSlotManager();
+        StartSlotWatcher(shards);
         _topology = Context.ActorOf(TopologyActor.Props(_node, content, _peers, gate, _contact), TopologyActor.Name);
         if (shards.Archive is { } archive) Context.ActorOf(ArchiveSchedulerActor.Props(_node, shards, archive), ArchiveSchedulerActor.Name);
         _node.Host.Started(content);
     }
 
     /// <summary>The slot manager needs a journal.</summary>
-    private void StartSlotManager()
+    private void StartSlotWatcher(NodeShards shards)
     {
-        if (Context.System.Settings.Config.GetString("cluster.persistence.journal.folder", "").Length == 0
-            || _node.Shards is not { } shards)
-            return;
-        var manager =
-            Context.ActorOf(SlotManager.Props(_node.Contact.Self.Id, shards.Directory, shards.SlotPolicies, _node.Clocks.Hybrid.TimeOfDay));
-        _node.SlotManager = manager;
-        Context.WatchWith(manager, SlotManagerEnded.Instance);
-    }
-
-    /// <summary>Its journal could not be read or written, or an earlier ActorSystem still holds it.</summary>
-    private void OnSlotManagerEnded()
-    {
-        _node.SlotManager = null;
-        _log.Warning("the limits and history of replication slots cannot be read or written; retrying in {0} s. "
-            + "The slots themselves are not affected",
-            SlotManagerPause.TotalSeconds);
-        Timers.StartSingleTimer("slot-manager", SlotManagerDue.Instance, SlotManagerPause);
+        if (Context.System.Settings.Config.GetString(SlotManager.JournalPlugin + ".folder", "").Length == 0) return;
+        _node.SlotWatcher =
+            Context.ActorOf(SlotWatcher.Props(_node.Contact.Self.Id, shards.Directory, shards.SlotPolicies, _node.Clocks.Hybrid.TimeOfDay));
     }
 
     private IActorRef StartShard(int shard, TopologyContent content, NodeShards shards)
@@ -212,14 +194,4 @@ public sealed class NodeGuardian : UntypedActor, IWithTimers
     }
 
     private sealed record ShardsOpened(TopologyContent Content, NodeShards Shards);
-
-    private sealed class SlotManagerEnded
-    {
-        public static readonly SlotManagerEnded Instance = new();
-    }
-
-    private sealed class SlotManagerDue
-    {
-        public static readonly SlotManagerDue Instance = new();
-    }
 }

@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.Event;
 using Akka.Persistence;
-using Cluster.Actors.Shards;
 using Cluster.Storage.Slots;
 
 namespace Cluster.Actors.Slots;
@@ -12,41 +11,37 @@ namespace Cluster.Actors.Slots;
 /// state, so a journal failure loses only settings and history, never retained log.
 /// After a crash, acknowledged settings are intact. Events of the last second may be missing.
 /// </summary>
-public sealed class SlotManager : UntypedPersistentActor, IWithTimers
+public sealed class SlotManager : UntypedPersistentActor
 {
+    public const string JournalPlugin = "cluster.persistence.journal", SnapshotPlugin = "cluster.persistence.snapshot-store";
+
     private const int HistoryMax = 1000;
     private const int EventsPerSnapshot = 200;
 
-    private static readonly TimeSpan SweepInterval = TimeSpan.FromSeconds(1);
-
-    private readonly ShardDirectory _directory;
     private readonly SlotPolicies _policies;
-    private readonly TimeProvider _time;
-    private readonly SlotSweep _sweep;
     private readonly ILoggingAdapter _log = Logging.GetLogger(Context.System.EventStream, "slots");
     private readonly SetSlotLimits _configured;
     private SlotManagerState _state;
     private int _sinceSnapshot;
 
-    public SlotManager(Guid self, ShardDirectory directory, SlotPolicies policies, TimeProvider time)
+    public SlotManager(SlotPolicies policies)
     {
-        _directory = directory;
         _policies = policies;
-        _time = time;
-        _sweep = new SlotSweep(self);
-        JournalPluginId = "cluster.persistence.journal";
-        SnapshotPluginId = "cluster.persistence.snapshot-store";
-        var configured = policies.Current.Others;
-        _configured = new SetSlotLimits(configured.Records, configured.Bytes, configured.IdleMicros);
+        JournalPluginId = JournalPlugin;
+        SnapshotPluginId = SnapshotPlugin;
+        _configured = LimitsOf(policies);
         _state = new SlotManagerState(IsSet: false, _configured, []);
     }
 
     public override string PersistenceId => "slot-manager";
 
-    public ITimerScheduler Timers { get; set; } = null!;
+    public static Props Props(SlotPolicies policies) => Akka.Actor.Props.Create<SlotManager>(policies);
 
-    public static Props Props(Guid self, ShardDirectory directory, SlotPolicies policies, TimeProvider time) =>
-        Akka.Actor.Props.Create(() => new SlotManager(self, directory, policies, time));
+    public static SetSlotLimits LimitsOf(SlotPolicies policies)
+    {
+        var limits = policies.Current.Others;
+        return new SetSlotLimits(limits.Records, limits.Bytes, limits.IdleMicros);
+    }
 
     protected override void OnRecover(object message)
     {
@@ -62,7 +57,7 @@ public sealed class SlotManager : UntypedPersistentActor, IWithTimers
     {
         switch (message)
         {
-            case Sweep: Look(); break;
+            case RecordSlotEvents record: PersistAll(record.Events, OnEventStored); break;
             case GetSlotSettings: Sender.Tell(new SlotSettings(_state.Limits, _state.History)); break;
             case SetSlotLimits limits: Persist(new SlotLimitsChanged(limits), OnLimitsStored); break;
             case SaveSnapshotSuccess saved:
@@ -88,7 +83,6 @@ public sealed class SlotManager : UntypedPersistentActor, IWithTimers
         }
 
         Apply();
-        Timers.StartPeriodicTimer(Sweep.Instance, Sweep.Instance, SweepInterval);
     }
 
     private void OnLimitsStored(SlotLimitsChanged changed)
@@ -101,16 +95,10 @@ public sealed class SlotManager : UntypedPersistentActor, IWithTimers
         NoteEvent();
     }
 
-    private void Look()
+    private void OnEventStored(SlotEvent happened)
     {
-        long time = (_time.GetUtcNow().UtcTicks - DateTime.UnixEpoch.Ticks) / TimeSpan.TicksPerMicrosecond;
-        var events = _sweep.Look(_directory, time);
-        if (events.Count == 0) return;
-        PersistAll(events, happened =>
-        {
-            Remember(happened);
-            NoteEvent();
-        });
+        Remember(happened);
+        NoteEvent();
     }
 
     private void TakeOver(SlotManagerState state) => _state = state.IsSet ? state : state with { Limits = _state.Limits };
@@ -139,10 +127,5 @@ public sealed class SlotManager : UntypedPersistentActor, IWithTimers
         if (++_sinceSnapshot < EventsPerSnapshot) return;
         _sinceSnapshot = 0;
         SaveSnapshot(_state);
-    }
-
-    private sealed class Sweep
-    {
-        public static readonly Sweep Instance = new();
     }
 }

@@ -15,10 +15,10 @@ public sealed class SlotManagerClient(NodeContext node)
 
     private async Task<SlotSettings?> AskAsync(object request)
     {
-        if (node.SlotManager is not { } manager) return null;
+        if (node.SlotWatcher is not { } watcher) return null;
         try
         {
-            return await manager.Ask<SlotSettings>(request, Patience).ConfigureAwait(false);
+            return await watcher.Ask(request, Patience).ConfigureAwait(false) as SlotSettings;
         }
         catch (AskTimeoutException)
         {

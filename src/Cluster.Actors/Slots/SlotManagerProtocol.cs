@@ -41,6 +41,14 @@ public sealed class GetSlotSettings
     public static readonly GetSlotSettings Instance = new();
 }
 
+/// <summary>The reply to a request while the manager's journal fails. Nothing was changed.</summary>
+public sealed class SlotManagerUnavailable
+{
+    public static readonly SlotManagerUnavailable Instance = new();
+}
+
+internal sealed record RecordSlotEvents(IReadOnlyList<SlotEvent> Events);
+
 /// <param name="Limits">As configured, or as last set.</param>
 /// <param name="History">Newest last.</param>
 public sealed record SlotSettings(SetSlotLimits Limits, ImmutableArray<SlotEvent> History);

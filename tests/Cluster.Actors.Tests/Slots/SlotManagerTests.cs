@@ -58,6 +58,34 @@ public sealed class SlotManagerTests : IDisposable
         });
     }
 
+    [Fact]
+    public void The_journal_is_created_by_the_first_change_and_not_by_a_read()
+    {
+        InSystem((kit, policies) =>
+        {
+            var manager = Manager(kit, policies);
+            Assert.Empty(Ask(kit, manager, GetSlotSettings.Instance).History);
+            Assert.Empty(Directory.GetFileSystemEntries(_folder.Path));
+            Ask(kit, manager, new SetSlotLimits(7, 5000, 60_000_000));
+            Assert.NotEmpty(Directory.GetFileSystemEntries(_folder.Path));
+        });
+    }
+
+    [Fact]
+    public void A_journal_that_cannot_be_opened_is_reported_and_not_taken_for_an_empty_one()
+    {
+        InSystem((kit, policies) =>
+        {
+            File.WriteAllText(kit.Sys.Settings.Config.GetString(SlotManager.JournalPlugin + ".folder"), "not a folder");
+            var warnings = kit.CreateTestProbe();
+            kit.Sys.EventStream.Subscribe(warnings.Ref, typeof(Akka.Event.Warning));
+            var manager = Manager(kit, policies);
+            warnings.FishForMessage<Akka.Event.Warning>(warning => $"{warning.Message}".Contains("cannot be read or written"), Patience);
+            manager.Tell(GetSlotSettings.Instance, kit.TestActor);
+            kit.ExpectMsg<SlotManagerUnavailable>(Patience);
+        });
+    }
+
     /// <summary>Publishes a slot state for shard 1, which this node leads.</summary>
     private void Show(SlotState state)
     {
@@ -72,7 +100,7 @@ public sealed class SlotManagerTests : IDisposable
     }
 
     private IActorRef Manager(TestKit kit, SlotPolicies policies) =>
-        kit.Sys.ActorOf(SlotManager.Props(Self, _directory, policies, TimeProvider.System));
+        kit.Sys.ActorOf(SlotWatcher.Props(Self, _directory, policies, TimeProvider.System));
 
     private static SlotSettings Ask(TestKit kit, IActorRef manager, object request)
     {

@@ -33,6 +33,8 @@ public sealed class ScriptHost
     /// <summary>A request to kill has stopped a script of this kind, and has not been answered yet. For the actor only.</summary>
     public ScriptKind Killed { get; set; }
 
+    public bool HasLogLines => !_log.IsEmpty;
+
     public bool TryTakeLogLine(out ScriptLogLine line) => _log.TryDequeue(out line);
 
     /// <summary>The caller has the engine to itself until it disposes of the lease.</summary>

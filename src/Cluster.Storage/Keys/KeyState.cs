@@ -20,6 +20,7 @@ internal sealed class KeyState(ShardStoreOptions options) : IRecordReplay, IDisp
     private Lsn _promised;
     private long _committing;
     private bool _hintMissing;
+    private long _cachedPageChanges;
 
     public KeyDirectory Directory { get; } = new(options.Epochs) { Usage = new FileUsage() };
 
@@ -28,6 +29,9 @@ internal sealed class KeyState(ShardStoreOptions options) : IRecordReplay, IDisp
     public CollectionCache? Cache { get; } = options.Log.Environment.Cache;
 
     public uint NumberInCache { get; } = options.Log.Environment.Cache?.NewStore() ?? 0;
+
+    /// <summary>Never 0. It grows with each change of pages that the cache has not seen (S26). Owner only.</summary>
+    public long CacheGeneration => 1 + Overlay.PageChanges - _cachedPageChanges;
 
     /// <summary>Null if nothing has been merged. Replaced by each merge. Any thread.</summary>
     public ShardManifest? Manifest
@@ -78,6 +82,23 @@ internal sealed class KeyState(ShardStoreOptions options) : IRecordReplay, IDisp
 
     /// <summary>Null unless there is a cache and the value is a head or a page.</summary>
     public CollectionCache? CacheFor(in KeyHash hash, ValueLocation location) => hash.IsPage || location.Tag != 0 ? Cache : null;
+
+    /// <summary>Follows the put in the overlay.</summary>
+    public void CachePut(in KeyHash hash, ValueLocation location, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
+    {
+        if (hash.IsPage)
+            _cachedPageChanges++;
+        CacheFor(hash, location)?.Put(NumberInCache, hash, location, key, value, CacheGeneration);
+    }
+
+    /// <summary>Follows the delete in the overlay.</summary>
+    public void CacheDelete(in KeyHash hash, ReadOnlySpan<byte> key)
+    {
+        if (!hash.IsPage)
+            return;
+        _cachedPageChanges++;
+        Cache?.Remove(NumberInCache, hash, key);
+    }
 
     /// <summary>Points a key, and its copy in the cache, at the place to which a merge has copied its value.</summary>
     public void Move(in KeyHash hash, MergeSources sources, ValueLocation to)

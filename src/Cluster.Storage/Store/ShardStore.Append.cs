@@ -233,12 +233,12 @@ public sealed partial class ShardStore
             {
                 var place = KeyState.Locate(record, offset, length, operation.ExpiresAt != 0, operation.Tag);
                 _state.Overlay.AddPut(hash, lsn, place, recordBytes, operation.ExpiresAt);
-                _state.CacheFor(hash, place)
-                    ?.Put(_state.NumberInCache, hash, place, key, source.Slice(operation.ValueOffset, operation.ValueLength));
+                _state.CachePut(hash, place, key, source.Slice(operation.ValueOffset, operation.ValueLength));
             }
             else
             {
                 _state.Overlay.AddDelete(hash, lsn, recordBytes);
+                _state.CacheDelete(hash, key);
             }
 
             recordBytes = 0;

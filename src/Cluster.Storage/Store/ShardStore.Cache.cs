@@ -1,8 +1,10 @@
+using System.Buffers;
+using System.Runtime.CompilerServices;
 using Cluster.Storage.Keys;
 
 namespace Cluster.Storage;
 
-// Reads of heads and pages through the CollectionCache (S25). Strings stay out of it.
+// Reads of heads and pages through the CollectionCache (S25, S26). Strings stay out of it.
 public sealed partial class ShardStore
 {
     /// <summary>How many keys <see cref="Prefetch"/> takes at most. More would displace each other in the processor's cache.</summary>
@@ -11,31 +13,46 @@ public sealed partial class ShardStore
     /// <summary>
     /// Like <see cref="ReadFromMemory"/>, for a span of exactly the value's length. A head or page is read through the cache. Any thread.
     /// </summary>
-    public ValueReadOutcome ReadWholeFromMemory(in KeyHash hash, ValueLocation location, ReadOnlySpan<byte> key, Span<byte> value)
+    /// <param name="isNewest">The caller is the owner, and has the location from <see cref="Find(in KeyHash)"/>.</param>
+    public ValueReadOutcome ReadWholeFromMemory(
+        in KeyHash hash, ValueLocation location, ReadOnlySpan<byte> key, Span<byte> value, bool isNewest = false)
     {
         if (_state.CacheFor(hash, location) is not { } cache || value.Length != location.ValueLength(key.Length))
             return ReadFromMemory(location, key, value);
-        if (cache.TryRead(_state.NumberInCache, hash, location, key, value))
+        var generation = isNewest ? _state.CacheGeneration : 0;
+        if (cache.TryRead(_state.NumberInCache, hash, location, key, value, generation))
             return ValueReadOutcome.Copied;
         var outcome = ReadFromMemory(location, key, value);
         if (outcome == ValueReadOutcome.Copied)
-            cache.Put(_state.NumberInCache, hash, location, key, value);
+            cache.Put(_state.NumberInCache, hash, location, key, value, generation);
         return outcome;
     }
 
-    /// <summary>Lets the processor fetch the cached copy while the key is looked up. Any thread.</summary>
-    public void PrefetchCached(in KeyHash hash) => _state.Cache?.PrefetchCopy(_state.NumberInCache, hash);
+    /// <summary>
+    /// Appends the newest value of a page without a lookup, if the cache has it (S26). The value may be pending. Owner only.
+    /// </summary>
+    public bool TryReadCachedPage(in KeyHash hash, ReadOnlySpan<byte> key, IBufferWriter<byte> to) =>
+        hash.IsPage && _state.Cache is { } cache && cache.PrefetchCopy(_state.NumberInCache, hash)
+        && cache.TryReadNewest(_state.NumberInCache, hash, key, _state.CacheGeneration, to);
 
     /// <summary>
     /// Announces lookups and reads of heads or pages, so that the processor waits for their memory once and not key by key. Owner only.
     /// </summary>
+    [SkipLocalsInit]
     public void Prefetch(ReadOnlySpan<KeyHash> hashes)
     {
         var cache = _state.Cache;
         foreach (ref readonly var hash in hashes)
             cache?.PrefetchIndex(_state.NumberInCache, hash);
-        _state.Directory.Prefetch(hashes);
+        Span<KeyHash> lookedUp = stackalloc KeyHash[PrefetchMax];
+        var count = 0;
         foreach (ref readonly var hash in hashes)
-            cache?.PrefetchCopy(_state.NumberInCache, hash);
+        {
+            if (cache?.PrefetchCopy(_state.NumberInCache, hash) != true || !hash.IsPage)
+                lookedUp[count++] = hash;
+        }
+
+        if (count > 0)
+            _state.Directory.Prefetch(lookedUp[..count]);
     }
 }

@@ -30,7 +30,8 @@ internal sealed class NodeProcess
         node.Clock.Process = this;
         _threads = new DiskThreads(world, this);
         // The cache is so small that it both hits and evicts.
-        var environment = node.Disk.Environment(_threads, node.Clock) with { Cache = new Cluster.Storage.Keys.CollectionCache(8 << 10) };
+        var cache = new Cluster.Storage.Keys.CollectionCache(8 << 10, 32 << 10);
+        var environment = node.Disk.Environment(_threads, node.Clock) with { Cache = cache };
         StateFile = NodeStateFile.Open(SimulatedDisk.Folder, environment, node.Id);
         _shards = Array.ConvertAll(node.Shards, shard => new LocalShard(OptionsOf(shard, environment)));
         Router = new ShardRouter(world.DataShards, world.Settings.Shards, node.Clock);

@@ -1,3 +1,4 @@
+using System.Buffers;
 using Cluster.Storage.Keys;
 using Cluster.Storage.Tests.Keys.Merge;
 using Xunit;
@@ -5,7 +6,7 @@ using static Cluster.Storage.Tests.Keys.StoreHarness;
 
 namespace Cluster.Storage.Tests.Keys;
 
-/// <summary>S25. The model tests read every second key through the cache too, across truncations, merges and crashes.</summary>
+/// <summary>S25 and S26. The model tests read every second key through the cache too, across truncations, merges and crashes.</summary>
 public class CollectionCacheTests
 {
     private static readonly byte[] Page = new PageKey(new PageOwner(1, 0), 7).Span.ToArray();
@@ -13,7 +14,7 @@ public class CollectionCacheTests
     [Fact]
     public void A_copy_is_returned_only_for_its_store_key_and_location()
     {
-        var (cache, hash, value) = (new CollectionCache(8 << 10), new KeyHash(1, 2), new byte[3]);
+        var (cache, hash, value) = (new CollectionCache(8 << 10, 8 << 10), new KeyHash(1, 2), new byte[3]);
         var location = LocationOf(1, "a"u8, value);
         cache.Put(1, hash, location, "a"u8, "one"u8);
         Assert.False(cache.TryRead(2, hash, location, "a"u8, value));
@@ -26,7 +27,7 @@ public class CollectionCacheTests
     [Fact]
     public void A_move_carries_only_the_copy_of_the_moved_value()
     {
-        var (cache, hash, value) = (new CollectionCache(8 << 10), new KeyHash(1, 2), new byte[3]);
+        var (cache, hash, value) = (new CollectionCache(8 << 10, 8 << 10), new KeyHash(1, 2), new byte[3]);
         var (old, current, merged) = (LocationOf(1, "a"u8, value), LocationOf(2, "a"u8, value), LocationOf(3, "a"u8, value));
         cache.Put(1, hash, current, "a"u8, "new"u8);
         cache.Move(1, hash, old, merged);
@@ -41,7 +42,7 @@ public class CollectionCacheTests
     [InlineData(8 << 20, ulong.MaxValue)]
     public void Stores_on_several_threads_get_their_own_bytes_while_copies_grow_and_are_evicted(int bytes, ulong hashMask)
     {
-        var (cache, hasher) = (new CollectionCache(bytes), new WeakHasher(hashMask, 0));
+        var (cache, hasher) = (new CollectionCache(Math.Max(8 << 10, bytes / 4), bytes), new WeakHasher(hashMask, 0));
         Parallel.For(0, 3, seed =>
         {
             var (store, random, hits) = (cache.NewStore(), new Random(seed), 0);
@@ -68,6 +69,52 @@ public class CollectionCacheTests
 
             Assert.True(hits > 1000, $"only {hits} hits");
         });
+    }
+
+    [Theory]
+    [InlineData(false, 0, 0)]
+    [InlineData(true, 190, 200)]
+    public void The_cache_grows_for_reads_that_miss_and_not_for_writes(bool reads, int oldCopiesMin, int oldCopiesMax)
+    {
+        var (cache, hasher, value) = (new CollectionCache(16 << 10, 256 << 10), new SipKeyHasher(7, 8), new byte[200]);
+        var keys = Enumerable.Range(0, 400).Select(BitConverter.GetBytes).ToArray();
+        bool IsCached(byte[] key) => cache.TryRead(1, hasher.Hash(key), LocationOf(1, key, value), key, value);
+        for (var round = 0; round < 5; round++)
+        {
+            foreach (var key in keys.Where(key => !reads || !IsCached(key)))
+                cache.Put(1, hasher.Hash(key), LocationOf(1, key, value), key, value);
+        }
+
+        Assert.InRange(keys[..200].Count(IsCached), oldCopiesMin, oldCopiesMax);
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    [InlineData(3)]
+    public void A_page_that_is_read_without_a_lookup_is_the_one_that_a_lookup_finds(int seed)
+    {
+        using var harness = new StoreHarness(seed, segmentBytes: 1 << 20);
+        var (random, hits) = (new Random(seed), 0);
+        var pages = Enumerable.Range(0, 4).Select(number => new PageKey(new PageOwner(1, 0), (uint)number).Span.ToArray()).ToArray();
+        for (var step = 0; step < 3000; step++)
+        {
+            ChangeOrRead(harness, random, pages[random.Next(pages.Length)]);
+            foreach (var page in pages)
+            {
+                var cached = new ArrayBufferWriter<byte>();
+                if (!harness.Store.TryReadCachedPage(harness.Store.HashOf(page), page, cached))
+                    continue;
+                hits++;
+                var lookup = harness.Store.Find(page);
+                Assert.True(lookup.Found, $"step {step}");
+                var stored = new byte[lookup.ValueLength(page.Length)];
+                Assert.Equal(ValueReadOutcome.Copied, harness.Store.ReadFromDisk(lookup.Location, page, stored));
+                Assert.True(cached.WrittenSpan.SequenceEqual(stored), $"step {step}");
+            }
+        }
+
+        Assert.True(hits > 1000, $"only {hits} hits");
     }
 
     [Fact]
@@ -130,6 +177,30 @@ public class CollectionCacheTests
         Assert.NotEqual(written, harness.Store.Find(Page).Location);
         harness.Files.Halt();
         Assert.Equal("one"u8, Read(harness));
+    }
+
+    /// <summary>Only a list of operations passes the cache.</summary>
+    private static void ChangeOrRead(StoreHarness harness, Random random, byte[] page)
+    {
+        var (store, term, now) = (harness.Store, harness.Term, harness.Now);
+        var value = new byte[random.Next(10) == 0 ? CollectionCache.EntryBytesMax : random.Next(1, 100)];
+        random.NextBytes(value);
+        var kind = random.Next(5) == 0 ? KeyOperationKind.Delete : KeyOperationKind.Put;
+        var choice = random.Next(30);
+        if (choice == 0)
+            store.AppendPut(term, now, session: default, page, value);
+        else if (choice == 1)
+            store.AppendDelete(term, now, session: default, page);
+        else if (choice == 2)
+            store.AppendFlushKeys(term, now, session: default);
+        else if (choice == 3 && store.LastLsn > store.CommitLsn)
+            harness.TruncateStore(new Lsn(random.NextInt64(store.CommitLsn.Value, store.LastLsn.Value)));
+        else if (choice < 6)
+            store.AdvanceCommit(store.LastLsn);
+        else if (choice < 16)
+            store.AppendKeys(term, now, session: default, [.. page, .. value], [new(kind, 0, page.Length, page.Length, value.Length)]);
+        else if ((choice < 20 ? store.FindCommitted(page) : store.Find(page)) is { Found: true } lookup)
+            store.ReadWholeFromMemory(store.HashOf(page), lookup.Location, page, new byte[lookup.ValueLength(page.Length)], choice >= 20);
     }
 
     private static ValueLocation LocationOf(uint offset, ReadOnlySpan<byte> key, byte[] value) =>

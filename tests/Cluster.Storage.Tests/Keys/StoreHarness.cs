@@ -20,7 +20,7 @@ internal sealed class StoreHarness : IDisposable, ILogListener
     private readonly MergeOptions _merge;
 
     /// <summary>Outlives the store, as that of a process outlives a replica which a snapshot replaces.</summary>
-    private readonly CollectionCache _cache = new(8 << 10);
+    private readonly CollectionCache _cache = new(8 << 10, 8 << 10);
 
     private SimulatedFileLayer _files;
     private ManualScheduler _scheduler;

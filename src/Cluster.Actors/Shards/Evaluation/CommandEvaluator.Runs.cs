@@ -3,7 +3,7 @@ using Cluster.Storage;
 
 namespace Cluster.Actors.Shards;
 
-// C21: consecutive data commands of a batch are staged together. They share one record, and each page is read and written once.
+// C21: consecutive data commands or scripts of a batch are staged together. They share one record, and each page is read and written once.
 // A run is only an attempt. If anything unusual happens, it is dropped and its commands are evaluated one by one.
 internal sealed partial class CommandEvaluator
 {
@@ -15,29 +15,55 @@ internal sealed partial class CommandEvaluator
     /// <summary>A run holds all its pages until it ends, and is evaluated twice if it runs out of steps. Both grow with this.</summary>
     private const int RunArgumentsMax = 512;
 
-    /// <summary>The end of the run that begins at that command. A run has only reads or only writes.</summary>
-    private int EndOfRun(CommandBatch batch, int from)
+    /// <summary>A script's arguments are its name, the number of its keys, and the keys.</summary>
+    private const int FirstKeyOfScript = 3;
+
+    private enum RunKind
     {
+        None,
+        Collections,
+        Scripts,
+    }
+
+    /// <summary>The end of the run that begins at that command. Its commands are of one kind, and all read or all write.</summary>
+    private int EndOfRun(CommandBatch batch, int from, out RunKind kind)
+    {
+        kind = RunKind.None;
         if (batch[from].Kind != CommandKind.Call || from == batch.Count - 1 || _fetched is not null || Finished is not null) return from;
-        int end = from;
-        for (int arguments = 0; end < batch.Count && end - from < RunCommandsMax; end++)
+        kind = RunKindOf(batch, from, out int arguments);
+        if (kind == RunKind.None) return from;
+        int end = from + 1;
+        for (; end < batch.Count && end - from < RunCommandsMax; end++)
         {
-            if (batch[end].IsWrite != batch[from].IsWrite || !MayJoin(batch, end)) break;
-            if ((arguments += batch.CallArguments(end).Count) > RunArgumentsMax) break;
+            if (batch[end].IsWrite != batch[from].IsWrite || RunKindOf(batch, end, out int count) != kind) break;
+            if ((arguments += count) > RunArgumentsMax) break;
         }
 
         return end;
     }
 
-    /// <summary>Commands that write strings stay apart, so that a change feed shows each of their values.</summary>
-    private bool MayJoin(CommandBatch batch, int index) =>
-        batch[index] is { Kind: CommandKind.Call, ValueLength: <= RunCommandBytesMax } && !batch.IsAnswered(index)
-        && batch.CallArguments(index) is { Count: > 1 } arguments
-        && _nested.Find(arguments[0]) is
+    /// <summary>
+    /// Commands that write strings stay apart, so that a change feed shows each of their values. So do the scripts of a client that
+    /// caches, whose read must not be invalidated by an earlier write.
+    /// </summary>
+    private RunKind RunKindOf(CommandBatch batch, int index, out int count)
+    {
+        count = 0;
+        if (batch[index] is not { Kind: CommandKind.Call, ValueLength: <= RunCommandBytesMax } || batch.IsAnswered(index))
+            return RunKind.None;
+        var arguments = batch.CallArguments(index);
+        count = arguments.Count;
+        return _nested.Find(arguments[0]) switch
         {
-            Keys.IsSingle: true,
-            Group: CommandGroup.Hash or CommandGroup.List or CommandGroup.Set or CommandGroup.SortedSet or CommandGroup.Stream,
+            {
+                Keys.IsSingle: true,
+                Group: CommandGroup.Hash or CommandGroup.List or CommandGroup.Set or CommandGroup.SortedSet or CommandGroup.Stream,
+            } when count > 1 => RunKind.Collections,
+            { Group: CommandGroup.Scripting, Keys.CountAt: > 0 }
+                when count > FirstKeyOfScript && (batch[index].Flags & CommandFlags.ReportsReads) == 0 => RunKind.Scripts,
+            _ => RunKind.None,
         };
+    }
 
     /// <summary>
     /// Lets the processor fetch what the next commands will read: the buckets of the collection that is open, or else their heads. That a
@@ -47,11 +73,12 @@ internal sealed partial class CommandEvaluator
     {
         end = Math.Min(end, from + ShardStore.PrefetchMax);
         if (isOpen && Keyspace.KeptOpen is null or { Table.IsInline: true }) return end;
+        var open = isOpen ? Keyspace.KeptOpen : null;
+        var openKey = batch.CallArguments(from)[1];
         for (int i = from; i < end; i++)
         {
             var arguments = batch.CallArguments(i);
-            if (!isOpen || Keyspace.KeptOpen is not { } open || !arguments[1].SequenceEqual(batch.CallArguments(from)[1]))
-                _staged.Expect(arguments[1]);
+            if (open is null || !arguments[1].SequenceEqual(openKey)) _staged.Expect(arguments[1]);
             else if (arguments.Count > 2) open.Table.Expect(arguments[open.Type == KeyType.SortedSet ? arguments.Count - 1 : 2]);
         }
 
@@ -59,27 +86,24 @@ internal sealed partial class CommandEvaluator
         return end;
     }
 
-    /// <summary>Returns false, with nothing changed, if the commands must be evaluated one by one. Some may be deferred then.</summary>
-    private bool TryEvaluateRun(CommandBatch batch, int from, int end, ref ReplyDependency dependency)
+    /// <summary>
+    /// Returns the first command that is left. That is <paramref name="from"/>, with nothing changed, if the commands must be evaluated
+    /// one by one. Some may be deferred then.
+    /// </summary>
+    private int EvaluateRun(CommandBatch batch, RunKind kind, int from, int end, ref ReplyDependency dependency)
     {
-        int replyLength = batch.ReplyLength, last = end - 1;
+        int replyLength = batch.ReplyLength;
         Open(KeyView.Newest, batch, _clock.Now);
         try
         {
-            var own = ReplyDependency.None;
-            for (int i = from, announced = from; i < end; i++)
-            {
-                bool isOpen = Keyspace.KeepsOpen;
-                Keyspace.KeepsOpen = i < last && batch.CallArguments(i)[1].SequenceEqual(batch.CallArguments(i + 1)[1]);
-                if (i >= announced && (isOpen || !Keyspace.KeepsOpen)) announced = Announce(batch, i, end, isOpen);
-                if (!Limiter.Admits(batch, i) || !TryRunStaged(batch, i, out own) || batch.IsRefused(i)) return Drop();
-            }
-
+            if (!(kind == RunKind.Scripts ? TryRunScripts(batch, from, ref end, out var own) : TryRunCommands(batch, from, end, out own)))
+                return Drop();
+            int last = end - 1;
             own = AppendStaged(batch, last, this, own);
             if (batch.IsRefused(last)) return Drop();
             if (batch[last].AppendedLsn != 0) batch.ShareRecord(from, last);
             dependency = dependency.And(own);
-            return true;
+            return end;
         }
         catch (CommandInterruptedException)
         {
@@ -93,10 +117,52 @@ internal sealed partial class CommandEvaluator
             _staged.Close();
         }
 
-        bool Drop()
+        int Drop()
         {
             batch.TakeBackReplies(from, end, replyLength);
-            return false;
+            return from;
         }
+    }
+
+    private bool TryRunCommands(CommandBatch batch, int from, int end, out ReplyDependency own)
+    {
+        own = ReplyDependency.None;
+        var key = batch.CallArguments(from)[1];
+        for (int i = from, announced = from; i < end; i++)
+        {
+            bool isOpen = Keyspace.KeepsOpen;
+            var nextKey = i + 1 < end ? batch.CallArguments(i + 1)[1] : default;
+            Keyspace.KeepsOpen = i + 1 < end && key.SequenceEqual(nextKey);
+            if (i >= announced && (isOpen || !Keyspace.KeepsOpen)) announced = Announce(batch, i, end, isOpen);
+            if (!TryRunPart(batch, i, out own)) return false;
+            key = nextKey;
+        }
+
+        return true;
+    }
+
+    /// <summary>
+    /// Each script sees its own time. The run ends with a script that writes a string, which the next could overwrite, or that logs a line,
+    /// which a dropped run would repeat.
+    /// </summary>
+    private bool TryRunScripts(CommandBatch batch, int from, ref int end, out ReplyDependency own)
+    {
+        own = ReplyDependency.None;
+        for (int i = from; i < end; i++) _staged.Expect(batch.CallArguments(i)[FirstKeyOfScript]);
+        _staged.Prefetch();
+        for (int i = from; i < end; i++)
+        {
+            _stagedExpiryBase = ExpiryBase(_staged.ClusterTime = _clock.Now);
+            if (!TryRunPart(batch, i, out own)) return false;
+            if (_staged.Writes.HasString || Keyspace.Scripts.HasLogLines) end = i + 1;
+        }
+
+        return true;
+    }
+
+    private bool TryRunPart(CommandBatch batch, int index, out ReplyDependency own)
+    {
+        own = ReplyDependency.None;
+        return Limiter.Admits(batch, index) && TryRunStaged(batch, index, out own) && !batch.IsRefused(index);
     }
 }

@@ -83,8 +83,8 @@ internal sealed partial class CommandEvaluator
         for (int i = from, triedUntil = from == 0 ? 0 : from + RunCommandsMax; i < batch.Count; i++)
         {
             if (NeedsTurn = IsTurnSpent && MustWaitForTurn(batch, i)) return i;
-            if (i >= triedUntil && (triedUntil = EndOfRun(batch, i)) > i + 1 && TryEvaluateRun(batch, i, triedUntil, ref dependency))
-                i = triedUntil - 1;
+            if (i >= triedUntil && (triedUntil = EndOfRun(batch, i, out var kind)) > i + 1)
+                i = Math.Max(i, EvaluateRun(batch, kind, i, triedUntil, ref dependency) - 1);
 
             // Commands that the caller rejected beforehand already have a reply, as do those of a run.
             if (batch.IsAnswered(i) || !Limiter.Admits(batch, i)) continue;

@@ -40,6 +40,7 @@ internal sealed partial class StagedKeys : IStagedKeys
     private uint _owners;
     private long _steps;
     private long _readBytes;
+    private long _openedAt;
 
     public StagedKeys(ShardStore store, HybridClock clock, IShardCommands commands)
     {
@@ -77,7 +78,8 @@ internal sealed partial class StagedKeys : IStagedKeys
     /// <summary>Ends a command on a worker at its next checkpoint, with this error. Any thread.</summary>
     public string? StopReason { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
-    public long ClusterTime { get; private set; }
+    /// <summary>It may advance only between two commands that have no collection open.</summary>
+    public long ClusterTime { get; set; }
 
     public long TimeOfDay => _clock.ToTimeOfDay(ClusterTime);
 
@@ -86,7 +88,7 @@ internal sealed partial class StagedKeys : IStagedKeys
     /// <summary>On the shard's actor.</summary>
     public void Open(KeyView view, int shard, long now, ValueFetch? fetched = null)
     {
-        (_view, Shard, ClusterTime, _fetched) = (view, shard, now, fetched);
+        (_view, Shard, ClusterTime, _openedAt, _fetched) = (view, shard, now, now, fetched);
         (_ownerLsn, _owners, _steps, _readBytes, Seen, IsOpen) = (_store.LastLsn.Value + 1, 0, 0, 0, Lsn.None, true);
     }
 
@@ -135,7 +137,7 @@ internal sealed partial class StagedKeys : IStagedKeys
         }
 
         var outcome = _view == KeyView.Frozen ? ReadFromDisk(key, location, offset, to)
-            : whole is { } hash ? _store.ReadWholeFromMemory(hash, location, key, to)
+            : whole is { } hash ? _store.ReadWholeFromMemory(hash, location, key, to, isNewest: _view == KeyView.Newest)
             : offset == 0 ? _store.ReadFromMemory(location, key, to)
             : _store.ReadRangeFromMemory(location, key, offset, to, out _);
         if (outcome is ValueReadOutcome.NotInMemory or ValueReadOutcome.Gone)
@@ -163,10 +165,17 @@ internal sealed partial class StagedKeys : IStagedKeys
         return !stored.Exists || stored.Type != type || TryAppendValue(key, hash, lookup, to) ? stored : default;
     }
 
+    /// <summary>A cached page adds nothing to <see cref="Seen"/>: its head was read before, and is at least as new (C18).</summary>
     public bool TryRead(ReadOnlySpan<byte> key, ByteBuffer to)
     {
         var hash = _store.HashOf(key);
-        _store.PrefetchCached(hash);
+        int before = to.Length;
+        if (_view == KeyView.Newest && !Writes.TryFind(hash, out _) && _store.TryReadCachedPage(hash, key, to))
+        {
+            Keyspace.Spend(10 + (to.Length - before) / 1024);
+            return true;
+        }
+
         var lookup = Lookup(key, hash);
         return lookup.Found && TryAppendValue(key, hash, lookup, to);
     }
@@ -214,7 +223,7 @@ internal sealed partial class StagedKeys : IStagedKeys
     public void CheckClock()
     {
         if (StopReason is { } reason) throw new CommandLimitException(reason);
-        if (_view != KeyView.Frozen && _clock.Now - ClusterTime > ActorMicrosMax) throw new CommandInterruptedException();
+        if (_view != KeyView.Frozen && _clock.Now - _openedAt > ActorMicrosMax) throw new CommandInterruptedException();
     }
 
     public void NotifyFlushed() => Events.NoteFlush();

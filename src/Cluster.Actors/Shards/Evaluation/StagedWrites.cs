@@ -30,6 +30,9 @@ internal sealed class StagedWrites(ShardStore store)
 
     public ReadOnlySpan<KeyOperation> Operations => CollectionsMarshal.AsSpan(_operations);
 
+    /// <summary>A key has been given a string, as opposed to a head or a page.</summary>
+    public bool HasString { get; private set; }
+
     public static CommandLimitException TooLarge() => new("ERR the transaction is too large");
 
     /// <summary>Whether the location came from <see cref="TryFind"/>.</summary>
@@ -40,6 +43,7 @@ internal sealed class StagedWrites(ShardStore store)
 
     public void Clear()
     {
+        HasString = false;
         _operations.Clear();
         _capacities.Clear();
         _bytes.Reset();
@@ -73,6 +77,7 @@ internal sealed class StagedWrites(ShardStore store)
     {
         if (value.Length > KeyOperationFormat.ValueBytesMax) throw new CommandLimitException("ERR key or value too large");
         ref var operation = ref OperationOf(key, out int index);
+        HasString |= tag == 0 && !PageKey.Is(key);
         int offset = operation.ValueOffset, room = _capacities[index];
         if (value.Length > room)
         {

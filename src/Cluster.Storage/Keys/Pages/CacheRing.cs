@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Numerics;
 using System.Runtime.Intrinsics;
 using System.Runtime.Intrinsics.X86;
@@ -14,18 +15,20 @@ namespace Cluster.Storage.Keys;
 /// I2 A slot is 0 or points to the start of one of those copies, whose header names that slot.
 /// </remarks>
 /// <param name="memory">Zeroed, aligned to a cache line, and of the size that <see cref="MemoryFor"/> gives.</param>
-internal sealed unsafe class CacheRing(byte* memory, int bytes)
+internal sealed unsafe class CacheRing(byte* memory, int bytesMin, int bytesMax)
 {
     public const int LineBytes = 64;
 
     private const int SlotsPerSet = 8;
-    private const int BytesPerSlot = 128;
+    private const int BytesPerSlot = 256;
+    private const int UsualCopyLines = 5;
     private const int UnitBytes = 16;
     private const uint OffsetMask = (1u << 18) - 1;
 
-    private readonly Lock _gate = new();
-    private readonly uint* _slots = (uint*)(memory + bytes);
-    private readonly uint _setMask = (uint)(bytes / BytesPerSlot / SlotsPerSet - 1);
+    private readonly uint* _slots = (uint*)(memory + bytesMax);
+    private readonly uint _setMask = (uint)(bytesMax / BytesPerSlot / SlotsPerSet - 1);
+    private SpinLock _gate = new(enableThreadOwnerTracking: false);
+    private int _limit = bytesMin;
     private int _next;
     private int _oldest;
     private int _end;
@@ -34,6 +37,7 @@ internal sealed unsafe class CacheRing(byte* memory, int bytes)
     /// <summary>The key and the value follow it.</summary>
     private struct Copy
     {
+        public long Generation;
         public ValueLocation Location;
         public uint Store;
         public int Slot;
@@ -43,50 +47,76 @@ internal sealed unsafe class CacheRing(byte* memory, int bytes)
 
     public static int MemoryFor(int bytes) => bytes + bytes / BytesPerSlot * sizeof(uint);
 
-    public bool TryRead(uint store, uint hash, ValueLocation location, ReadOnlySpan<byte> key, Span<byte> value)
+    /// <param name="generation">Marks the copy as the key's newest value, unless it is 0.</param>
+    public bool TryRead(uint store, uint hash, ValueLocation location, ReadOnlySpan<byte> key, Span<byte> value, long generation)
     {
-        lock (_gate)
-        {
-            var copy = Find(store, hash, key);
-            if (copy == null || copy->Location != location)
-                return false;
-            new ReadOnlySpan<byte>((byte*)(copy + 1) + key.Length, location.ValueLength(key.Length)).CopyTo(value);
-            return true;
-        }
+        using var locked = new Locked(ref _gate);
+        var copy = Find(store, hash, key);
+        if (copy == null || copy->Location != location)
+            return false;
+        if (generation != 0)
+            copy->Generation = generation;
+        ValueOf(copy).CopyTo(value);
+        return true;
     }
 
-    public void Put(uint store, uint hash, ValueLocation location, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
+    public bool TryReadNewest(uint store, uint hash, ReadOnlySpan<byte> key, long generation, IBufferWriter<byte> to)
+    {
+        using var locked = new Locked(ref _gate);
+        var copy = Find(store, hash, key);
+        if (copy == null || copy->Generation != generation)
+            return false;
+        var value = ValueOf(copy);
+        value.CopyTo(to.GetSpan(value.Length));
+        to.Advance(value.Length);
+        return true;
+    }
+
+    public void Put(uint store, uint hash, ValueLocation location, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long generation)
     {
         Invariant.Check(location.ValueLength(key.Length) == value.Length, "S25: a copy holds the whole value");
         var needed = sizeof(Copy) + key.Length + value.Length;
-        lock (_gate)
+        using var locked = new Locked(ref _gate);
+        var copy = Find(store, hash, key);
+        if (copy == null || copy->Bytes < needed)
         {
-            var copy = Find(store, hash, key);
-            if (copy == null || copy->Bytes < needed)
-            {
-                // A value that has grown tends to grow again.
-                copy = copy == null ? Add(FreeSlot(hash), hash, needed) : Add(copy->Slot, hash, needed + needed / 4);
-                copy->Store = store;
-                copy->KeyLength = (ushort)key.Length;
-                key.CopyTo(new Span<byte>(copy + 1, key.Length));
-            }
-
-            copy->Location = location;
-            value.CopyTo(new Span<byte>((byte*)(copy + 1) + key.Length, value.Length));
+            // A value that has grown tends to grow again.
+            copy = copy == null ? Add(FreeSlot(hash), hash, needed) : Add(copy->Slot, hash, needed + needed / 4);
+            copy->Store = store;
+            copy->KeyLength = (ushort)key.Length;
+            key.CopyTo(new Span<byte>(copy + 1, key.Length));
         }
+
+        copy->Location = location;
+        copy->Generation = generation;
+        value.CopyTo(new Span<byte>((byte*)(copy + 1) + key.Length, value.Length));
+    }
+
+    public void Remove(uint store, uint hash, ReadOnlySpan<byte> key)
+    {
+        using var locked = new Locked(ref _gate);
+        var copy = Find(store, hash, key);
+        if (copy != null)
+            _slots[copy->Slot] = 0;
+    }
+
+    /// <summary>A read has not found its copy. Once the ring has been full, that earns it room for two such copies.</summary>
+    public void NoteMiss(int copyBytes)
+    {
+        using var locked = new Locked(ref _gate);
+        if (_end > 0)
+            _limit = Math.Min(bytesMax, _limit + 2 * (sizeof(Copy) + copyBytes));
     }
 
     public void Move(uint store, uint hash, ValueLocation from, ValueLocation to)
     {
         var set = SetOf(hash);
-        lock (_gate)
+        using var locked = new Locked(ref _gate);
+        for (var matches = Matches(set, TagOf(hash)); matches != 0; matches &= matches - 1)
         {
-            for (var matches = Matches(set, TagOf(hash)); matches != 0; matches &= matches - 1)
-            {
-                var copy = CopyOf(set[BitOperations.TrailingZeroCount(matches)]);
-                if (copy->Store == store && copy->Location == from && from.Length == to.Length)
-                    copy->Location = to;
-            }
+            var copy = CopyOf(set[BitOperations.TrailingZeroCount(matches)]);
+            if (copy->Store == store && copy->Location == from && from.Length == to.Length)
+                copy->Location = to;
         }
     }
 
@@ -96,17 +126,21 @@ internal sealed unsafe class CacheRing(byte* memory, int bytes)
             Sse.Prefetch0(SetOf(hash));
     }
 
-    /// <summary>Needs no lock, because it only names addresses. Five lines hold a usual bucket.</summary>
-    public void PrefetchCopy(uint hash)
+    /// <summary>Returns false if there is surely no copy. It needs no lock, because it only names addresses.</summary>
+    public bool PrefetchCopy(uint hash)
     {
         var set = SetOf(hash);
         var matches = Matches(set, TagOf(hash));
-        if (matches == 0 || !Sse.IsSupported)
-            return;
+        if (matches == 0)
+            return false;
         var copy = (byte*)CopyOf(set[BitOperations.TrailingZeroCount(matches)]);
-        for (var line = 0; line < 5; line++)
+        for (var line = 0; Sse.IsSupported && line < UsualCopyLines; line++)
             Sse.Prefetch0(copy + line * LineBytes);
+        return true;
     }
+
+    private static ReadOnlySpan<byte> ValueOf(Copy* copy) =>
+        new((byte*)(copy + 1) + copy->KeyLength, copy->Location.ValueLength(copy->KeyLength));
 
     /// <summary>Never 0, which is the tag of a free slot.</summary>
     private static uint TagOf(uint hash) => (hash & ~OffsetMask) | (OffsetMask + 1);
@@ -147,9 +181,9 @@ internal sealed unsafe class CacheRing(byte* memory, int bytes)
     private Copy* Add(int slot, uint hash, int needed)
     {
         needed = (needed + UnitBytes - 1) & -UnitBytes;
-        if (_next + needed > bytes)
+        if (_next + needed > _limit)
         {
-            EvictBelow(bytes);
+            EvictBelow(bytesMax);
             (_end, _next, _oldest) = (_next, 0, 0);
         }
 
@@ -171,5 +205,20 @@ internal sealed unsafe class CacheRing(byte* memory, int bytes)
                 _slots[copy->Slot] = 0;
             _oldest += copy->Bytes;
         }
+    }
+
+    /// <summary>Leaving needs no fence, which would wait until the lines of a new copy are in the processor's cache.</summary>
+    private readonly ref struct Locked
+    {
+        private readonly ref SpinLock _gate;
+
+        public Locked(ref SpinLock gate)
+        {
+            var isTaken = false;
+            gate.Enter(ref isTaken);
+            _gate = ref gate;
+        }
+
+        public void Dispose() => _gate.Exit(useMemoryBarrier: false);
     }
 }

@@ -1,21 +1,26 @@
+using System.Buffers;
 using System.Runtime.InteropServices;
 
 namespace Cluster.Storage.Keys;
 
 /// <summary>
-/// Copies of the heads and pages that were used recently, in a fixed amount of unmanaged memory. It saves a system call for each of them.
+/// Copies of the heads and pages that were used recently, in bounded unmanaged memory. It saves a system call for each of them.
 /// The stores of a process share one. Any thread.
 /// </summary>
 /// <remarks>
 /// S25: a copy is returned only for the store, key and location that it was made for. A store never uses a location for other bytes, so
 /// nothing is ever invalidated: after a write, a truncation or a snapshot the lookups simply name other locations or another store.
+/// S26: a page's copy that carries its store's <see cref="KeyState.CacheGeneration"/> is its newest value, and needs no lookup.
 /// </remarks>
 public sealed unsafe class CollectionCache
 {
     /// <summary>The limit for a key and its value together. A larger one gains little from a saved system call.</summary>
     public const int EntryBytesMax = 4000;
 
-    private const long ProcessBytes = 64L << 20;
+    private const long ProcessBytesMin = 64L << 20, ProcessBytesMax = 256L << 20;
+
+    /// <summary>With less memory than this, the cache of a process does not grow.</summary>
+    private const long AmpleMemoryBytes = 2L << 30;
 
     /// <summary>Each ring has its own lock, so that shards rarely wait for each other.</summary>
     private const int RingBytesMax = 4 << 20;
@@ -24,40 +29,70 @@ public sealed unsafe class CollectionCache
     private readonly byte* _memory;
     private uint _lastStore;
 
-    /// <param name="bytes">A power of two, at least 8 KiB. The index takes another 32nd. Memory is touched only as it fills.</param>
-    public CollectionCache(long bytes)
+    /// <param name="bytesMin">What writes may fill, at least 8 KiB.</param>
+    /// <param name="bytesMax">
+    /// What it grows to while reads miss: a power of two. The index takes another 64th. Memory is touched only as it fills.
+    /// </param>
+    public CollectionCache(long bytesMin, long bytesMax)
     {
-        ArgumentOutOfRangeException.ThrowIfLessThan(bytes, 8 << 10);
-        ArgumentOutOfRangeException.ThrowIfNotEqual(long.PopCount(bytes), 1, nameof(bytes));
-        var ringBytes = (int)Math.Min(bytes, RingBytesMax);
-        _rings = new CacheRing[bytes / ringBytes];
+        ArgumentOutOfRangeException.ThrowIfNotEqual(long.PopCount(bytesMax), 1, nameof(bytesMax));
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(bytesMin, bytesMax);
+        var ringBytes = (int)Math.Min(bytesMax, RingBytesMax);
+        _rings = new CacheRing[bytesMax / ringBytes];
+        ArgumentOutOfRangeException.ThrowIfLessThan(bytesMin / _rings.Length, 8 << 10, nameof(bytesMin));
         var stride = CacheRing.MemoryFor(ringBytes);
         _memory = (byte*)NativeMemory.AllocZeroed((nuint)((long)_rings.Length * stride + CacheRing.LineBytes));
         var aligned = _memory + (-(nint)_memory & (CacheRing.LineBytes - 1));
         for (var i = 0; i < _rings.Length; i++)
-            _rings[i] = new CacheRing(aligned + (long)i * stride, ringBytes);
+            _rings[i] = new CacheRing(aligned + (long)i * stride, (int)(bytesMin / _rings.Length), ringBytes);
     }
 
     ~CollectionCache() => NativeMemory.Free(_memory);
 
-    public static CollectionCache OfProcess { get; } = new(ProcessBytes);
+    public static CollectionCache OfProcess { get; } =
+        new(ProcessBytesMin, GC.GetGCMemoryInfo().TotalAvailableMemoryBytes < AmpleMemoryBytes ? ProcessBytesMin : ProcessBytesMax);
 
     /// <summary>For a store that opens. Its file numbers start again, so it must not see the copies of an earlier opening.</summary>
     internal uint NewStore() => Interlocked.Increment(ref _lastStore);
 
     /// <summary>Fills <paramref name="value"/>, which has the length of the whole value.</summary>
-    internal bool TryRead(uint store, in KeyHash hash, ValueLocation location, ReadOnlySpan<byte> key, Span<byte> value)
+    /// <param name="generation">The store's if the location is the key's newest, or else 0.</param>
+    internal bool TryRead(
+        uint store, in KeyHash hash, ValueLocation location, ReadOnlySpan<byte> key, Span<byte> value, long generation = 0)
     {
-        var found = RingOf(store, hash, out var bits).TryRead(store, bits, location, key, value);
+        if (key.Length + value.Length > EntryBytesMax)
+            return false;
+        var ring = RingOf(store, hash, out var bits);
+        var found = ring.TryRead(store, bits, location, key, value, generation);
+        if (!found)
+            ring.NoteMiss(key.Length + value.Length);
         GC.KeepAlive(this);
         return found;
     }
 
-    /// <summary>Replaces the key's copy by the whole value at that location.</summary>
-    internal void Put(uint store, in KeyHash hash, ValueLocation location, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
+    /// <summary>Appends the key's copy if it was the newest value in that generation of its store (S26).</summary>
+    internal bool TryReadNewest(uint store, in KeyHash hash, ReadOnlySpan<byte> key, long generation, IBufferWriter<byte> to)
     {
-        if (key.Length + value.Length <= EntryBytesMax)
-            RingOf(store, hash, out var bits).Put(store, bits, location, key, value);
+        var found = RingOf(store, hash, out var bits).TryReadNewest(store, bits, key, generation, to);
+        GC.KeepAlive(this);
+        return found;
+    }
+
+    /// <summary>Replaces the key's copy by the whole value at that location, or removes it if the value is too large.</summary>
+    /// <param name="generation">The store's if the location is the key's newest, or else 0.</param>
+    internal void Put(
+        uint store, in KeyHash hash, ValueLocation location, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long generation = 0)
+    {
+        if (key.Length + value.Length > EntryBytesMax)
+            Remove(store, hash, key);
+        else
+            RingOf(store, hash, out var bits).Put(store, bits, location, key, value, generation);
+        GC.KeepAlive(this);
+    }
+
+    internal void Remove(uint store, in KeyHash hash, ReadOnlySpan<byte> key)
+    {
+        RingOf(store, hash, out var bits).Remove(store, bits, key);
         GC.KeepAlive(this);
     }
 
@@ -71,11 +106,12 @@ public sealed unsafe class CollectionCache
     /// <summary>A hint to the processor, which should come a while before <see cref="PrefetchCopy"/>.</summary>
     internal void PrefetchIndex(uint store, in KeyHash hash) => RingOf(store, hash, out var bits).PrefetchIndex(bits);
 
-    /// <summary>A hint to the processor.</summary>
-    internal void PrefetchCopy(uint store, in KeyHash hash)
+    /// <summary>A hint to the processor. Returns false if there is surely no copy.</summary>
+    internal bool PrefetchCopy(uint store, in KeyHash hash)
     {
-        RingOf(store, hash, out var bits).PrefetchCopy(bits);
+        var mayExist = RingOf(store, hash, out var bits).PrefetchCopy(bits);
         GC.KeepAlive(this);
+        return mayExist;
     }
 
     /// <summary>The pages of different stores have the same hashes, so the store is mixed in.</summary>

@@ -39,6 +39,9 @@ public sealed class PendingOverlay
 
     public bool HasHadPages { get; private set; }
 
+    /// <summary>Grows by one with each operation on a page, each whole-shard mark and each truncation.</summary>
+    public long PageChanges { get; private set; }
+
     /// <summary>The size of the pending records.</summary>
     public long Bytes { get; private set; }
 
@@ -72,6 +75,7 @@ public sealed class PendingOverlay
         entry.Kind = PendingKind.FlushKeys;
         entry.Older = _newestMark;
         _newestMark = sequence;
+        PageChanges++;
     }
 
     /// <summary>The pending state of a key; false if nothing pending concerns it.</summary>
@@ -133,6 +137,7 @@ public sealed class PendingOverlay
     /// <summary>Undoes the records after <paramref name="keep"/>, newest first.</summary>
     public void TruncateAfter(Lsn keep)
     {
+        PageChanges++;
         while (!_entries.IsEmpty)
         {
             var sequence = _entries.End - 1;
@@ -209,6 +214,7 @@ public sealed class PendingOverlay
         entry.Kind = kind;
         entry.Hash = hash;
         HasHadPages |= hash.IsPage;
+        PageChanges += hash.IsPage ? 1 : 0;
         entry.Location = location;
         entry.ExpiresAt = expiresAt;
         var older = _index.Add(sequence);

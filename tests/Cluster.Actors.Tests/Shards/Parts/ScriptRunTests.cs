@@ -1,0 +1,54 @@
+using Cluster.Actors.Shards;
+using Xunit;
+
+namespace Cluster.Actors.Tests.Shards;
+
+/// <summary>C21 for the scripts of a pipeline.</summary>
+public sealed class ScriptRunTests : PartTestKit
+{
+    private const string Count = "return redis.call('hincrby', KEYS[1], 'n', 1)";
+
+    public ScriptRunTests() => Lead();
+
+    [Fact]
+    public void Scripts_share_a_record_and_see_the_writes_before_them()
+    {
+        var (replies, records) = Run(Count, Count, "redis.call('expire', KEYS[1], 100); return redis.call('hlen', KEYS[1])", Count);
+        Assert.Equal([":1", ":2", ":1", ":3"], replies);
+        Assert.Equal(1, records);
+    }
+
+    [Fact]
+    public void A_script_that_fails_keeps_its_earlier_writes_and_spares_the_others()
+    {
+        var (replies, records) = Run(Count, "redis.call('hincrby', KEYS[1], 'n', 10); return redis.error_reply('NO way')", Count);
+        Assert.Equal([":1", "NO way", ":12"], replies);
+        Assert.Equal(1, records);
+    }
+
+    [Fact]
+    public void A_script_that_breaks_a_limit_changes_nothing_and_the_others_run_once()
+    {
+        var (replies, _) = Run(Count, "redis.call('hincrby', KEYS[1], 'n', 10); return string.rep('x', 1e9)", Count);
+        Assert.Equal((":1", ":2"), (replies[0], replies[2]));
+        Assert.Contains("memory", replies[1]);
+    }
+
+    [Theory]
+    [InlineData("return redis.call('incr', KEYS[1])")]
+    [InlineData("return redis.call('setbit', KEYS[1], 1, 1)")]
+    [InlineData("redis.log(redis.LOG_WARNING, 'here'); " + Count)]
+    public void A_script_that_writes_a_string_or_logs_a_line_ends_its_record(string script) =>
+        Assert.Equal(2, Run(script, script.Replace("1, 1", "2, 1", StringComparison.Ordinal)).Records);
+
+    private (string[] Replies, long Records) Run(params string[] scripts)
+    {
+        var (batch, before) = (CommandBatch.Rent(), Store.LastLsn);
+        foreach (string script in scripts) TestClient.AddCall(batch, "eval", script, "1", "key");
+        (batch.Owner, batch.Progress.SubmittedAt) = (this, Now);
+        Parts.Executor.Execute(batch);
+        Commit();
+        Assert.Single(Replies);
+        return ([.. scripts.Select((_, index) => TestClient.Text(batch, index))], Store.LastLsn - before);
+    }
+}

@@ -35,6 +35,7 @@ internal sealed class NodeCertificate : IDisposable
     private (DateTime NotAfter, bool HasExpired) _reported;
     private long _reportedAt;
     private int _checks;
+    private volatile Task _judgingAgain = Task.CompletedTask;
 
     /// <param name="mayHaveExpired">An expired certificate is only logged at the start.</param>
     /// <exception cref="SettingsException">It cannot be used.</exception>
@@ -66,12 +67,12 @@ internal sealed class NodeCertificate : IDisposable
     public bool IsRefused =>
         Verify && (_isUntrusted || _time.GetUtcNow() is var now && (now >= NotAfter || now < Current.NotBefore));
 
-    /// <summary>Checks the certificate as peers will. Reading the machine's roots takes a while, so it has a thread.</summary>
+    /// <summary>Checks the certificate as peers will.</summary>
     /// <param name="roots">Null: those of the machine.</param>
     public Task ShowToPeers(X509Certificate2Collection? roots)
     {
         lock (_judging) _roots = roots;
-        return Task.Factory.StartNew(JudgeAuthority, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+        return OnOwnThread(JudgeAuthority);
     }
 
     public void Dispose()
@@ -95,7 +96,7 @@ internal sealed class NodeCertificate : IDisposable
             if (Current.NotBefore > _time.GetUtcNow())
                 _log.LogWarning("the certificate {File} is not valid before {NotBefore:u}: until then new connections to this node fail",
                     _files.Certificate, Current.NotBefore.ToUniversalTime());
-            JudgeAuthority();
+            _ = OnOwnThread(JudgeAuthority);
         }
         catch (SettingsException e)
         {
@@ -118,7 +119,16 @@ internal sealed class NodeCertificate : IDisposable
     private void Check()
     {
         LogExpiry();
-        if (!_isUntrusted || Interlocked.Increment(ref _checks) % ChecksPerJudgement != 0) return;
+        if (_isUntrusted && _judgingAgain.IsCompleted && Interlocked.Increment(ref _checks) % ChecksPerJudgement == 0)
+            _judgingAgain = OnOwnThread(JudgeAgain);
+    }
+
+    /// <summary>Reading the machine's roots takes a while, and must not hold up a pool thread.</summary>
+    private static Task OnOwnThread(Action judge) =>
+        Task.Factory.StartNew(judge, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+
+    private void JudgeAgain()
+    {
         lock (_judging)
         {
             if (!_isUntrusted || !IsTrusted(_chain)) return;

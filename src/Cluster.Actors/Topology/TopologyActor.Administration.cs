@@ -94,7 +94,7 @@ public sealed partial class TopologyActor
         Edit(
             content => order.Verb == AdminOperation.RaiseLevel
                 ? LevelRules.Begin(content, LevelsOf)
-                : AdminRules.Apply(content, order, node => _sweep.IsHere(_node.Members, node, _clock.Now), _node.Members),
+                : AdminRules.Apply(content, order, node => _node.Members.IsHere(node, _clock.Now), _node.Members),
             error => Reply(asker, order, error));
     }
 

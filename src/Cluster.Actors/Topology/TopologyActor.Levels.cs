@@ -12,7 +12,7 @@ public sealed partial class TopologyActor
     private int _storedLevel;
 
     /// <summary>Null unless the node is reachable.</summary>
-    private NodeLevels? LevelsOf(Guid node) => _sweep.IsHere(_node.Members, node, _clock.Now) ? _node.Members.LevelsOf(node) : null;
+    private NodeLevels? LevelsOf(Guid node) => _node.Members.IsHere(node, _clock.Now) ? _node.Members.LevelsOf(node) : null;
 
     private void OnStored(TopologyStored message)
     {

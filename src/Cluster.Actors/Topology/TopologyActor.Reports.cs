@@ -19,7 +19,7 @@ public sealed partial class TopologyActor
     private readonly RemotingTls? _tls = Context.System.Settings.Setup.Get<RemotingTls>().GetOrElse(null!);
     private long _reportedAt = long.MinValue / 2;
 
-    private bool Hears(Guid node) => node == _node.Contact.Self.Id || _sweep.IsHere(_node.Members, node, _clock.Now);
+    private bool Hears(Guid node) => node == _node.Contact.Self.Id || _node.Members.IsHere(node, _clock.Now);
 
     private void ReviewPenalties(long now)
     {
@@ -50,7 +50,7 @@ public sealed partial class TopologyActor
 
     private void OnReport(NodeReport report)
     {
-        if (_content.Find(report.Node) is not { } node || !_penalties.Take(report, _content, _clock.Now)) return;
+        if (_content.Find(report.Node) is not { } node || !_node.Members.Admit(report, _content, _clock.Now)) return;
         if (!_node.Members.Take(report, _clock.Now, OnMembersChanged)) Sender.Tell(new NodeReportRequest(), Self);
         ContinueRaise();
         if (report.Epoch < _content.Epoch && _node.LeadsMeta && !_node.Members[ShardId.Meta].Voters.Contains(report.Node)) Push(node);

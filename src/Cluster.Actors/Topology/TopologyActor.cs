@@ -53,7 +53,7 @@ public sealed partial class TopologyActor : UntypedActor, IWithTimers
         _peers = peers;
         _clock = new MonotonicClock(node.Time);
         _led = new LedShards(node.Contact.Self.Id, node.Members.VersionOf(node.Contact.Self.Id));
-        _penalties = new LeaderPenalties(node.Contact.Self.Id);
+        _penalties = new LeaderPenalties(node.Contact.Self.Id, node.Members);
         _sweep = new PlacementSweep(node.Membership);
         _content = content;
         // A node begins with what is on its disk.

@@ -11,6 +11,7 @@ public class LeaderPenaltiesTests
 
     private readonly Guid[] _ids = [Guid.NewGuid(), Guid.NewGuid(), Guid.NewGuid()];
     private readonly TopologyContent _content;
+    private readonly ShardMembersMap[] _members = [new(), new(), new()];
     private readonly LeaderPenalties[] _nodes;
     private readonly HashSet<(int From, int To)> _cut = [];
     private readonly bool[] _counts = new bool[3];
@@ -21,7 +22,7 @@ public class LeaderPenaltiesTests
     {
         _content = TopologyContent.Initial(
             Guid.NewGuid(), 4, 3, [.. _ids.Select(id => ControlSamples.Node with { Id = id, Name = $"{id}" })]);
-        _nodes = [.. _ids.Select(id => new LeaderPenalties(id))];
+        _nodes = [.. _ids.Select((id, i) => new LeaderPenalties(id, _members[i]))];
         Run(steps: 3);
     }
 
@@ -132,7 +133,7 @@ public class LeaderPenaltiesTests
                     ? new NodeReport(_ids[from], 1, _content.Epoch, 0, 1, [])
                     : new NodeReport(_ids[from], 1, _content.Epoch, 0, 1, [], Penalty: _nodes[from].Own, Unheard: _nodes[from].Unheard);
                 for (int to = 0; to < _ids.Length; to++)
-                    if (to != from && !_cut.Contains((from, to))) _counts[from] = _nodes[to].Take(report, _content, _now);
+                    if (to != from && !_cut.Contains((from, to))) _counts[from] = _members[to].Admit(report, _content, _now);
             }
         }
     }

@@ -12,9 +12,6 @@ internal sealed class PlacementSweep(MembershipSettings settings)
     /// <summary>The time that nodes get to report after an election.</summary>
     private const long SettleMicros = 3_000_000;
 
-    /// <summary>Nodes report every second. One that reported within this time is reachable.</summary>
-    private const long HereMicros = 2_500_000;
-
     private readonly long _awayMicros = (long)settings.DownAfter.TotalMicroseconds;
     private readonly long _replaceMicros = (long)settings.ReplaceAfter.TotalMicroseconds;
     private readonly Dictionary<Guid, long> _knownSince = [];
@@ -31,8 +28,6 @@ internal sealed class PlacementSweep(MembershipSettings settings)
         _done = default;
     }
 
-    public bool IsHere(ShardMembersMap members, Guid node, long now) => members.HeardAt(node) is { } at && now - at < HereMicros;
-
     /// <param name="now">Monotonic µs, on the same clock as the reports.</param>
     /// <param name="time">Cluster time, µs.</param>
     public TopologyContent? Next(TopologyContent content, ShardMembersMap members, long now, long time)
@@ -43,7 +38,7 @@ internal sealed class PlacementSweep(MembershipSettings settings)
         if (now - _ledSince.Value < SettleMicros) return ReferenceEquals(marked, content) ? null : marked;
 
         string nodes = string.Join(
-            ' ', content.Nodes.Select(node => $"{StandingOf(marked, node.Id, members, now, time)}{IsHere(members, node.Id, now)}"));
+            ' ', content.Nodes.Select(node => $"{StandingOf(marked, node.Id, members, now, time)}{members.IsHere(node.Id, now)}"));
         if (ReferenceEquals(marked, _done.Content) && members.Version == _done.Members && nodes == _done.Nodes) return null;
         var planned = PlacementPlanner.Plan(InputOf(marked, members, now, time));
         var next = Unpin(marked, now, members, time).WithMoves(planned) ?? marked;
@@ -54,7 +49,7 @@ internal sealed class PlacementSweep(MembershipSettings settings)
 
     private NodeMark MarkOf(NodeMark mark, ShardMembersMap members, long now, long time)
     {
-        if (IsHere(members, mark.Node, now))
+        if (members.IsHere(mark.Node, now))
             return mark with { AwaySince = 0, Duty = mark.Duty == NodeDuty.GivenUp ? NodeDuty.Serving : mark.Duty };
         if (!_knownSince.TryGetValue(mark.Node, out long knownSince)) _knownSince[mark.Node] = knownSince = now;
         long unreachableSince = Math.Max(members.HeardAt(mark.Node) ?? 0, knownSince);
@@ -71,7 +66,7 @@ internal sealed class PlacementSweep(MembershipSettings settings)
         {
             var known = members[shard];
             // A pinned shard does not move, but counts toward the balance.
-            bool isMovable = known.Leader is { } leader && IsHere(members, leader, now)
+            bool isMovable = known.Leader is { } leader && members.IsHere(leader, now)
                 && !IsHeldByHand(content, shard, members, now, time);
             shards.Add(new PlannedShard(shard, content.PlacementOf(shard), known.Voters, known.Learners, isMovable ? known.Leader : null));
         }
@@ -92,7 +87,7 @@ internal sealed class PlacementSweep(MembershipSettings settings)
             return _replaceMicros > 0 && AwayFor(mark, members, now, time) >= _replaceMicros
                 ? NodeAvailability.Gone
                 : NodeAvailability.Away;
-        if (IsHere(members, node, now)) return NodeAvailability.Serving;
+        if (members.IsHere(node, now)) return NodeAvailability.Serving;
         return content.MetaVoters.Contains(node) || content.Placements.Any(p => p.Contains(node))
             ? NodeAvailability.Away
             : NodeAvailability.Joining;

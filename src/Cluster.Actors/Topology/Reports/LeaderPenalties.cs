@@ -7,7 +7,7 @@ namespace Cluster.Actors.Topology;
 /// Each node computes its own penalty and reports it. No node takes another's for less, so leadership does not circle.
 /// A penalty affects only the choice of leader, never safety.
 /// </summary>
-internal sealed class LeaderPenalties(Guid self)
+internal sealed class LeaderPenalties(Guid self, ShardMembersMap members)
 {
     /// <summary>Its open connections still work, so this weighs less than one cut link.</summary>
     public const int RefusedCertificate = 1;
@@ -18,15 +18,9 @@ internal sealed class LeaderPenalties(Guid self)
     /// <summary>When a node starts or dies, the others do not all notice at the same moment.</summary>
     private const long CutMicros = 2_000_000;
 
-    /// <summary>Nodes report every second.</summary>
-    private const long HeardMicros = 2_500_000;
-
     public static readonly IReadOnlyDictionary<Guid, int> None = new Dictionary<Guid, int>();
 
-    private readonly Dictionary<Guid, NodeReport> _reports = [];
     private readonly Dictionary<Guid, long> _cutSince = [];
-    private readonly Dictionary<Guid, long> _arrivedAt = [];
-    private readonly Dictionary<Guid, long> _deafSince = [];
 
     /// <summary>Nodes of the topology whose reports do not arrive here.</summary>
     public ImmutableArray<Guid> Unheard { get; private set; } = [];
@@ -39,17 +33,6 @@ internal sealed class LeaderPenalties(Guid self)
     /// <summary>The penalties above zero. The instance changes only when they do.</summary>
     public IReadOnlyDictionary<Guid, int> All { get; private set; } = None;
 
-    /// <summary>
-    /// Returns false if its node has heard no other for a while. Such a node serves no better than a dead one, and must count as one.
-    /// </summary>
-    public bool Take(NodeReport report, TopologyContent content, long now)
-    {
-        (_reports[report.Node], _arrivedAt[report.Node]) = (report, now);
-        if (IsDeaf(report, content)) _deafSince.TryAdd(report.Node, now);
-        else _deafSince.Remove(report.Node);
-        return now - _deafSince.GetValueOrDefault(report.Node, now) < HeardMicros;
-    }
-
     /// <summary>Returns true if this node's report changes.</summary>
     public bool Review(TopologyContent content, bool isCertificateRefused, long now)
     {
@@ -57,18 +40,13 @@ internal sealed class LeaderPenalties(Guid self)
         return !(isSettled && !isCertificateRefused && AreAllLinked(content, now)) && Recompute(content, isCertificateRefused, now);
     }
 
-    private static bool IsDeaf(NodeReport report, TopologyContent content) =>
-        !report.Unheard.IsEmpty && content.Nodes.All(node => node.Id == report.Node || report.Unheard.Contains(node.Id));
-
-    private bool IsHeard(Guid node, long now) => _arrivedAt.TryGetValue(node, out long at) && now - at < HeardMicros;
-
     /// <summary>The usual case, which allocates nothing.</summary>
     private bool AreAllLinked(TopologyContent content, long now)
     {
         foreach (var node in content.Nodes)
         {
             if (node.Id == self) continue;
-            if (!IsHeard(node.Id, now) || _reports[node.Id] is { Penalty: > 0 } or { Unheard.IsEmpty: false }) return false;
+            if (members.RecentReportOf(node.Id, now) is null or { Penalty: > 0 } or { Unheard.IsEmpty: false }) return false;
         }
 
         return true;
@@ -77,17 +55,12 @@ internal sealed class LeaderPenalties(Guid self)
     private bool Recompute(TopologyContent content, bool isCertificateRefused, long now)
     {
         ImmutableArray<Guid> others = [.. content.Nodes.Select(node => node.Id).Where(node => node != self)];
-        ImmutableArray<Guid> unheard = [.. others.Where(node => !IsHeard(node, now))];
-        foreach (var node in _reports.Keys.Except(others.Except(unheard)).ToArray())
-        {
-            _reports.Remove(node);
-            _arrivedAt.Remove(node);
-            _deafSince.Remove(node);
-        }
+        var reports = others.Select(node => members.RecentReportOf(node, now)).OfType<NodeReport>().ToDictionary(report => report.Node);
+        ImmutableArray<Guid> unheard = [.. others.Where(node => !reports.ContainsKey(node))];
 
         // An older build, or a node with another topology, may list nobody although it hears nobody.
-        var witnesses = _reports.Values
-            .Where(report => report.Penalty >= 0 && report.Epoch == content.Epoch && !IsDeaf(report, content)).ToArray();
+        var witnesses = reports.Values
+            .Where(report => report.Penalty >= 0 && report.Epoch == content.Epoch && !report.HearsNoOther(content)).ToArray();
         Guid[] cut =
         [
             .. unheard.Where(node => witnesses.Any(witness => !witness.Unheard.Contains(node))),
@@ -101,8 +74,8 @@ internal sealed class LeaderPenalties(Guid self)
         bool isNews = own != Own || !unheard.SequenceEqual(Unheard);
         (Own, Unheard) = (own, unheard);
 
-        var all = _reports.Values
-            .Select(report => (report.Node, Penalty: own > 0 ? Suspect(report, witnesses) : report.Penalty))
+        var all = reports.Values
+            .Select(report => (report.Node, Penalty: own > 0 ? Suspect(report, reports, witnesses) : report.Penalty))
             .Append((Node: self, Penalty: own)).Where(node => node.Penalty > 0).ToDictionary();
         if (all.Count != All.Count || all.Except(All).Any()) All = all;
         return isNews;
@@ -112,10 +85,10 @@ internal sealed class LeaderPenalties(Guid self)
     /// The penalty that a node will report if its links stay as they are. A node that returns has none at first, and is still no better
     /// leader than this one. Nor is an older build, which would balance the shard back.
     /// </summary>
-    private int Suspect(NodeReport other, NodeReport[] witnesses)
+    private int Suspect(NodeReport other, Dictionary<Guid, NodeReport> reports, NodeReport[] witnesses)
     {
         if (other.Penalty < 0) return Own;
-        var running = other.Unheard.Where(node => node == self || _reports.ContainsKey(node) || _cutSince.ContainsKey(node));
+        var running = other.Unheard.Where(node => node == self || reports.ContainsKey(node) || _cutSince.ContainsKey(node));
         var deaf = witnesses.Where(witness => witness.Unheard.Contains(other.Node)).Select(witness => witness.Node);
         return Math.Max(other.Penalty, running.Union(deaf).Count() * CutLink);
     }

@@ -27,6 +27,9 @@ public sealed record NodeReport(
     public ImmutableArray<Guid> Unheard { get; } = Unheard.IsDefault ? [] : Unheard;
 
     public NodeLevels NodeLevels => new(Levels ?? FeatureRange.Unsaid, StoredLevel);
+
+    internal bool HearsNoOther(TopologyContent content) =>
+        !Unheard.IsEmpty && content.Nodes.All(node => node.Id == Node || Unheard.Contains(node.Id));
 }
 
 /// <summary>Requests a full <see cref="NodeReport"/> after a missed one.</summary>

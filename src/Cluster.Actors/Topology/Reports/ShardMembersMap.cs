@@ -15,10 +15,16 @@ public sealed record ShardMembers(long Term, Guid? Leader, ImmutableArray<Guid> 
 /// </summary>
 public sealed class ShardMembersMap
 {
+    /// <summary>Nodes report every second. A report is recent for this long.</summary>
+    private const long RecentMicros = 2_500_000;
+
     private readonly Dictionary<Guid, Heard> _nodes = [];
+    private readonly Dictionary<Guid, Arrival> _arrivals = [];
     private volatile ShardMembers[] _shards = [];
 
     private readonly record struct Heard(long ProcessId, long Version, long At, long Epoch, NodeLevels Levels, bool Missed);
+
+    private readonly record struct Arrival(NodeReport Report, long At, long? DeafSince);
 
     /// <summary>Incremented whenever a shard changes. Only the writer may read it.</summary>
     internal long Version { get; private set; }
@@ -37,6 +43,15 @@ public sealed class ShardMembersMap
     /// <summary>Monotonic µs; null: never.</summary>
     internal long? HeardAt(Guid node) => _nodes.TryGetValue(node, out var heard) ? heard.At : null;
 
+    /// <summary>A recent report of that node was taken, so it counts as reachable.</summary>
+    internal bool IsHere(Guid node, long now) => now - HeardAt(node) < RecentMicros;
+
+    /// <summary>
+    /// The last report of another node if it is recent, even if it was not admitted. Otherwise two nodes that once heard no other would
+    /// never hear each other again.
+    /// </summary>
+    internal NodeReport? RecentReportOf(Guid node, long now) => RecentArrivalOf(node, now)?.Report;
+
     internal long VersionOf(Guid node) => _nodes.GetValueOrDefault(node).Version;
 
     /// <summary>The node has that topology or a newer one, and none of its reports is missing here.</summary>
@@ -44,6 +59,17 @@ public sealed class ShardMembersMap
 
     /// <summary>Null if the node has never reported.</summary>
     internal NodeLevels? LevelsOf(Guid node) => _nodes.TryGetValue(node, out var heard) ? heard.Levels : null;
+
+    /// <summary>
+    /// Notes the arrival of another node's report. Returns false if that node has heard no other for a while. Such a node serves no better
+    /// than a dead one and must count as one, so its report is not for <see cref="Take"/>.
+    /// </summary>
+    internal bool Admit(NodeReport report, TopologyContent content, long now)
+    {
+        long? deafSince = report.HearsNoOther(content) ? RecentArrivalOf(report.Node, now)?.DeafSince ?? now : null;
+        _arrivals[report.Node] = new Arrival(report, now, deafSince);
+        return deafSince is null || now - deafSince < RecentMicros;
+    }
 
     /// <summary>
     /// Applies a report and calls <paramref name="changed"/> for each changed shard. Returns false if a report was missed and a full one is
@@ -71,6 +97,9 @@ public sealed class ShardMembersMap
 
         return true;
     }
+
+    private Arrival? RecentArrivalOf(Guid node, long now) =>
+        _arrivals.TryGetValue(node, out var arrival) && now - arrival.At < RecentMicros ? arrival : null;
 
     private void ForgetAllBut(NodeReport report, Action<int, ShardMembers> changed)
     {

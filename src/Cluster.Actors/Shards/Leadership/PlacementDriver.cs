@@ -121,7 +121,8 @@ internal sealed class PlacementDriver(
     /// </summary>
     private bool TryLeaveUnfit(long now)
     {
-        if (!IsUnfit) return false;
+        // Penalties need no polling: a change of them or of the voters makes the next tick due.
+        if (!context.Cell.IsDiskFull && !_core.Configuration.Voters.Any(voter => HasLowerPenalty(voter.Node))) return false;
         DueAt = now + RetryMicros;
         if (_holdsThrottle || _core.IsTransferring) return true;
         if (!_core.Configuration.Voters.Any(voter => IsFitter(voter.Node))) return false;
@@ -149,9 +150,9 @@ internal sealed class PlacementDriver(
             return;
         }
 
+        if (transfer.PenaltyOf(preferred) > transfer.PenaltyOf(context.Self)) return;
         DueAt = Math.Min(DueAt, now + RetryMicros);
         if (registry.IsDiskFull(preferred) || registry.DeclinesLeadership(preferred) || _core.IsTransferring) return;
-        if (transfer.PenaltyOf(preferred) > transfer.PenaltyOf(context.Self)) return;
         // A parked leader has no recent contact to judge by.
         parking.Unpark(now);
         if (IsCloseBehind(preferred, now)) TryTransfer(preferred, now);
@@ -170,8 +171,9 @@ internal sealed class PlacementDriver(
     private bool CanRelieve(Guid voter) =>
         voter != context.Self && !registry.IsDiskFull(voter) && (_nodes.IsEmpty || _nodes.Contains(voter));
 
-    private bool IsFitter(Guid voter) =>
-        CanRelieve(voter) && (context.Cell.IsDiskFull || transfer.PenaltyOf(voter) < transfer.PenaltyOf(context.Self));
+    private bool IsFitter(Guid voter) => CanRelieve(voter) && (context.Cell.IsDiskFull || HasLowerPenalty(voter));
+
+    private bool HasLowerPenalty(Guid voter) => transfer.PenaltyOf(voter) < transfer.PenaltyOf(context.Self);
 
     private bool IsCloseBehind(Guid node, long now)
     {

@@ -63,6 +63,22 @@ public sealed class PlacementDriverTests : PartTestKit
         Assert.False(Core.IsTransferring);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_leader_without_a_better_voter_rests_until_the_penalties_change(bool isPreferred)
+    {
+        _penalties = new() { [Self] = 1, [Second] = 2, [Third] = 1 };
+        Guid[] nodes = isPreferred ? [Self, Second, Third] : [Second, Self, Third];
+        Place(Self, Second, Third);
+        Place(nodes);
+        Assert.Equal(long.MaxValue, Parts.Placement.DueAt);
+
+        _penalties = new() { [Self] = 1 };
+        Place(nodes);
+        Assert.True(Core.IsTransferring);
+    }
+
     private void Place(params Guid[] nodes)
     {
         Parts.Placement.Changed(new ShardPlacement([.. nodes], new Dictionary<Guid, int>()) { Penalties = _penalties }, Now);

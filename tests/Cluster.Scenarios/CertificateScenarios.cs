@@ -117,11 +117,10 @@ public class CertificateScenarios(ITestOutputHelper output)
                 "the first leads all", async () => (await third.TopologyAsync()).NotLedBy([cluster.All[0].Name]), Poll.Seldom);
             await second.StartAsync();
             await using var load = new CountingLoad([.. cluster.All.Select(node => node.RespPort)]);
-            await Poll.UntilAsync("Akka notices", () => third.Log.Find(0, "as UNREACHABLE").Length > 0);
             await Poll.UntilAsync("the second says why", () => second.Log.Find(0, "runs, but has no link with this node").Length > 0);
-
-            // Each connection makes at most 100 rounds a second, so this outlasts cluster.down-after.
-            await load.MoreAsync(10_000);
+            await cluster.All[0].SparesAsync(second);
+            await cluster.All[0].SparesAsync(third);
+            await load.MoreAsync(100);
             await load.StopAsync();
             output.WriteLine($"longest pause: {load.LongestPause.TotalMilliseconds:F0} ms");
             Assert.Equal(0, load.Closed);

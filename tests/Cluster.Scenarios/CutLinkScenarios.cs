@@ -40,7 +40,7 @@ public class CutLinkScenarios(ITestOutputHelper output)
                 return reply?.StartsWith("TRYAGAIN not every node can connect", StringComparison.Ordinal) == true ? null : $"got {reply}";
             }, Poll.Seldom);
 
-            await Poll.UntilAsync("Akka notices", () => ends[0].Log.Find(0, "as UNREACHABLE").Length > 0);
+            foreach (var end in ends) await middle.SparesAsync(end);
             await middle.KillAsync();
             await middle.StartAsync();
             await Poll.UntilAsync("an end sees the middle lead again, and not as failed", async () =>

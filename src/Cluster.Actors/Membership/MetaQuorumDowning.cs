@@ -47,6 +47,9 @@ internal sealed class DowningActor : UntypedActor, IWithTimers
     private readonly NodeExtension _extension;
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly Dictionary<UniqueAddress, long> _unreachableSince = [];
+
+    /// <summary>Members that only other nodes cannot reach. The time is long.MaxValue once that is logged.</summary>
+    private readonly Dictionary<UniqueAddress, long> _sparedSince = [];
     private long _round;
     private int _ticksAsOutsider;
 
@@ -78,6 +81,7 @@ internal sealed class DowningActor : UntypedActor, IWithTimers
         if (!node.LeadsMeta || node.Topology?.Penalties.ContainsKey(node.Contact.Self.Id) == true)
         {
             _unreachableSince.Clear();
+            _sparedSince.Clear();
             return;
         }
 
@@ -97,6 +101,20 @@ internal sealed class DowningActor : UntypedActor, IWithTimers
             if (!known.Contains(member)) _unreachableSince.Remove(member);
 
         if (due) node.MetaShard?.Tell(new ConfirmMetaLeadership(++_round), Self);
+        LogSpared(known, node.Membership.DownAfter, now);
+    }
+
+    private void LogSpared(HashSet<UniqueAddress> unreachableHere, TimeSpan downAfter, long now)
+    {
+        var spared = AkkaCluster.Get(Context.System).State.Unreachable.Where(member => member.Status != MemberStatus.Down)
+            .Select(member => member.UniqueAddress).Except(unreachableHere).ToArray();
+        foreach (var member in _sparedSince.Keys.Except(spared).ToArray()) _sparedSince.Remove(member);
+        foreach (var member in spared)
+        {
+            if (_sparedSince.TryAdd(member, now) || now - _sparedSince[member] < downAfter.TotalMilliseconds) continue;
+            _sparedSince[member] = long.MaxValue;
+            _log.Info("member {0} stays in the Akka cluster: another node cannot reach it, but this one can", member.Address);
+        }
     }
 
     /// <summary>A leader outside the Akka cluster can down no member, and its own join may wait for just that.</summary>

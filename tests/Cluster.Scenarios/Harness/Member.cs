@@ -78,6 +78,10 @@ internal sealed class Member : IDisposable
 
     public Task<TopologyDocument> TopologyAsync() => TopologyDocument.ReadAsync(Host.Address, HttpPort);
 
+    /// <summary>Waits until this leader of the meta shard has decided, after cluster.down-after, not to down that member.</summary>
+    public Task SparesAsync(Member other) => Poll.UntilAsync(
+        $"{Name} spares {other.Name}", () => Log.Find(0, $"@{other.Host.Address}:{other.RemotingPort} stays in the Akka").Length > 0);
+
     public void Dispose() => Process?.Dispose();
 
     private string[] OfHost() => Host == Host.Loopback

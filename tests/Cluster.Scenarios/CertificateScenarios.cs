@@ -142,6 +142,23 @@ public class CertificateScenarios(ITestOutputHelper output)
     }
 
     [Fact]
+    public async Task A_running_node_trusts_an_authority_that_is_added_to_the_trust_file()
+    {
+        using Folder own = new(), other = new();
+        Certificates.Issue(own.Path, days: 90);
+        Certificates.Issue(other.Path, days: 90);
+        string trustFile = $"{other.Path}/authority.pem";
+        using var cluster = new EncryptedNodes(own.Path, 1);
+        var node = cluster.All[0];
+        node.Variables["SSL_CERT_FILE"] = trustFile;
+        await node.StartAsync();
+        await Poll.UntilAsync("the node warns", () => node.Log.Find(0, "does not trust the authority").Length > 0);
+
+        await File.AppendAllTextAsync(trustFile, await File.ReadAllTextAsync($"{own.Path}/authority.pem"));
+        await Poll.UntilAsync("the node trusts it", () => node.Log.Find(0, "now trusts the authority").Length > 0);
+    }
+
+    [Fact]
     public async Task Two_nodes_switch_TLS_off_without_errors_while_the_third_is_away()
     {
         using var folder = new Folder();

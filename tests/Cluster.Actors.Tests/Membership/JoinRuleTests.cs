@@ -64,6 +64,20 @@ public sealed class JoinRuleTests
         Assert.Equal((JoinStep.Join, Nodes[1].Remote), (decision.Step, decision.Address));
     }
 
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    public void A_node_prefers_to_join_a_peer_that_has_answered_it(int answering)
+    {
+        var core = new JoinCore(Nodes[0]);
+        core.Heard(Info(1, formed: true) with { IsAnswer = false }, 0);
+        core.Heard(Info(2, formed: true) with { IsAnswer = false }, 0);
+        Assert.Equal(JoinStep.Join, core.Decide(Topology, [], false, 0).Step);
+
+        core.Heard(Info(answering, formed: true), 0);
+        Assert.Equal(Nodes[answering].Remote, core.Decide(Topology, [], false, 0).Address);
+    }
+
     [Fact]
     public void A_node_outside_the_majority_cluster_rebuilds_after_five_seconds()
     {

@@ -59,6 +59,10 @@ public sealed class ArchiveVerbTests : IDisposable
     }
 
     [Fact]
+    public async Task List_shows_the_records_before_the_newest_snapshot_too() =>
+        Assert.Matches(@"shard-1 +1 to 20 ", await RunAsync(0, "list"));
+
+    [Fact]
     public async Task The_moment_that_find_suggests_is_before_the_last_change()
     {
         string[] suggested = (await RunAsync(0, "find", "--key", "order")).Split("cluster archive ")[^1].Split(' ')[..^1];

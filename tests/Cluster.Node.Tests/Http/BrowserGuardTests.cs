@@ -60,6 +60,13 @@ public class BrowserGuardTests
     }
 
     [Fact]
+    public async Task A_browser_may_use_the_name_of_the_machine()
+    {
+        await using var listeners = await StartAsync();
+        Assert.Equal("200", await StatusAsync(listeners, "GET /metrics", $"Host: {Dns.GetHostName().ToUpperInvariant()}:8379{Browser}"));
+    }
+
+    [Fact]
     public void An_allowed_host_with_a_scheme_or_port_is_refused_at_the_start()
     {
         var refusal = Assert.Throws<SettingsException>(() => SettingsLoader.Load([], ["cluster.http.allowed-hosts=[\"a:80\"]"], null));

@@ -17,7 +17,7 @@ internal sealed class ManualNode : IShardPeers, IShardMailbox, IShardJournal, IS
     private readonly ManualTimeProvider _time = new();
     private readonly Queue<Action> _diskWork = new();
 
-    public ManualNode(ShardSettings? settings = null)
+    public ManualNode(ShardSettings? settings = null, long walKeepBytes = 1L << 30)
     {
         settings ??= new ShardSettings();
         Advance(seconds: 100);
@@ -33,6 +33,7 @@ internal sealed class ManualNode : IShardPeers, IShardMailbox, IShardJournal, IS
             StateFile = NodeStateFile.Open("/data", environment, Self),
             Initial = new Configuration(Lsn.None, [new(Self, 1), new(Second, 1), new(Third, 1)], []),
             SegmentBytes = 1 << 20,
+            WalKeepBytes = walKeepBytes,
             BufferBytes = 64 << 10,
             RunBlocking = _diskWork.Enqueue,
         });

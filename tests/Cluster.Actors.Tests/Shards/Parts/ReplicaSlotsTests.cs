@@ -5,7 +5,7 @@ using Xunit;
 
 namespace Cluster.Actors.Tests.Shards;
 
-public sealed class ReplicaSlotsTests : PartTestKit
+public sealed class ReplicaSlotsTests() : PartTestKit(walKeepBytes: 0)
 {
     [Theory]
     [InlineData(true, SlotVerdict.Done)]
@@ -20,5 +20,16 @@ public sealed class ReplicaSlotsTests : PartTestKit
         if (commits) Commit();
         else Follow(Second);
         Assert.Equal(verdict, Assert.Single(Posted.OfType<SlotAnswer>()).Verdict);
+    }
+
+    [Fact]
+    public void A_replica_slot_is_limited_to_one_segment_if_no_log_is_kept()
+    {
+        Lead();
+        Parts.Slots.Tick(Now);
+        Commit();
+        var slots = Node.Cell.Slots.Slots;
+        Assert.NotEmpty(slots);
+        Assert.All(slots, slot => Assert.Equal(Node.Local.Options.SegmentBytes, slot.RetainedBytes + slot.BytesBeforeLoss));
     }
 }

@@ -16,6 +16,7 @@ public sealed class PlacementSweepTests
     private TopologyContent _content;
     private double _now = 1_000;
     private double _clockError;
+    private int _deaf = -1;
 
     public PlacementSweepTests()
     {
@@ -54,6 +55,14 @@ public sealed class PlacementSweepTests
         _clockError = error;
         Assert.Contains(After(40, [3]).Placements, placement => placement.Contains(_ids[3]));
         Assert.DoesNotContain(After(40, [3]).Placements, placement => placement.Contains(_ids[3]));
+    }
+
+    [Fact]
+    public void A_node_that_hears_no_other_is_replaced_although_its_reports_arrive()
+    {
+        Assert.Contains(After(20, []).Placements, placement => placement.Contains(_ids[3]));
+        _deaf = 3;
+        Assert.DoesNotContain(After(80, []).Placements, placement => placement.Contains(_ids[3]));
     }
 
     [Fact]
@@ -101,7 +110,9 @@ public sealed class PlacementSweepTests
                 if (silent.Contains(node)) continue;
                 var led = Enumerable.Range(ShardId.Meta, 4).Where(shard => LeaderOf(shard, silent) == node)
                     .Select(shard => new LedShard(shard, 1 + i, true, _content.PlacementOf(shard), [])).ToImmutableArray();
-                _members.Take(new NodeReport(_ids[node], 1, _content.Epoch, 0, (long)_now, led), Micros(_now), (_, _) => { });
+                ImmutableArray<Guid> unheard = node == _deaf ? [.. _ids.Where(id => id != _ids[_deaf])] : [];
+                var report = new NodeReport(_ids[node], 1, _content.Epoch, 0, (long)_now, led, Unheard: unheard);
+                if (_members.Admit(report, _content, Micros(_now))) _members.Take(report, Micros(_now), (_, _) => { });
             }
 
             _content = _sweep.Next(_content, _members, Micros(_now), Micros(_now + _clockError)) is { } next
@@ -113,7 +124,7 @@ public sealed class PlacementSweepTests
     }
 
     private int LeaderOf(int shard, int[] silent) =>
-        Array.IndexOf(_ids, _content.PlacementOf(shard).First(id => !silent.Contains(Array.IndexOf(_ids, id))));
+        Array.IndexOf(_ids, _content.PlacementOf(shard).First(id => !silent.Append(_deaf).Contains(Array.IndexOf(_ids, id))));
 
     private static long Micros(double seconds) => (long)(seconds * 1e6);
 }

@@ -1,0 +1,138 @@
+using Akka.Actor;
+using Akka.Event;
+using Akka.TestKit.Xunit2;
+using Cluster.Actors.Membership;
+using Cluster.Actors.Shards;
+using Cluster.Actors.Time;
+using Cluster.Actors.Topology;
+using Cluster.Actors.Wire;
+using Cluster.Storage;
+using Cluster.Storage.Time;
+using Cluster.TestSupport.Storage;
+using Xunit;
+
+namespace Cluster.Actors.Tests.Membership;
+
+/// <summary>The discovery actor of the meta shard's leader. The test plays its peer, whose address is that of the local system.</summary>
+public sealed class DiscoveryActorTests : TestKit
+{
+    private const string Settings = """
+        akka.actor.provider = cluster
+        akka.remote.dot-netty.tcp { hostname = "127.0.0.1", port = 0 }
+        akka.test.single-expect-default = 20s
+        """;
+
+    private readonly ManualTimeProvider _time = new();
+    private readonly SimulatedFileLayer _files = new();
+    private readonly BootstrapFile _file;
+    private readonly NodeEntry _peer;
+    private readonly TopologyContent _topology;
+    private readonly IActorRef _actor;
+
+    public DiscoveryActorTests() : base(Settings)
+    {
+        var self = new NodeEntry(Guid.NewGuid(), "self", "akka://self", "", "", "");
+        _peer = new NodeEntry(Guid.NewGuid(), "peer", TestActor.Path.Address.ToString(), "", "", "");
+        _topology = TopologyContent.Initial(Guid.NewGuid(), 1, 3, [self, _peer]);
+        _files.CreateFolder("/data");
+        _file = new BootstrapFile(_files, "/data");
+        _file.Save(BootstrapState.Empty with { Committed = _topology });
+        var node = new NodeContext
+        {
+            Contact = new DiscoverySettings
+            {
+                Self = self, DataFolder = "", ProcessId = 1, StartedAt = 1, Seeds = [], Expect = 2, Shards = 1, Replicas = 3,
+                IdentityWait = TimeSpan.Zero,
+            },
+            Clocks = new NodeClocks(new HybridClock(_time), 1),
+            Time = _time,
+            Membership = new MembershipSettings(),
+            BootstrapStore = _file,
+            Host = null!,
+            OpenShards = null!,
+            Shards = new DirectoryOnly(),
+        };
+        node.Shards.Directory[ShardId.Meta].Leadership = new ShardLeadership(1, self.Id);
+        _actor = Sys.ActorOf(DiscoveryActor.Props(node));
+    }
+
+    [Theory]
+    [InlineData(true, typeof(Announce))]
+    [InlineData(false, typeof(AnnounceRefused))]
+    public async Task A_node_with_an_empty_disk_gets_the_name_of_one_just_heard_only_at_its_address(bool isSameAddress, Type outcome)
+    {
+        var topologyActor = TestActor;
+        Sys.ActorOf(Props.Create(() => new Guardian(topologyActor)), "node");
+        await ExpectMsgAsync<Guardian.Started>();
+        var empty = _peer with { Id = Guid.NewGuid(), Remote = isSameAddress ? _peer.Remote : "akka://elsewhere" };
+
+        HearPeer();
+        _actor.Tell(new Announce(empty, _topology.ClusterId, Forwarded: false, FeatureRange.OfThisBuild), TestActor);
+        Assert.IsType(outcome, await ExpectMsgAsync<object>());
+    }
+
+    [Fact]
+    public async Task A_topology_that_meets_a_full_disk_is_stored_when_there_is_room()
+    {
+        await KnownAsync();
+        var newer = _topology with { Epoch = _topology.Epoch + 1 };
+        _files.Fault = operation => new StorageFailedException(StorageFailure.NoSpace, operation.Name, operation.Path);
+        _actor.Tell(new TopologyChanged(newer), TestActor);
+        await ExpectMsgAsync<TopologyStored>();
+        Assert.Equal(_topology.Epoch, (await KnownAsync()).Epoch);
+
+        _files.Fault = null;
+        _time.Advance(TimeSpan.FromSeconds(1));
+        await AwaitAssertAsync(async () => Assert.Same(newer, await KnownAsync()));
+        Assert.Equal(newer.Epoch, _file.Load().Committed!.Epoch);
+    }
+
+    [Fact]
+    public async Task A_failed_proof_is_blamed_on_the_secret_only_when_no_other_message_of_that_peer_passes()
+    {
+        var errors = CreateTestProbe();
+        Sys.EventStream.Subscribe(errors.Ref, typeof(Error));
+        HearPeer();
+        _actor.Tell(new SecretRefused(SecretProblem.TheyDiffer), TestActor);
+        await KnownAsync();
+
+        // Another problem, so that the first line shows which message caused it.
+        _time.Advance(TimeSpan.FromSeconds(2));
+        _actor.Tell(new SecretRefused(SecretProblem.SenderHasNone), TestActor);
+        Assert.Contains("it requires a shared secret", $"{(await errors.ExpectMsgAsync<Error>()).Message}");
+    }
+
+    private void HearPeer() =>
+        _actor.Tell(new ContactInfo(true, _peer, 2, 1, true, _topology.ClusterId, 2, [], "", [], _topology.Epoch), TestActor);
+
+    /// <summary>The actor has also handled all earlier messages by then.</summary>
+    private async Task<TopologyContent> KnownAsync() =>
+        (await _actor.Ask<TopologyCommitted>(new TopologyRequest(), RemainingOrDefault)).Content;
+
+    /// <summary>Passes on what is sent to the path of the topology actor.</summary>
+    private sealed class Guardian : UntypedActor
+    {
+        public Guardian(IActorRef target)
+        {
+            Context.ActorOf(Akka.TestKit.TestActors.ForwardActor.Props(target), TopologyActor.Name);
+            target.Tell(new Started());
+        }
+
+        protected override void OnReceive(object message) => Unhandled(message);
+
+        public sealed record Started;
+    }
+
+    private sealed class DirectoryOnly : NodeShards
+    {
+        public override ShardDirectory Directory { get; } = new(1);
+
+        public override ShardRouter Router => throw new NotSupportedException();
+
+        public override Props PropsOf(int shard, TopologyContent topology, IShardPeers peers) => throw new NotSupportedException();
+
+        public override void Dispose()
+        {
+        }
+    }
+}

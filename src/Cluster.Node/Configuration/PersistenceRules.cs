@@ -10,18 +10,21 @@ internal static class PersistenceRules
 
     public static void Check(SettingsReader reader, string dataDir)
     {
-        if (CheckPlugin(reader, "journal", dataDir) == CheckPlugin(reader, "snapshot-store", dataDir))
+        if (CheckPlugin(reader, "journal", "DurableJournal", dataDir)
+            == CheckPlugin(reader, "snapshot-store", "DurableSnapshotStore", dataDir))
             throw reader.Wrong($"{Section}.snapshot-store.folder", "a folder other than the journal's");
     }
 
+    /// <param name="ownClass">It is not looked up, because that would load assemblies which the node may never need.</param>
     /// <returns>The plugin's folder.</returns>
-    private static string CheckPlugin(SettingsReader reader, string name, string dataDir)
+    private static string CheckPlugin(SettingsReader reader, string name, string ownClass, string dataDir)
     {
         string plugin = $"{Section}.{name}";
         reader.Choice($"{plugin}.fsync", ("always", true), ("interval", true), ("os", true));
         reader.Size($"{plugin}.segment-bytes", 64L << 10, 1L << 30);
         reader.Size($"{plugin}.write-bytes-max", 1, RecordFormat.RecordBytesMax - 1024);
-        if (!typeof(ActorBase).IsAssignableFrom(AkkaRules.TypeOf(reader.Text($"{plugin}.class"))))
+        string type = reader.Text($"{plugin}.class");
+        if (type != $"Cluster.Persistence.{ownClass}, Cluster.Persistence" && !typeof(ActorBase).IsAssignableFrom(AkkaRules.TypeOf(type)))
             throw reader.Wrong($"{plugin}.class", "a plugin's type, as \"Type, Assembly\"");
         string dispatcher = reader.Text($"{plugin}.plugin-dispatcher");
         if (!AkkaKeys.IsDispatcher(dispatcher, reader))

@@ -90,6 +90,14 @@ public sealed class PublishSubscribeTests : NodeClients
     }
 
     [Fact]
+    public async Task The_message_of_a_pipelined_script_follows_the_invalidation_of_the_script_before_it()
+    {
+        var subscriber = await ConnectAsync("HELLO 3", "CLIENT TRACKING ON", "HGET h n", "SUBSCRIBE changed");
+        await Main.SendAsync("EVAL \"redis.call('hincrby','h','n',1)\" 1 h\r\nEVAL \"redis.call('publish','changed','h')\" 1 h\r\n");
+        Assert.Equal(["invalidate h", "message changed h"], await WordsAsync(subscriber, 2));
+    }
+
+    [Fact]
     public async Task A_client_that_leaves_without_reading_still_publishes()
     {
         var subscriber = await ConnectAsync("SUBSCRIBE a");

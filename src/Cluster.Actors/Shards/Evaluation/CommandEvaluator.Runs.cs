@@ -43,8 +43,8 @@ internal sealed partial class CommandEvaluator
     }
 
     /// <summary>
-    /// Commands that write strings stay apart, so that a change feed shows each of their values. So do the scripts of a client that
-    /// caches, whose read must not be invalidated by an earlier write.
+    /// Commands that write strings stay apart, so that a change feed shows each of their values. So do scripts while clients cache: a
+    /// record's invalidations would follow the reads and messages of its later scripts.
     /// </summary>
     private RunKind RunKindOf(CommandBatch batch, int index, out int count)
     {
@@ -59,8 +59,8 @@ internal sealed partial class CommandEvaluator
                 Keys.IsSingle: true,
                 Group: CommandGroup.Hash or CommandGroup.List or CommandGroup.Set or CommandGroup.SortedSet or CommandGroup.Stream,
             } when count > 1 => RunKind.Collections,
-            { Group: CommandGroup.Scripting, Keys.CountAt: > 0 }
-                when count > FirstKeyOfScript && (batch[index].Flags & CommandFlags.ReportsReads) == 0 => RunKind.Scripts,
+            { Group: CommandGroup.Scripting, Keys.CountAt: > 0 } when count > FirstKeyOfScript
+                && (batch[index].Flags & CommandFlags.ReportsReads) == 0 && Events?.Broker.IsTracked != true => RunKind.Scripts,
             _ => RunKind.None,
         };
     }
@@ -142,8 +142,8 @@ internal sealed partial class CommandEvaluator
     }
 
     /// <summary>
-    /// Each script sees its own time. The run ends with a script that writes a string, which the next could overwrite, or that logs a line,
-    /// which a dropped run would repeat.
+    /// Each script sees its own time. The run ends with a script that writes a string or deletes a key, which the next could hide, or that
+    /// logs a line, which a dropped run would repeat.
     /// </summary>
     private bool TryRunScripts(CommandBatch batch, int from, ref int end, out ReplyDependency own)
     {
@@ -154,15 +154,17 @@ internal sealed partial class CommandEvaluator
         {
             _stagedExpiryBase = ExpiryBase(_staged.ClusterTime = _clock.Now);
             if (!TryRunPart(batch, i, out own)) return false;
-            if (_staged.Writes.HasString || Keyspace.Scripts.HasLogLines) end = i + 1;
+            if (_staged.Writes.HasStringOrDelete || Keyspace.Scripts.HasLogLines) end = i + 1;
         }
 
         return true;
     }
 
+    /// <summary>The replies of a run share the room that a record has for them (C20).</summary>
     private bool TryRunPart(CommandBatch batch, int index, out ReplyDependency own)
     {
         own = ReplyDependency.None;
-        return Limiter.Admits(batch, index) && TryRunStaged(batch, index, out own) && !batch.IsRefused(index);
+        return Limiter.Admits(batch, index) && TryRunStaged(batch, index, out own) && !batch.IsRefused(index)
+            && (batch.ReplyLength <= LongReplies.BytesMax / 2 || !batch[index].IsWrite);
     }
 }

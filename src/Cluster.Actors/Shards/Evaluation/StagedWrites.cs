@@ -30,8 +30,8 @@ internal sealed class StagedWrites(ShardStore store)
 
     public ReadOnlySpan<KeyOperation> Operations => CollectionsMarshal.AsSpan(_operations);
 
-    /// <summary>A key has been given a string, as opposed to a head or a page.</summary>
-    public bool HasString { get; private set; }
+    /// <summary>A key has been deleted or given a string. A change feed must show that, whatever follows.</summary>
+    public bool HasStringOrDelete { get; private set; }
 
     public static CommandLimitException TooLarge() => new("ERR the transaction is too large");
 
@@ -43,7 +43,7 @@ internal sealed class StagedWrites(ShardStore store)
 
     public void Clear()
     {
-        HasString = false;
+        HasStringOrDelete = false;
         _operations.Clear();
         _capacities.Clear();
         _bytes.Reset();
@@ -77,7 +77,7 @@ internal sealed class StagedWrites(ShardStore store)
     {
         if (value.Length > KeyOperationFormat.ValueBytesMax) throw new CommandLimitException("ERR key or value too large");
         ref var operation = ref OperationOf(key, out int index);
-        HasString |= tag == 0 && !PageKey.Is(key);
+        HasStringOrDelete |= tag == 0 && !PageKey.Is(key);
         int offset = operation.ValueOffset, room = _capacities[index];
         if (value.Length > room)
         {
@@ -96,6 +96,7 @@ internal sealed class StagedWrites(ShardStore store)
     public void Remove(ReadOnlySpan<byte> key)
     {
         ref var operation = ref OperationOf(key, out _);
+        HasStringOrDelete |= !PageKey.Is(key);
         operation = operation with { Kind = KeyOperationKind.Delete, ValueLength = 0, ExpiresAt = 0, Tag = 0 };
     }
 

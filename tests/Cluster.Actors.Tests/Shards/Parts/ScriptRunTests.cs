@@ -37,9 +37,14 @@ public sealed class ScriptRunTests : PartTestKit
     [Theory]
     [InlineData("return redis.call('incr', KEYS[1])")]
     [InlineData("return redis.call('setbit', KEYS[1], 1, 1)")]
+    [InlineData("redis.call('hset', KEYS[1], 'f', 'v'); return redis.call('del', KEYS[1])")]
     [InlineData("redis.log(redis.LOG_WARNING, 'here'); " + Count)]
-    public void A_script_that_writes_a_string_or_logs_a_line_ends_its_record(string script) =>
+    public void A_script_that_writes_a_string_or_deletes_or_logs_ends_its_record(string script) =>
         Assert.Equal(2, Run(script, script.Replace("1, 1", "2, 1", StringComparison.Ordinal)).Records);
+
+    [Fact]
+    public void Scripts_whose_replies_one_record_could_not_keep_get_a_record_each() =>
+        Assert.Equal(2, Run(Count, "redis.call('hincrby', KEYS[1], 'n', 1); return string.rep('x', 3000000)").Records);
 
     private (string[] Replies, long Records) Run(params string[] scripts)
     {
@@ -48,6 +53,7 @@ public sealed class ScriptRunTests : PartTestKit
         (batch.Owner, batch.Progress.SubmittedAt) = (this, Now);
         Parts.Executor.Execute(batch);
         Commit();
+        Assert.False(Parts.Executor.HasHeld);
         Assert.Single(Replies);
         return ([.. scripts.Select((_, index) => TestClient.Text(batch, index))], Store.LastLsn - before);
     }

@@ -15,7 +15,7 @@ public class LeaderPenaltiesTests
     private readonly LeaderPenalties[] _nodes;
     private readonly HashSet<(int From, int To)> _cut = [];
     private readonly bool[] _counts = new bool[3];
-    private int _refused = -1, _older = -1;
+    private int _refused = -1, _older = -1, _ahead = -1;
     private long _now;
 
     public LeaderPenaltiesTests()
@@ -39,6 +39,33 @@ public class LeaderPenaltiesTests
 
         _cut.Clear();
         Run(steps: 5);
+        Assert.All(_nodes, node => Assert.Empty(node.All));
+    }
+
+    [Theory]
+    [InlineData(0, true)]
+    [InlineData(1, true)]
+    [InlineData(1, false)]
+    [InlineData(2, false)]
+    public void A_cut_link_keeps_its_penalties_while_one_node_has_a_newer_topology(int ahead, bool bothWays)
+    {
+        _cut.Add((1, 2));
+        if (bothWays) _cut.Add((2, 1));
+        Run(steps: 13);
+        _ahead = ahead;
+        for (int step = 0; step < 6; step++)
+        {
+            Run(steps: 1);
+            Assert.Equal([0, 2, 2], _nodes.Select(node => node.Own));
+        }
+    }
+
+    [Fact]
+    public void A_node_with_another_topology_is_no_witness_of_a_new_cut()
+    {
+        _ahead = 0;
+        _cut.UnionWith([(1, 2), (2, 1)]);
+        Run(steps: 13);
         Assert.All(_nodes, node => Assert.Empty(node.All));
     }
 
@@ -121,17 +148,20 @@ public class LeaderPenaltiesTests
 
     private int[] PenaltiesSeenBy(int node) => [.. _ids.Select(id => _nodes[node].All.GetValueOrDefault(id))];
 
+    private TopologyContent ContentOf(int node) => node == _ahead ? _content with { Epoch = _content.Epoch + 1 } : _content;
+
     private void Run(int steps)
     {
         for (int step = 0; step < steps; step++, _now += StepMicros)
         {
             for (int to = 0; to < _ids.Length; to++)
-                _nodes[to].Review(_content, to == _refused, _now);
+                _nodes[to].Review(ContentOf(to), to == _refused, _now);
             for (int from = 0; from < _ids.Length; from++)
             {
+                long epoch = ContentOf(from).Epoch;
                 var report = from == _older
-                    ? new NodeReport(_ids[from], 1, _content.Epoch, 0, 1, [])
-                    : new NodeReport(_ids[from], 1, _content.Epoch, 0, 1, [], Penalty: _nodes[from].Own, Unheard: _nodes[from].Unheard);
+                    ? new NodeReport(_ids[from], 1, epoch, 0, 1, [])
+                    : new NodeReport(_ids[from], 1, epoch, 0, 1, [], Penalty: _nodes[from].Own, Unheard: _nodes[from].Unheard);
                 for (int to = 0; to < _ids.Length; to++)
                     if (to != from && !_cut.Contains((from, to))) _counts[from] = _members[to].Admit(report, _content, _now);
             }

@@ -58,13 +58,15 @@ internal sealed class LeaderPenalties(Guid self, ShardMembersMap members)
         var reports = others.Select(node => members.RecentReportOf(node, now)).OfType<NodeReport>().ToDictionary(report => report.Node);
         ImmutableArray<Guid> unheard = [.. others.Where(node => !reports.ContainsKey(node))];
 
-        // An older build, or a node with another topology, may list nobody although it hears nobody.
-        var witnesses = reports.Values
-            .Where(report => report.Penalty >= 0 && report.Epoch == content.Epoch && !report.HearsNoOther(content)).ToArray();
+        // An older build lists nobody although it may hear nobody.
+        var witnesses = reports.Values.Where(report => report.Penalty >= 0 && !report.HearsNoOther(content)).ToArray();
+
+        // A witness with another topology may not know the node, so it only upholds a known cut. Nodes adopt a topology one by one.
+        bool Counts(NodeReport witness, Guid node) => witness.Epoch == content.Epoch || _cutSince.ContainsKey(node);
         Guid[] cut =
         [
-            .. unheard.Where(node => witnesses.Any(witness => !witness.Unheard.Contains(node))),
-            .. witnesses.Where(witness => witness.Unheard.Contains(self)).Select(witness => witness.Node),
+            .. unheard.Where(node => witnesses.Any(witness => Counts(witness, node) && !witness.Unheard.Contains(node))),
+            .. witnesses.Where(witness => Counts(witness, witness.Node) && witness.Unheard.Contains(self)).Select(witness => witness.Node),
         ];
         foreach (var node in _cutSince.Keys.Except(cut).ToArray()) _cutSince.Remove(node);
         foreach (var node in cut) _cutSince.TryAdd(node, now);

@@ -41,9 +41,6 @@ internal sealed class DowningActor : UntypedActor, IWithTimers
 {
     private static readonly TimeSpan TickInterval = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>15 s, which is more than a join takes.</summary>
-    private const int OutsiderTicksMax = 30;
-
     private readonly NodeExtension _extension;
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly Dictionary<UniqueAddress, long> _unreachableSince = [];
@@ -51,7 +48,6 @@ internal sealed class DowningActor : UntypedActor, IWithTimers
     /// <summary>Members that only other nodes cannot reach. The time is long.MaxValue once that is logged.</summary>
     private readonly Dictionary<UniqueAddress, long> _sparedSince = [];
     private long _round;
-    private int _ticksAsOutsider;
 
     public DowningActor(NodeExtension extension)
     {
@@ -66,7 +62,6 @@ internal sealed class DowningActor : UntypedActor, IWithTimers
         {
             case Tick: OnTick(); break;
             case MetaLeadership leadership: OnLeadership(leadership); break;
-            case ReadyToLeave: break;
             default: Unhandled(message); break;
         }
     }
@@ -76,7 +71,6 @@ internal sealed class DowningActor : UntypedActor, IWithTimers
     private void OnTick()
     {
         if (_extension.Context is not { } node) return;
-        PassOnUnlessMember(node);
         // A leader with a penalty cannot tell who is dead, and is about to be relieved. The next one starts its own count.
         if (!node.LeadsMeta || node.Topology?.Penalties.ContainsKey(node.Contact.Self.Id) == true)
         {
@@ -115,15 +109,6 @@ internal sealed class DowningActor : UntypedActor, IWithTimers
             _sparedSince[member] = long.MaxValue;
             _log.Info("member {0} stays in the Akka cluster: another node cannot reach it, but this one can", member.Address);
         }
-    }
-
-    /// <summary>A leader outside the Akka cluster can down no member, and its own join may wait for just that.</summary>
-    private void PassOnUnlessMember(NodeContext node)
-    {
-        _ticksAsOutsider = node.LeadsMeta && !AkkaCluster.Get(Context.System).IsUp ? _ticksAsOutsider + 1 : 0;
-        if (_ticksAsOutsider < OutsiderTicksMax) return;
-        _ticksAsOutsider = 0;
-        node.MetaShard?.Tell(TransferBeforeLeaving.Instance, Self);
     }
 
     private void OnLeadership(MetaLeadership message)

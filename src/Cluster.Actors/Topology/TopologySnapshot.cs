@@ -22,6 +22,9 @@ public sealed record TopologySnapshot(long Version, TopologyContent Content, Imm
     /// <summary>Made once for all shards of the node.</summary>
     public IReadOnlyDictionary<Guid, int> Regions { get; } = NodeRegions.Of(Content.Nodes);
 
+    /// <summary>That node is a member of this node's Akka cluster.</summary>
+    public bool IsUp(Guid node) => Content.Nodes.Zip(Statuses).Any(entry => entry.First.Id == node && entry.Second == NodeStatus.Up);
+
     /// <summary>Whether the node has reported recently.</summary>
     public bool Hears(Guid node)
     {

@@ -158,6 +158,23 @@ public sealed class JoinRuleTests
         Assert.Equal(JoinStep.Rebuild, core.Decide(Topology, [], true, 8 * Second).Step);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void An_outsider_offers_the_meta_shard_every_fifteen_seconds_and_only_to_members(bool hasMember)
+    {
+        var core = new JoinCore(Nodes[0]);
+        List<(long Second, Guid To)> offers = [];
+        for (long now = 0; now <= 40 * Second; now += Second)
+        {
+            core.Heard(Info(1), now);
+            core.Heard(Info(2, formed: hasMember), now);
+            foreach (var to in core.MetaSuccessors(Topology, leadsAsOutsider: now >= 5 * Second, now)) offers.Add((now / Second, to));
+        }
+
+        Assert.Equal(hasMember ? [(20, Nodes[2].Id), (35, Nodes[2].Id)] : [], offers);
+    }
+
     /// <summary>What each node decides once it has heard for ten seconds which members every other lists.</summary>
     private static JoinStep[] AfterTenSeconds(NodeEntry[] nodes, ImmutableArray<Guid>[] members)
     {

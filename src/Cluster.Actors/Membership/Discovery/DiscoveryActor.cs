@@ -383,6 +383,8 @@ public sealed partial class DiscoveryActor : UntypedActor, IWithTimers
         AnnounceIfMoved(now);
         var topology = Topology!;
         var joined = JoinedNodes(out _);
+        if (_join.MetaSuccessors(topology, joined.IsEmpty && _node.LeadsMeta, now) is { IsEmpty: false } members)
+            _node.MetaShard?.Tell(new OfferLeadership(members), Self);
         var cluster = AkkaCluster.Get(Context.System);
         var decision = _join.Decide(topology, joined, cluster.SelfMember.Status == MemberStatus.Joining, now);
         if (decision.Step != JoinStep.Rebuild && now - _joinedAt < RejoinMicros) return;

@@ -46,6 +46,9 @@ public sealed class JoinCore(NodeEntry self)
     /// <summary>How long a welcomed node may stay unknown to a formed cluster before it starts over.</summary>
     private const long StrandedMicros = 8_000_000;
 
+    /// <summary>How long a node may lead the meta shard from outside the Akka cluster. A join takes less.</summary>
+    private const long OutsiderMicros = 15_000_000;
+
     private readonly Dictionary<Guid, (ContactInfo Info, long At)> _contacts = [];
     private readonly Dictionary<Guid, long> _granted = [];
     private readonly Dictionary<Guid, long> _answeredAt = [];
@@ -53,6 +56,7 @@ public sealed class JoinCore(NodeEntry self)
     private long _grantedAt = long.MinValue / 2;
     private long _elsewhereSince = long.MaxValue;
     private long _strandedSince = long.MaxValue;
+    private long? _outsiderSince;
 
     public void Heard(ContactInfo info, long now)
     {
@@ -66,7 +70,7 @@ public sealed class JoinCore(NodeEntry self)
         string formed = "";
         foreach (var (node, contact) in _contacts)
         {
-            if (!IsFresh(contact.At, now) || contact.Info.ClusterId != topology.ClusterId || contact.Info.Formed.Length == 0) continue;
+            if (!IsMember(contact, topology, now)) continue;
             // A peer that has not answered may be one that this node cannot dial.
             if (_answeredAt.TryGetValue(node, out long at) && IsFresh(at, now)) return contact.Info.Formed;
             if (formed.Length == 0) formed = contact.Info.Formed;
@@ -111,6 +115,18 @@ public sealed class JoinCore(NodeEntry self)
         return new JoinDecision(JoinStep.Form, self.Remote, []);
     }
 
+    /// <summary>
+    /// The members to which this node should offer the meta shard now. A leader outside the Akka cluster can down no member, and its own
+    /// join may wait for just that. Another outsider would be no better.
+    /// </summary>
+    public ImmutableArray<Guid> MetaSuccessors(TopologyContent topology, bool leadsAsOutsider, long now)
+    {
+        _outsiderSince = leadsAsOutsider ? _outsiderSince ?? now : null;
+        if (_outsiderSince is not { } since || now - since < OutsiderMicros) return [];
+        _outsiderSince = now;
+        return [.. _contacts.Where(contact => IsMember(contact.Value, topology, now)).Select(contact => contact.Key)];
+    }
+
     public bool OnRequest(Guid candidate, string formed, long now)
     {
         if (formed.Length > 0 || !Grants(candidate, now)) return false;
@@ -134,7 +150,7 @@ public sealed class JoinCore(NodeEntry self)
         bool unknown = false;
         foreach (var (_, contact) in _contacts)
         {
-            if (!IsFresh(contact.At, now) || contact.Info.ClusterId != topology.ClusterId || contact.Info.Formed.Length == 0) continue;
+            if (!IsMember(contact, topology, now)) continue;
             if (contact.Info.Members.Contains(self.Id)) return Stranded(false, now);
             unknown = true;
         }
@@ -213,6 +229,9 @@ public sealed class JoinCore(NodeEntry self)
             ? info.Members
             : [];
     }
+
+    private static bool IsMember((ContactInfo Info, long At) contact, TopologyContent topology, long now) =>
+        IsFresh(contact.At, now) && contact.Info.ClusterId == topology.ClusterId && contact.Info.Formed.Length > 0;
 
     private static bool IsFresh(long at, long now) => now - at <= FreshMicros;
 }

@@ -34,12 +34,11 @@ public sealed class ShardActor : UntypedActor
     {
         switch (message)
         {
-            case ProposeTopology or ConfirmMetaLeadership or SlotRequest or ReadRecords or TransferBeforeLeaving:
+            case ProposeTopology or ConfirmMetaLeadership or SlotRequest or ReadRecords or TransferBeforeLeaving or OfferLeadership:
                 _host.Receive(new ShardRequest(message, new ActorMailbox(Sender)));
                 break;
             case TopologySnapshot topology:
-                var nodes = topology.Content.PlacementOf(_shard);
-                _host.Receive(new ShardPlacement(nodes, topology.Regions) { Penalties = topology.Penalties });
+                _host.Receive(ShardPlacement.Of(_shard, topology));
                 break;
             case SubscribeTopology subscribe:
                 _host.Meta?.Subscribe(new ActorMailbox(Context.Watch(subscribe.Subscriber)));

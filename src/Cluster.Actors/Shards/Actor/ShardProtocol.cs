@@ -34,6 +34,9 @@ public sealed class ReadyToLeave
     public static readonly ReadyToLeave Instance = new();
 }
 
+/// <summary>From the discovery actor. A leader transfers to one of these nodes if that is no worse a leader. There is no reply.</summary>
+internal sealed record OfferLeadership(ImmutableArray<Guid> Nodes);
+
 /// <summary>From the topology actor: the shard's leader, for a node that has no replica.</summary>
 public sealed record ShardLedElsewhere(Guid Leader, long Term);
 
@@ -42,6 +45,18 @@ internal sealed record ShardPlacement(ImmutableArray<Guid> Nodes, IReadOnlyDicti
 {
     /// <inheritdoc cref="Topology.TopologySnapshot.Penalties"/>
     public IReadOnlyDictionary<Guid, int> Penalties { get; init; } = Topology.LeaderPenalties.None;
+
+    /// <summary>The preferred leader would pass the shard on again, so it is not balanced there.</summary>
+    public bool SkipsPreferred { get; init; }
+
+    public static ShardPlacement Of(int shard, Topology.TopologySnapshot topology)
+    {
+        var nodes = topology.Content.PlacementOf(shard);
+        return new ShardPlacement(nodes, topology.Regions)
+        {
+            Penalties = topology.Penalties, SkipsPreferred = shard == ShardId.Meta && !nodes.IsEmpty && !topology.IsUp(nodes[0]),
+        };
+    }
 }
 
 /// <summary>A message that expects a reply.</summary>

@@ -232,7 +232,7 @@ internal sealed class ShardHost
         if (request is ProposeTopology proposal) replyTo.Post(new TopologyProposed(TopologyProposal.NotLeader, Lsn.None, proposal.Tag));
         else if (request is ConfirmMetaLeadership question) replyTo.Post(new MetaLeadership(Confirmed: false, question.Tag));
         else if (request is TransferBeforeLeaving) replyTo.Post(ReadyToLeave.Instance);
-        else SlotRefusals.Answer(request, replyTo, _local.Shard, _cell);
+        else if (request is not OfferLeadership) SlotRefusals.Answer(request, replyTo, _local.Shard, _cell);
     }
 
     private void ContinuePhase(long now)

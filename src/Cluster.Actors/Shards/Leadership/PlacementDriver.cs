@@ -29,6 +29,7 @@ internal sealed class PlacementDriver(
     private long _preferredChangedAt = long.MinValue;
     private long? _leavingSince;
     private bool _holdsThrottle;
+    private bool _skipsPreferred;
 
     public long DueAt { get; private set; } = long.MaxValue;
 
@@ -37,6 +38,7 @@ internal sealed class PlacementDriver(
     public void Changed(ShardPlacement placement, long now)
     {
         if (!ReferenceEquals(transfer.Penalties, placement.Penalties)) (transfer.Penalties, DueAt) = (placement.Penalties, now);
+        if (_skipsPreferred != placement.SkipsPreferred) (_skipsPreferred, DueAt) = (placement.SkipsPreferred, now);
         var nodes = placement.Nodes;
         if (_nodes.AsSpan().SequenceEqual(nodes.AsSpan())) return;
         if (!_nodes.IsEmpty && _nodes[0] != nodes[0]) _preferredChangedAt = now;
@@ -47,6 +49,18 @@ internal sealed class PlacementDriver(
     public void Review(long now) => DueAt = now;
 
     public void NodeLeaves(long now) => _leavingSince ??= now;
+
+    /// <summary>Transfers to one of those nodes that would keep the shard. Without one, this leader stays.</summary>
+    public void Offer(ImmutableArray<Guid> nodes, long now)
+    {
+        bool WouldKeep(Guid node) => nodes.Contains(node) && _core.Configuration.IsVoter(node) && CanRelieve(node)
+            && !registry.DeclinesLeadership(node) && transfer.PenaltyOf(node) <= transfer.PenaltyOf(context.Self);
+        if (!nodes.Any(WouldKeep)) return;
+        // A parked leader has no recent contact to choose by.
+        var target = transfer.ChooseTarget(now, WouldKeep) ?? nodes.First(WouldKeep);
+        if (transfer.Begin(target, TransferReason.Requested, now) == TransferVerdict.Started)
+            context.Journal.Info($"transferring leadership to {target}, because this node is no member of the Akka cluster");
+    }
 
     /// <summary>Returns true if the disk has become full or has room again.</summary>
     public bool WatchDisk(long now)
@@ -142,7 +156,7 @@ internal sealed class PlacementDriver(
     /// <summary>A new placement is followed at once. After an election the leader waits, because the election had a cause.</summary>
     private void Balance(Guid preferred, long now)
     {
-        if (_holdsThrottle || preferred == context.Self || !_core.Configuration.IsVoter(preferred)) return;
+        if (_holdsThrottle || _skipsPreferred || preferred == context.Self || !_core.Configuration.IsVoter(preferred)) return;
         long delay = (long)context.Settings.BalanceLeadersAfter.TotalMicroseconds;
         if (_preferredChangedAt < _leadership.Since && (delay == 0 || now < _leadership.Since + delay))
         {

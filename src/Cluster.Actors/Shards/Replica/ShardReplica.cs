@@ -257,6 +257,7 @@ internal sealed class ShardReplica
         if (request is SlotRequest slot) _parts.Slots.Serve(slot, replyTo, now);
         else if (request is ReadRecords read) _parts.Readers.Read(read, replyTo, now);
         else if (request is TransferBeforeLeaving) _parts.Transfer.BeforeLeaving(replyTo, now);
+        else if (request is OfferLeadership offer) _parts.Placement.Offer(offer.Nodes, now);
         else if (request is ProposeTopology proposal && _meta is not null) _meta.Propose(proposal, replyTo, now);
         else if (request is ConfirmMetaLeadership question && _meta is not null) _meta.Confirm(question, replyTo, now);
         else return false;

@@ -1,4 +1,6 @@
 using Cluster.Actors.Shards;
+using Cluster.Actors.Tests.Wire;
+using Cluster.Actors.Topology;
 using Xunit;
 
 namespace Cluster.Actors.Tests.Shards;
@@ -77,6 +79,64 @@ public sealed class PlacementDriverTests : PartTestKit
         _penalties = new() { [Self] = 1 };
         Place(nodes);
         Assert.True(Core.IsTransferring);
+    }
+
+    [Theory]
+    [InlineData(0, true)]
+    [InlineData(2, false)]
+    public void An_offer_of_leadership_goes_only_to_a_node_whose_penalty_is_not_higher(int penalty, bool transfers)
+    {
+        _penalties = new() { [Second] = penalty };
+        Place(Self, Second, Third);
+        Parts.Placement.Offer([Second], Now);
+        Assert.Equal(transfers, Core.IsTransferring);
+    }
+
+    [Fact]
+    public void A_leader_whose_offer_is_not_taken_up_still_leads()
+    {
+        Place(Self, Second, Third);
+        Parts.Placement.Offer([Guid.NewGuid(), Second], Now);
+        AwaitFailedTransfer();
+        Assert.True(Core.CanAppend);
+    }
+
+    [Theory]
+    [InlineData(ShardId.Meta, NodeStatus.Joining, true)]
+    [InlineData(ShardId.Meta, NodeStatus.Up, false)]
+    [InlineData(0, NodeStatus.Joining, false)]
+    public void Only_the_meta_shard_skips_a_preferred_leader_outside_the_Akka_cluster(int shard, NodeStatus status, bool skips)
+    {
+        var content = TopologyContent.Initial(Guid.NewGuid(), 1, 1, [ControlSamples.Node]);
+        Assert.Equal(skips, ShardPlacement.Of(shard, new TopologySnapshot(1, content, [status])).SkipsPreferred);
+    }
+
+    [Fact]
+    public void A_skipped_preferred_leader_gets_the_shard_only_once_it_is_not_skipped()
+    {
+        Place(Self, Second, Third);
+        Parts.Placement.Changed(new ShardPlacement([Second, Self, Third], new Dictionary<Guid, int>()) { SkipsPreferred = true }, Now);
+        Parts.Placement.Tick(Now);
+        Assert.False(Core.IsTransferring);
+
+        Place(Second, Self, Third);
+        Assert.True(Core.IsTransferring);
+    }
+
+    /// <summary>The followers answer, but the target starts no election.</summary>
+    private void AwaitFailedTransfer()
+    {
+        Assert.True(Core.IsTransferring);
+        for (int step = 0; step < 50 && Core.IsTransferring; step++) Step();
+        Assert.False(Core.IsTransferring);
+    }
+
+    private void Step()
+    {
+        Node.Advance(seconds: 0.1);
+        Core.Tick(Now);
+        Commit();
+        Parts.Placement.Tick(Now);
     }
 
     private void Place(params Guid[] nodes)

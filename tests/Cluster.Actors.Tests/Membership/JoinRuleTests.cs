@@ -23,16 +23,32 @@ public sealed class JoinRuleTests
     }
 
     [Fact]
-    public void The_remaining_nodes_form_a_cluster_without_the_first_seed()
+    public void The_remaining_nodes_form_a_cluster_without_the_first_seed_after_five_seconds_together()
     {
         var core = new JoinCore(Nodes[1]);
-        core.Heard(Info(2), 0);
-        var decision = core.Decide(Topology, [], false, 0);
+        long now = 0;
+        for (; now < 15 * Second; now += Second)
+        {
+            if (now >= 10 * Second) core.Heard(Info(2), now);
+            Assert.Equal(JoinStep.Wait, core.Decide(Topology, [], false, now).Step);
+        }
+
+        var decision = core.Decide(Topology, [], false, now);
         Assert.Equal(JoinStep.AskForGrants, decision.Step);
         Assert.Equal([Nodes[2].Remote], decision.Ask.AsEnumerable());
-        core.OnAnswer(Nodes[1].Id, core.OnRequest(Nodes[1].Id, "", 0), 0);
-        core.OnAnswer(Nodes[2].Id, true, 0);
-        Assert.Equal(JoinStep.Form, core.Decide(Topology, [], false, 0).Step);
+        core.OnAnswer(Nodes[1].Id, core.OnRequest(Nodes[1].Id, "", now), now);
+        core.OnAnswer(Nodes[2].Id, true, now);
+        Assert.Equal(JoinStep.Form, core.Decide(Topology, [], false, now).Step);
+    }
+
+    [Theory]
+    [InlineData(1, JoinStep.Form)]
+    [InlineData(3, JoinStep.AskForGrants)]
+    public void A_node_that_hears_every_other_does_not_wait(int nodes, JoinStep step)
+    {
+        var core = new JoinCore(Nodes[0]);
+        for (int node = 1; node < nodes; node++) core.Heard(Info(node), 0);
+        Assert.Equal(step, core.Decide(TopologyContent.Initial(Topology.ClusterId, 4, 3, Nodes[..nodes]), [], false, 0).Step);
     }
 
     [Fact]

@@ -29,6 +29,7 @@ public readonly record struct JoinDecision(JoinStep Step, string Address, Immuta
 /// Invariants:
 /// J1 A node forms an Akka cluster only with grants from a majority of the nodes it knows, including itself.
 /// J2 A node grants one candidate per <see cref="GrantMicros"/>, and none while it is in, or knows of, a formed cluster.
+/// J3 A node asks for grants only if it hears every node, or has heard a majority for <see cref="ListenMicros"/>.
 /// Nothing is durable. A forgotten grant can at worst create a second cluster, which <see cref="JoinStep.Rebuild"/> resolves.
 /// </summary>
 public sealed class JoinCore(NodeEntry self)
@@ -39,6 +40,9 @@ public sealed class JoinCore(NodeEntry self)
     private const long GrantUseMicros = 10_000_000;
 
     private const long FreshMicros = 2_000_000;
+
+    /// <summary>A silent node may be in a formed cluster. It is heard within a probe, a refused dial's pause and a connect.</summary>
+    private const long ListenMicros = 5_000_000;
 
     /// <summary>How long a larger cluster must be seen before this node leaves its own.</summary>
     private const long ElsewhereMicros = 5_000_000;
@@ -57,6 +61,7 @@ public sealed class JoinCore(NodeEntry self)
     private long _elsewhereSince = long.MaxValue;
     private long _strandedSince = long.MaxValue;
     private long? _outsiderSince;
+    private long? _majoritySince;
 
     public void Heard(ContactInfo info, long now)
     {
@@ -87,7 +92,11 @@ public sealed class JoinCore(NodeEntry self)
         if (joined.Length > 0) return new JoinDecision(IsElsewhere(topology, joined, now) ? JoinStep.Rebuild : JoinStep.Wait, "", []);
 
         string formed = FormedElsewhere(topology, now);
-        if (formed.Length > 0) return new JoinDecision(JoinStep.Join, formed, []);
+        if (formed.Length > 0)
+        {
+            _majoritySince = null;
+            return new JoinDecision(JoinStep.Join, formed, []);
+        }
 
         var reachable = ImmutableArray.CreateBuilder<string>();
         var lowest = self.Remote;
@@ -108,7 +117,9 @@ public sealed class JoinCore(NodeEntry self)
         }
 
         bool majority = (reachable.Count + 1) * 2 > known;
-        if (!majority || lowest != self.Remote) return new JoinDecision(JoinStep.Wait, "", []);
+        _majoritySince = majority ? _majoritySince ?? now : null;
+        bool hasListened = reachable.Count + 1 >= known || now - _majoritySince >= ListenMicros; // J3
+        if (!hasListened || lowest != self.Remote) return new JoinDecision(JoinStep.Wait, "", []);
         if (grants * 2 <= known) return new JoinDecision(JoinStep.AskForGrants, "", reachable.ToImmutable());
         _grantedTo = self.Id;
         _grantedAt = now;

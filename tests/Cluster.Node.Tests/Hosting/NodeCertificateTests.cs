@@ -95,6 +95,38 @@ public class NodeCertificateTests
         await log.Reported.WaitAsync(Patience);
     }
 
+    [Theory]
+    [InlineData(20, 40)]
+    [InlineData(40, 20)]
+    public async Task A_certificate_expires_with_the_first_authority_of_its_chain(int rootDays, int intermediateDays)
+    {
+        using var folder = new TemporaryFolder();
+        var time = new ManualTimeProvider(DateTimeOffset.UtcNow);
+        using ECDsa key = ECDsa.Create(ECCurve.NamedCurves.nistP256), rootKey = ECDsa.Create(ECCurve.NamedCurves.nistP256),
+            intermediateKey = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        using var root = Sign("root", rootKey, "root", rootKey, rootDays);
+        using var intermediate = Sign("intermediate", intermediateKey, "root", rootKey, intermediateDays);
+        using var own = Sign("cluster.internal", key, "intermediate", intermediateKey, days: 60);
+        string pem = $"{own.ExportCertificatePem()}\n{intermediate.ExportCertificatePem()}\n{key.ExportPkcs8PrivateKeyPem()}";
+        var log = new LogSignals();
+        using var shown = new NodeCertificate(new TlsFiles(folder.File("node.pem", pem), "", "", Verify: true), log, time);
+        await shown.ShowToPeers([root]);
+        Assert.False(shown.IsRefused);
+        Assert.Equal((rootDays < intermediateDays ? root : intermediate).NotAfter.ToUniversalTime(), shown.NotAfter);
+
+        time.Advance(TimeSpan.FromDays(21));
+        Assert.True(shown.IsRefused);
+        await log.Reported.WaitAsync(Patience);
+    }
+
+    private static X509Certificate2 Sign(string name, ECDsa key, string issuer, ECDsa issuerKey, int days)
+    {
+        var request = new CertificateRequest($"CN={name}", key, HashAlgorithmName.SHA256);
+        request.CertificateExtensions.Add(new X509BasicConstraintsExtension(name != "cluster.internal", false, 0, critical: true));
+        return request.Create(new X500DistinguishedName($"CN={issuer}"), X509SignatureGenerator.CreateForECDsa(issuerKey),
+            DateTimeOffset.UtcNow.AddDays(-1), DateTimeOffset.UtcNow.AddDays(days), [1]);
+    }
+
     private static (string Certificate, string Key, string Thumbprint) Issue(string name = "cluster.internal", int validFromDay = -1)
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);

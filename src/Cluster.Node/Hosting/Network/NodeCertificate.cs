@@ -19,7 +19,7 @@ internal sealed class NodeCertificate : IDisposable
     /// <summary>A timer set for the moment of expiry would miss a suspend or a step of the wall clock.</summary>
     private static readonly TimeSpan CheckEvery = TimeSpan.FromSeconds(1);
 
-    /// <summary>An authority may be added to the trusted ones while the node runs.</summary>
+    /// <summary>A trusted authority may be added or renewed while the node runs.</summary>
     private const int ChecksPerJudgement = 10;
 
     private readonly TlsFiles _files;
@@ -29,6 +29,7 @@ internal sealed class NodeCertificate : IDisposable
     private readonly TimeProvider _time;
     private readonly Lock _logging = new();
     private volatile SslStreamCertificateContext _chain;
+    private volatile ChainValidity _validity;
     private readonly Lock _judging = new();
     private X509Certificate2Collection? _roots;
     private volatile bool _isUntrusted;
@@ -45,6 +46,7 @@ internal sealed class NodeCertificate : IDisposable
         _files = files;
         _log = log;
         _chain = Load(files, mayHaveExpired);
+        _validity = ChainValidity.Of(_chain);
 
         // The two files are not replaced atomically. A mismatched pair is retried when the other file changes.
         _watch = files.Key.Length > 0 ? new WatchedFile(Reload, files.Certificate, files.Key) : new WatchedFile(Reload, files.Certificate);
@@ -58,14 +60,14 @@ internal sealed class NodeCertificate : IDisposable
 
     public bool Verify => _files.Verify;
 
-    public DateTime NotAfter => Current.NotAfter.ToUniversalTime();
+    /// <summary>When the first certificate of the chain expires. The root counts once it is known.</summary>
+    public DateTime NotAfter => _validity.NotAfter;
 
     /// <summary>This node does not trust its authority, so peers will hardly do so.</summary>
     public bool IsUntrusted => _isUntrusted;
 
     /// <summary>Peers that verify will refuse it: its time is not valid, or its authority is not trusted.</summary>
-    public bool IsRefused =>
-        Verify && (_isUntrusted || _time.GetUtcNow() is var now && (now >= NotAfter || now < Current.NotBefore));
+    public bool IsRefused => Verify && (_isUntrusted || !_validity.Includes(_time.GetUtcNow().UtcDateTime));
 
     /// <summary>Checks the certificate as peers will.</summary>
     /// <param name="roots">Null: those of the machine.</param>
@@ -89,13 +91,14 @@ internal sealed class NodeCertificate : IDisposable
             if (ThumbprintsOf(renewed).SequenceEqual(ThumbprintsOf(_chain))) return;
             var (nameBefore, name) = (RemotingTls.NameOf(_chain), RemotingTls.NameOf(renewed));
             _chain = renewed; // handshakes in progress still use the previous one
+            _validity = ChainValidity.Of(renewed);
             _log.LogInformation("the certificate {File} was renewed: valid until {NotAfter:u}", _files.Certificate, NotAfter);
             if (Verify && name != nameBefore)
                 _log.LogWarning("the first DNS name of the certificate {File} is now {Name}, not {Before}: new connections between nodes "
                     + "fail unless each certificate has the first name of every other", _files.Certificate, name, nameBefore);
-            if (Current.NotBefore > _time.GetUtcNow())
+            if (_validity.NotBefore > _time.GetUtcNow().UtcDateTime)
                 _log.LogWarning("the certificate {File} is not valid before {NotBefore:u}: until then new connections to this node fail",
-                    _files.Certificate, Current.NotBefore.ToUniversalTime());
+                    _files.Certificate, _validity.NotBefore);
             _ = OnOwnThread(JudgeAuthority);
         }
         catch (SettingsException e)
@@ -108,7 +111,7 @@ internal sealed class NodeCertificate : IDisposable
     {
         lock (_judging)
         {
-            _isUntrusted = Verify && !IsTrusted(_chain);
+            _isUntrusted = Verify && !JudgeChain();
             if (_isUntrusted)
                 _log.LogWarning("this node does not trust the authority of its certificate {File} ({Issuer}): other nodes and clients "
                     + "with the same trust will refuse new connections. Check the file and SSL_CERT_FILE",
@@ -119,7 +122,9 @@ internal sealed class NodeCertificate : IDisposable
     private void Check()
     {
         LogExpiry();
-        if (_isUntrusted && _judgingAgain.IsCompleted && Interlocked.Increment(ref _checks) % ChecksPerJudgement == 0)
+        bool isAuthorityEnding = Verify && _validity.EndingAuthority is not null && NotAfter - _time.GetUtcNow().UtcDateTime < WarnBefore;
+        if (!_isUntrusted && !isAuthorityEnding) return;
+        if (_judgingAgain.IsCompleted && Interlocked.Increment(ref _checks) % ChecksPerJudgement == 0)
             _judgingAgain = OnOwnThread(JudgeAgain);
     }
 
@@ -131,7 +136,7 @@ internal sealed class NodeCertificate : IDisposable
     {
         lock (_judging)
         {
-            if (!_isUntrusted || !IsTrusted(_chain)) return;
+            if (!JudgeChain() || !_isUntrusted) return;
             _isUntrusted = false;
         }
 
@@ -140,24 +145,35 @@ internal sealed class NodeCertificate : IDisposable
 
     private void LogExpiry()
     {
-        var left = NotAfter - _time.GetUtcNow().UtcDateTime;
+        var (_, notAfter, authority) = _validity;
+        var left = notAfter - _time.GetUtcNow().UtcDateTime;
         if (left >= WarnBefore) return;
         lock (_logging)
         {
-            var state = (NotAfter, left <= TimeSpan.Zero);
+            var state = (notAfter, left <= TimeSpan.Zero);
             if (state == _reported && _time.GetElapsedTime(_reportedAt) < RepeatEvery) return;
             (_reported, _reportedAt) = (state, _time.GetTimestamp());
         }
 
+        string file = authority is null ? _files.Certificate : $"{_files.Certificate} (its authority {authority})";
         if (left <= TimeSpan.Zero)
             _log.LogError("this node's certificate {File} expired at {NotAfter:u}: other nodes cannot open new connections to it. "
                 + "Replace the file; no restart is needed",
-                _files.Certificate, NotAfter);
+                file, notAfter);
         else _log.LogWarning(
-            "this node's certificate {File} expires at {NotAfter:u}: replace the file; no restart is needed", _files.Certificate, NotAfter);
+            "this node's certificate {File} expires at {NotAfter:u}: replace the file; no restart is needed", file, notAfter);
     }
 
-    private bool IsTrusted(SslStreamCertificateContext certificate)
+    /// <summary>Returns true if the chain is trusted. Also takes the validity from the path to the root, as peers will.</summary>
+    private bool JudgeChain()
+    {
+        var certificate = _chain;
+        var trusted = ValidityIfTrusted(certificate);
+        _validity = trusted ?? ChainValidity.Of(certificate);
+        return trusted is not null;
+    }
+
+    private ChainValidity? ValidityIfTrusted(SslStreamCertificateContext certificate)
     {
         using var chain = new X509Chain { ChainPolicy = RemotingTls.PolicyOf(_roots) ?? new X509ChainPolicy() };
         chain.ChainPolicy.RevocationMode = X509RevocationMode.NoCheck;
@@ -166,12 +182,13 @@ internal sealed class NodeCertificate : IDisposable
         chain.ChainPolicy.ExtraStore.AddRange(certificate.IntermediateCertificates.ToArray());
         try
         {
-            return chain.Build(certificate.TargetCertificate);
+            if (!chain.Build(certificate.TargetCertificate)) return null;
+            return ChainValidity.Of([.. chain.ChainElements.Select(element => element.Certificate)]);
         }
         catch (CryptographicException)
         {
             // A peer's check would fail on it too.
-            return false;
+            return null;
         }
     }
 

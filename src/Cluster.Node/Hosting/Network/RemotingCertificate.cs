@@ -32,7 +32,8 @@ internal sealed class RemotingCertificate : IDisposable
             {
                 var stored = FromStore(ssl.GetConfig("certificate"));
                 current = () => stored;
-                isRefused = () => verifies && DateTime.UtcNow >= stored.TargetCertificate.NotAfter.ToUniversalTime();
+                var validity = ChainValidity.Of(stored);
+                isRefused = () => verifies && !validity.Includes(DateTime.UtcNow);
             }
             else
             {

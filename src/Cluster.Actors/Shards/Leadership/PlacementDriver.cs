@@ -28,16 +28,18 @@ internal sealed class PlacementDriver(
     private ImmutableArray<Guid> _nodes = [];
     private long _preferredChangedAt = long.MinValue;
     private long? _leavingSince;
+    private long _restsUntil = long.MinValue / 2, _restMicros;
     private bool _holdsThrottle;
     private bool _skipsPreferred;
 
     public long DueAt { get; private set; } = long.MaxValue;
 
-    private bool IsUnfit => context.Cell.IsDiskFull || transfer.PenaltyOf(context.Self) > 0;
+    private bool IsUnfit => context.Cell.IsDiskFull || _core.Configuration.Voters.Any(voter => HasLowerPenalty(voter.Node));
 
     public void Changed(ShardPlacement placement, long now)
     {
-        if (!ReferenceEquals(transfer.Penalties, placement.Penalties)) (transfer.Penalties, DueAt) = (placement.Penalties, now);
+        if (!ReferenceEquals(transfer.Penalties, placement.Penalties))
+            (transfer.Penalties, DueAt, _restsUntil) = (placement.Penalties, now, long.MinValue / 2);
         if (_skipsPreferred != placement.SkipsPreferred) (_skipsPreferred, DueAt) = (placement.SkipsPreferred, now);
         var nodes = placement.Nodes;
         if (_nodes.AsSpan().SequenceEqual(nodes.AsSpan())) return;
@@ -136,9 +138,15 @@ internal sealed class PlacementDriver(
     private bool TryLeaveUnfit(long now)
     {
         // Penalties need no polling: a change of them or of the voters makes the next tick due.
-        if (!context.Cell.IsDiskFull && !_core.Configuration.Voters.Any(voter => HasLowerPenalty(voter.Node))) return false;
+        if (!IsUnfit) return false;
         DueAt = now + RetryMicros;
         if (_holdsThrottle || _core.IsTransferring) return true;
+        if (!context.Cell.IsDiskFull && now < _restsUntil)
+        {
+            DueAt = _restsUntil;
+            return false;
+        }
+
         if (!_core.Configuration.Voters.Any(voter => IsFitter(voter.Node))) return false;
         parking.Unpark(now);
         if (transfer.ChooseTarget(now, IsFitter) is not { } target)
@@ -148,9 +156,22 @@ internal sealed class PlacementDriver(
         }
 
         string cause = context.Cell.IsDiskFull ? "the disk here is full or cannot be written" : "not every node can connect to this one";
-        if (!TryTransfer(target, now)) DueAt = now + QuickRetryMicros;
-        else context.Journal.Info($"transferring leadership to {target}, because {cause}");
+        if (!TryTransfer(target, now))
+        {
+            DueAt = now + QuickRetryMicros;
+            return true;
+        }
+
+        context.Journal.Info($"transferring leadership to {target}, because {cause}");
+        Rest(now);
         return true;
+    }
+
+    /// <summary>The pause doubles while attempts follow each other. It outlasts the leadership: the shard may come back.</summary>
+    private void Rest(long now)
+    {
+        _restMicros = now - _restsUntil > BalanceRetryMicros ? UnfitRetryMicros : Math.Min(2 * _restMicros, BalanceRetryMicros);
+        _restsUntil = now + _restMicros;
     }
 
     /// <summary>A new placement is followed at once. After an election the leader waits, because the election had a cause.</summary>
@@ -164,7 +185,8 @@ internal sealed class PlacementDriver(
             return;
         }
 
-        if (transfer.PenaltyOf(preferred) > transfer.PenaltyOf(context.Self)) return;
+        // TryLeaveUnfit moves the shard to a lower penalty, at its own pace.
+        if (transfer.PenaltyOf(preferred) != transfer.PenaltyOf(context.Self)) return;
         DueAt = Math.Min(DueAt, now + RetryMicros);
         if (registry.IsDiskFull(preferred) || registry.DeclinesLeadership(preferred) || _core.IsTransferring) return;
         // A parked leader has no recent contact to judge by.

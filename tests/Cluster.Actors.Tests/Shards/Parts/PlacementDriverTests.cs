@@ -123,6 +123,55 @@ public sealed class PlacementDriverTests : PartTestKit
         Assert.True(Core.IsTransferring);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_leader_with_a_penalty_doubles_its_pause_after_each_failed_transfer_until_the_penalties_change(bool isPreferred)
+    {
+        Guid[] nodes = isPreferred ? [Self, Second, Third] : [Second, Self, Third];
+        Place(Self, Second, Third);
+        _penalties = new() { [Self] = 1 };
+        Place(nodes);
+        SecondsUntilTransfer();
+        foreach (int seconds in (int[])[4, 8, 16, 30, 30]) Assert.Equal(seconds, SecondsUntilTransfer());
+
+        AwaitFailedTransfer();
+        _penalties = new() { [Self] = 3 };
+        Place(nodes);
+        Assert.True(Core.IsTransferring);
+    }
+
+    [Fact]
+    public void A_leader_with_a_penalty_pauses_before_it_transfers_a_shard_that_came_back()
+    {
+        _penalties = new() { [Self] = 1 };
+        Place(Self, Second, Third);
+        for (int attempt = 0; attempt < 3; attempt++) SecondsUntilTransfer();
+        Follow(Second);
+        Lead();
+        Parts.Placement.Tick(Now);
+        Assert.False(Core.IsTransferring);
+    }
+
+    [Fact]
+    public void A_failed_balancing_between_equal_penalties_backs_off_as_without_any()
+    {
+        _penalties = new() { [Self] = 1, [Second] = 1, [Third] = 1 };
+        Place(Self, Second, Third);
+        Place(Second, Self, Third);
+        Parts.Placement.TransferFailed(Now);
+        Assert.Equal(Now + 30_000_000, Parts.Placement.DueAt);
+    }
+
+    /// <summary>Lets a transfer in progress fail first.</summary>
+    private long SecondsUntilTransfer()
+    {
+        long start = Now;
+        if (Core.IsTransferring) AwaitFailedTransfer();
+        for (int step = 0; step < 400 && !Core.IsTransferring; step++) Step();
+        return (Now - start) / 1_000_000;
+    }
+
     /// <summary>The followers answer, but the target starts no election.</summary>
     private void AwaitFailedTransfer()
     {

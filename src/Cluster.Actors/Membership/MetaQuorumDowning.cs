@@ -56,6 +56,9 @@ internal sealed class DowningActor : UntypedActor, IWithTimers
 
     public ITimerScheduler Timers { get; set; } = null!;
 
+    /// <summary>The end of a cut link cannot. A refused certificate does not matter, and all nodes may have one.</summary>
+    internal static bool CanTellTheDead(TopologySnapshot? topology, Guid self) => topology?.HasCutLink(self) != true;
+
     protected override void OnReceive(object message)
     {
         switch (message)
@@ -71,8 +74,8 @@ internal sealed class DowningActor : UntypedActor, IWithTimers
     private void OnTick()
     {
         if (_extension.Context is not { } node) return;
-        // A leader with a penalty cannot tell who is dead, and is about to be relieved. The next one starts its own count.
-        if (!node.LeadsMeta || node.Topology?.Penalties.ContainsKey(node.Contact.Self.Id) == true)
+        // The next leader starts its own count.
+        if (!node.LeadsMeta || !CanTellTheDead(node.Topology, node.Contact.Self.Id))
         {
             _unreachableSince.Clear();
             _sparedSince.Clear();

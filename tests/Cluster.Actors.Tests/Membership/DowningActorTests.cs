@@ -1,0 +1,21 @@
+using Cluster.Actors.Membership;
+using Cluster.Actors.Tests.Wire;
+using Cluster.Actors.Topology;
+using Xunit;
+
+namespace Cluster.Actors.Tests.Membership;
+
+public sealed class DowningActorTests
+{
+    private static readonly NodeEntry Node = ControlSamples.Node;
+    private static readonly TopologySnapshot Snapshot = new(1, TopologyContent.Initial(Guid.NewGuid(), 1, 1, [Node]), [NodeStatus.Up]);
+
+    [Theory]
+    [InlineData(LeaderPenalties.RefusedCertificate, true)]
+    [InlineData(LeaderPenalties.CutLink, false)]
+    public void Only_the_penalty_for_a_cut_link_keeps_a_leader_from_downing(int penalty, bool downs)
+    {
+        var topology = Snapshot with { Penalties = new Dictionary<Guid, int> { [Node.Id] = penalty } };
+        Assert.Equal(downs, DowningActor.CanTellTheDead(topology, Node.Id));
+    }
+}

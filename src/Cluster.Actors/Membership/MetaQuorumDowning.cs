@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Cluster;
 using Akka.Event;
+using Akka.Remote;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Topology;
 
@@ -59,6 +60,12 @@ internal sealed class DowningActor : UntypedActor, IWithTimers
     /// <summary>The end of a cut link cannot. A refused certificate does not matter, and all nodes may have one.</summary>
     internal static bool CanTellTheDead(TopologySnapshot? topology, Guid self) => topology?.HasCutLink(self) != true;
 
+    /// <summary>Akka monitors only some members of a large cluster. The reports of the nodes cover the rest.</summary>
+    internal static bool Reaches(Address member, IFailureDetectorRegistry<Address> detector, TopologySnapshot? topology) =>
+        detector.IsMonitoring(member)
+            ? detector.IsAvailable(member)
+            : topology is not null && topology.Content.Nodes.Any(node => node.Remote == member.ToString() && topology.Hears(node.Id));
+
     protected override void OnReceive(object message)
     {
         switch (message)
@@ -83,7 +90,7 @@ internal sealed class DowningActor : UntypedActor, IWithTimers
         }
 
         long now = Environment.TickCount64;
-        var unreachable = Unreachable(AkkaCluster.Get(Context.System));
+        var unreachable = Unreachable(AkkaCluster.Get(Context.System), node);
         var known = new HashSet<UniqueAddress>();
         bool due = false;
         foreach (var member in unreachable)
@@ -119,7 +126,7 @@ internal sealed class DowningActor : UntypedActor, IWithTimers
         if (!message.Confirmed || !_round.Equals(message.Tag) || _extension.Context is not { } node) return;
         long now = Environment.TickCount64;
         var cluster = AkkaCluster.Get(Context.System);
-        foreach (var member in Unreachable(cluster))
+        foreach (var member in Unreachable(cluster, node))
         {
             if (member.Status is MemberStatus.Down or MemberStatus.Removed) continue;
             if (!_unreachableSince.TryGetValue(member.UniqueAddress, out long since)
@@ -131,8 +138,8 @@ internal sealed class DowningActor : UntypedActor, IWithTimers
         }
     }
 
-    private static IEnumerable<Member> Unreachable(AkkaCluster cluster) => cluster.State.Unreachable
-        .Where(member => !cluster.FailureDetector.IsMonitoring(member.Address) || !cluster.FailureDetector.IsAvailable(member.Address));
+    private static IEnumerable<Member> Unreachable(AkkaCluster cluster, NodeContext node) =>
+        cluster.State.Unreachable.Where(member => !Reaches(member.Address, cluster.FailureDetector, node.Topology));
 
     private sealed class Tick
     {

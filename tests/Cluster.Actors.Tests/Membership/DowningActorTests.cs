@@ -1,3 +1,5 @@
+using Akka.Actor;
+using Akka.Remote;
 using Cluster.Actors.Membership;
 using Cluster.Actors.Tests.Wire;
 using Cluster.Actors.Topology;
@@ -17,5 +19,15 @@ public sealed class DowningActorTests
     {
         var topology = Snapshot with { Penalties = new Dictionary<Guid, int> { [Node.Id] = penalty } };
         Assert.Equal(downs, DowningActor.CanTellTheDead(topology, Node.Id));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_member_that_Akka_does_not_monitor_is_reached_while_its_reports_arrive(bool reports)
+    {
+        var detector = new DefaultFailureDetectorRegistry<Address>(() => throw new NotSupportedException());
+        var topology = Snapshot with { Levels = [reports ? FeatureRange.OfThisBuild : null] };
+        Assert.Equal(reports, DowningActor.Reaches(Address.Parse(Node.Remote), detector, topology));
     }
 }

@@ -5,8 +5,8 @@ namespace Cluster.Persistence;
 
 /// <summary>
 /// A log that may still be opening. Early operations are queued and run in order. If the log cannot be opened, all operations fail with an
-/// error that names the file. Any thread; never blocks. Invariant: the queue is bounded in operations and bytes. Excess writes are rejected
-/// immediately and are definitely not stored.
+/// error that names the file, and the next query tries again. Any thread; never blocks.
+/// Invariant: the queue is bounded in operations and bytes. Excess writes are rejected immediately and are definitely not stored.
 /// </summary>
 internal sealed class PluginLog
 {
@@ -17,18 +17,21 @@ internal sealed class PluginLog
     public const long EarlyBytesMax = 64L << 20;
 
     private readonly Lock _gate = new();
+    private readonly Func<OpenLog> _opening;
     private readonly BlockingWorkers _readers;
     private readonly TaskCompletionSource _closed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private Queue<(Action Action, long Bytes)>? _early = new();
     private long _earlyBytes;
-    private OpenLog? _open;
-    private Exception? _failure;
+    private volatile OpenLog? _open;
+    private volatile Exception? _failure;
+    private bool _isClosing;
 
     public PluginLog(int kind, Func<OpenLog> open, BlockingWorkers readers)
     {
         Kind = kind;
+        _opening = open;
         _readers = readers;
-        new Thread(() => Open(open)) { IsBackground = true, Name = "persistence-opening" }.Start();
+        BeginOpening();
     }
 
     public int Kind { get; }
@@ -48,6 +51,7 @@ internal sealed class PluginLog
     /// <summary>Waits until all earlier operations are synced, then runs the query on a blocking worker.</summary>
     public async Task<T> Query<T>(Func<PersistenceLog, T> query)
     {
+        ReopenIfFailed();
         PersistenceLog? found = null;
         await Do(log =>
         {
@@ -74,6 +78,7 @@ internal sealed class PluginLog
     /// <summary>Closes the log after all earlier operations have been submitted.</summary>
     public Task Close()
     {
+        lock (_gate) _isClosing = true;
         _ = TryRun(() => _ = Finish(), 0, always: true);
         return _closed.Task;
     }
@@ -134,11 +139,26 @@ internal sealed class PluginLog
         return true;
     }
 
-    private void Open(Func<OpenLog> open)
+    private void BeginOpening() => new Thread(Open) { IsBackground = true, Name = "persistence-opening" }.Start();
+
+    /// <summary>Only for queries. An actor recovers before it writes, so no write can pass one that has failed.</summary>
+    private void ReopenIfFailed()
+    {
+        lock (_gate)
+        {
+            if (_open is not null || _early is not null || _isClosing) return;
+            _early = new();
+        }
+
+        BeginOpening();
+    }
+
+    private void Open()
     {
         try
         {
-            _open = open();
+            _open = _opening();
+            _failure = null;
         }
         catch (Exception error)
         {

@@ -10,6 +10,9 @@ namespace Cluster.Actors.Slots;
 /// </summary>
 public sealed class SlotWatcher(Guid self, ShardDirectory directory, SlotPolicies policies, TimeProvider time) : UntypedActor, IWithTimers
 {
+    /// <summary>The attributes of a path that does not exist.</summary>
+    private const int Absent = -1;
+
     private static readonly TimeSpan SweepInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan RestartPause = TimeSpan.FromSeconds(10);
 
@@ -50,12 +53,15 @@ public sealed class SlotWatcher(Guid self, ShardDirectory directory, SlotPolicie
         }
     }
 
-    /// <summary>A folder that cannot be examined may hold limits. The manager then reports the error.</summary>
+    /// <summary>A folder that cannot be examined, or lies behind a broken link, may hold limits. The manager reports the error.</summary>
     private static bool MayHaveData(string plugin)
     {
         try
         {
-            return (int)new DirectoryInfo(Context.System.Settings.Config.GetString(plugin + ".folder")).Attributes != -1;
+            var folder = new DirectoryInfo(Context.System.Settings.Config.GetString(plugin + ".folder"));
+            var nearest = folder;
+            while ((int)nearest.Attributes == Absent && nearest.Parent is { } parent) nearest = parent;
+            return nearest == folder || !nearest.Exists;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

@@ -72,17 +72,24 @@ public sealed class SlotManagerTests : IDisposable
     }
 
     [Fact]
-    public void A_journal_that_cannot_be_opened_is_reported_and_not_taken_for_an_empty_one()
+    public void A_journal_behind_a_broken_link_is_reported_and_read_once_it_is_back()
     {
+        InSystem((kit, policies) => Ask(kit, Manager(kit, policies), new SetSlotLimits(7, 5000, 60_000_000)));
+        string volume = _folder.Path + "-volume";
+        Directory.Move(_folder.Path, volume + "-away");
+        File.CreateSymbolicLink(_folder.Path, volume);
         InSystem((kit, policies) =>
         {
-            File.WriteAllText(kit.Sys.Settings.Config.GetString(SlotManager.JournalPlugin + ".folder"), "not a folder");
             var warnings = kit.CreateTestProbe();
             kit.Sys.EventStream.Subscribe(warnings.Ref, typeof(Akka.Event.Warning));
             var manager = Manager(kit, policies);
             warnings.FishForMessage<Akka.Event.Warning>(warning => $"{warning.Message}".Contains("cannot be read or written"), Patience);
             manager.Tell(GetSlotSettings.Instance, kit.TestActor);
             kit.ExpectMsg<SlotManagerUnavailable>(Patience);
+
+            File.Delete(_folder.Path);
+            Directory.Move(volume + "-away", _folder.Path);
+            kit.AwaitCondition(() => policies.Current.Others.Bytes == 5000, Patience);
         });
     }
 

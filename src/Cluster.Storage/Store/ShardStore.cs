@@ -142,6 +142,9 @@ public sealed partial class ShardStore : IDisposable
     /// <summary>The newest pending record that changes keys, none if all such records are committed. Owner only.</summary>
     public Lsn LastPendingLsn => _state.Overlay.LastLsn;
 
+    /// <summary>The size of the pending records that change keys. Owner only.</summary>
+    public long PendingBytes => _state.Overlay.Bytes;
+
     /// <summary>Changes whenever a record that changes keys is appended. Owner only.</summary>
     public long KeysVersion => _state.Overlay.Version;
 

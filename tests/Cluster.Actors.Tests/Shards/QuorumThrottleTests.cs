@@ -23,6 +23,17 @@ public sealed class QuorumThrottleTests
         Assert.Equal(0, _throttle.ThrottledMicros + _throttle.ThrottledNow(_now));
     }
 
+    /// <summary>Ticks are rare, and each finds 400 records in flight.</summary>
+    [Theory]
+    [InlineData(500)]
+    [InlineData(5_000)]
+    public void A_burst_that_begins_just_before_a_tick_causes_no_throttling(long recordsAtFirstTick)
+    {
+        Run(seconds: 5, demand: 0, quorum: 0);
+        for (long last = recordsAtFirstTick; last < 1_000_000; last += 50_000)
+            Assert.False(_throttle.Update(last, last - 400, last * 1_000, 400 * 1_000, _now += QuorumThrottle.WindowMicros));
+    }
+
     [Fact]
     public void Throttling_keeps_the_commit_lag_near_its_target()
     {
@@ -58,7 +69,8 @@ public sealed class QuorumThrottleTests
     public void A_target_of_zero_disables_throttling()
     {
         var throttle = new QuorumThrottle(0, Floor);
-        for (int i = 0; i < 100; i++) Assert.False(throttle.Update(i * 1_000, 0, i * 1_000_000, i * StepMicros));
+        for (int i = 0; i < 100; i++)
+            Assert.False(throttle.Update(i * 1_000, 0, i * 1_000_000, i * 1_000_000, i * StepMicros));
         Assert.True(throttle.MayWrite(1 << 30, 1));
     }
 
@@ -69,7 +81,7 @@ public sealed class QuorumThrottleTests
             double wanted = demand * StepMicros / 1e6;
             for (double written = 0; written < wanted && _throttle.MayWrite((long)_last * 1_000, _now); written++) _last++;
             _commit = Math.Min(_last, _commit + quorum * StepMicros / 1e6);
-            _throttle.Update((long)_last, (long)_commit, (long)_last * 1_000, _now);
+            _throttle.Update((long)_last, (long)_commit, (long)_last * 1_000, ((long)_last - (long)_commit) * 1_000, _now);
             _worst = Math.Max(_worst, _throttle.LagMicros);
         }
     }

@@ -28,8 +28,8 @@ internal sealed class QuorumThrottle(long targetMicros, long floorBytesPerSecond
 
     private readonly WriteAllowance _allowance = new();
 
-    // Where the log ended, and how many bytes were appended until then; ascending. The first is the newest that is committed.
-    private readonly Queue<(long Lsn, long Bytes, long At)> _heads = new();
+    // Where the log ended at each tick; ascending. The first is the newest that is committed.
+    private readonly Queue<(long Lsn, long At)> _heads = new();
     private long _windowAt;
     private long _windowCommitted;
     private long _windowAppended;
@@ -52,24 +52,24 @@ internal sealed class QuorumThrottle(long targetMicros, long floorBytesPerSecond
 
     /// <summary>Call it with every tick of a leader. Returns true if the throttle was switched on or off.</summary>
     /// <param name="appended">Bytes appended to the log since it was opened.</param>
-    public bool Update(long last, long commit, long appended, long now)
+    /// <param name="waiting">Bytes of the records that wait for their commit.</param>
+    public bool Update(long last, long commit, long appended, long waiting, long now)
     {
         if (targetMicros == 0) return false;
-        _heads.Enqueue((last, appended, now));
+        _heads.Enqueue((last, now));
         while (_heads.Count > 1 && SecondIsCommitted(commit)) _heads.Dequeue();
-        var committed = _heads.Peek();
-        LagMicros = commit >= last ? 0 : now - committed.At;
+        LagMicros = commit >= last ? 0 : now - _heads.Peek().At;
         long elapsed = now - _windowAt;
         if (elapsed < WindowMicros) return false;
 
-        double follows = Math.Max(0, committed.Bytes - _windowCommitted) * 1e6 / elapsed;
+        long committed = Math.Max(0, appended - waiting);
+        double follows = Math.Max(0, committed - _windowCommitted) * 1e6 / elapsed;
         _follows = Math.Max(follows, (_follows + follows) / 2);
         double grows = (appended - _windowAppended) * 1e6 / elapsed;
-        (_windowAt, _windowCommitted, _windowAppended) = (now, committed.Bytes, appended);
-        // The backlog and the commit rate predict the lag before it shows.
-        long waiting = appended - committed.Bytes;
+        (_windowAt, _windowCommitted, _windowAppended) = (now, committed, appended);
         // Throttling does not help with a small backlog, such as the one after an election.
         bool isFlood = waiting > floorBytesPerSecond * (targetMicros / 1e6);
+        // The backlog and the commit rate predict the lag before it shows.
         bool isLate = isFlood && (LagMicros > targetMicros || (_follows > 0 && waiting * 1e6 / _follows > targetMicros));
         if (!IsOn)
         {

@@ -41,7 +41,7 @@ internal sealed class WriteThrottle(ReplicaContext context, long keepBytes)
     private bool UpdateQuorum(long now)
     {
         if (!context.Leadership.IsLeading) return false;
-        if (!_quorum.Update(_store.LastLsn.Value, _store.CommitLsn.Value, _store.Log.AppendedBytes, now)) return false;
+        if (!_quorum.Update(_store.LastLsn.Value, _store.CommitLsn.Value, _store.Log.AppendedBytes, _store.PendingBytes, now)) return false;
         if (!_quorum.IsOn) return Lifted("a slow quorum", _quorum.ThrottledMicros);
         context.Journal.Warning($"writes are throttled to {_quorum.BytesPerSecond / 1e6:F2} MB/s of log: the oldest record has waited "
             + $"{_quorum.LagMicros / 1e6:F1} s for a majority (cluster.commit-lag-max). "

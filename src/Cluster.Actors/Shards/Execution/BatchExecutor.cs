@@ -46,6 +46,9 @@ internal sealed class BatchExecutor(
     /// <summary>Data commands wait for <see cref="BeginTurn"/>, so that the actor gets to its other messages.</summary>
     public bool IsTurnSpent => evaluator.IsTurnSpent;
 
+    /// <inheritdoc cref="StagedKeys.TurnSteps"/>
+    public long TurnSteps => evaluator.TurnSteps;
+
     public void BeginTurn() => evaluator.TurnSteps = 0;
 
     public void Execute(CommandBatch batch)

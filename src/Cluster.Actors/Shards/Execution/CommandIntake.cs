@@ -13,6 +13,9 @@ internal sealed class CommandIntake(
     /// <summary>After this many batches, other messages get their turn.</summary>
     private const int BatchesPerWakeMax = 256;
 
+    /// <summary>Under a millisecond of data commands. The disk and the clients then work on those while the shard goes on.</summary>
+    private const int StepsPerWakeMax = 2 * Keyspace.StepsPerCheckpoint;
+
     private readonly Leadership _leadership = context.Leadership;
     private readonly ForwardSender _forwards = proxy.Sender;
     private readonly BlockedClients _blocked = proxy.Blocked;
@@ -41,7 +44,7 @@ internal sealed class CommandIntake(
             bool isLocal = reads.Serves(batch);
             if (!isLocal || !reads.TryRead(batch)) Admit(batch);
             // Local reads cannot be held, so they wait in the queue.
-            if (isLocal && executor.IsTurnSpent) break;
+            if (executor.IsTurnSpent ? isLocal : executor.TurnSteps >= StepsPerWakeMax) break;
         }
 
         MoveLargeWrites(now);

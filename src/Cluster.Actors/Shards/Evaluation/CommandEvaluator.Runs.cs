@@ -102,6 +102,8 @@ internal sealed partial class CommandEvaluator
             own = AppendStaged(batch, last, this, own);
             if (batch.IsRefused(last)) return Drop();
             if (batch[last].AppendedLsn != 0) batch.ShareRecord(from, last);
+            // A command that may have seen an earlier one's write has seen pending data. It waits for the commit under every policy.
+            if (_staged.HasReadWrites) own = own.And(ReplyDependency.Look(new Lsn(batch[last].AppendedLsn)));
             dependency = dependency.And(own);
             return end;
         }
@@ -133,6 +135,7 @@ internal sealed partial class CommandEvaluator
             bool isOpen = Keyspace.KeepsOpen;
             var nextKey = i + 1 < end ? batch.CallArguments(i + 1)[1] : default;
             Keyspace.KeepsOpen = i + 1 < end && key.SequenceEqual(nextKey);
+            _staged.HasReadWrites |= isOpen;
             if (i >= announced && (isOpen || !Keyspace.KeepsOpen)) announced = Announce(batch, i, end, isOpen);
             if (!TryRunPart(batch, i, out own)) return false;
             key = nextKey;

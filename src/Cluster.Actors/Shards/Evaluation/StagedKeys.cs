@@ -69,6 +69,9 @@ internal sealed partial class StagedKeys : IStagedKeys
     /// <summary>The newest pending record that it has read, or none.</summary>
     public Lsn Seen { get; private set; }
 
+    /// <summary>It has looked up a key that it wrote before.</summary>
+    public bool HasReadWrites { get; set; }
+
     /// <summary>The writes include the delete of an expired key.</summary>
     public bool HasExpired { get; private set; }
 
@@ -94,7 +97,7 @@ internal sealed partial class StagedKeys : IStagedKeys
 
     public void Close()
     {
-        (IsOpen, HasExpired, _fetched) = (false, false, null);
+        (IsOpen, HasExpired, HasReadWrites, _fetched) = (false, false, false, null);
         Keyspace.Abandon();
         Writes.Clear();
         Events.Clear();
@@ -248,7 +251,12 @@ internal sealed partial class StagedKeys : IStagedKeys
 
     private KeyLookup LookupExpiredToo(in KeyHash hash)
     {
-        if (Writes.TryFind(hash, out var lookup)) return lookup;
+        if (Writes.TryFind(hash, out var lookup))
+        {
+            HasReadWrites = true;
+            return lookup;
+        }
+
         lookup = _view == KeyView.Newest ? _store.Find(hash) : _store.FindCommitted(hash);
         Seen = Lsn.Max(Seen, lookup.PendingLsn);
         return lookup;

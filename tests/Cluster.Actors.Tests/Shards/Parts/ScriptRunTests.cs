@@ -1,4 +1,6 @@
 using Cluster.Actors.Shards;
+using Cluster.Actors.Shards.Core;
+using Cluster.Storage;
 using Xunit;
 
 namespace Cluster.Actors.Tests.Shards;
@@ -45,6 +47,44 @@ public sealed class ScriptRunTests : PartTestKit
     [Fact]
     public void Scripts_whose_replies_one_record_could_not_keep_get_a_record_each() =>
         Assert.Equal(2, Run(Count, "redis.call('hincrby', KEYS[1], 'n', 1); return string.rep('x', 3000000)").Records);
+
+    [Theory]
+    [InlineData("other", 1, "hsetnx", "key", "f", "v")]
+    [InlineData("key", 0, "hsetnx", "key", "f", "v")]
+    [InlineData("other", 1, "eval", Count, "1", "key")]
+    [InlineData("key", 0, "eval", Count, "1", "key")]
+    public void Under_local_a_run_waits_for_its_commit_only_if_it_reads_its_own_writes(string second, int early, params string[] command)
+    {
+        Run("redis.call('hset', 'other', 'old', 1); redis.call('hset', KEYS[1], 'old', 1)");
+        Replies.Clear();
+        var (batch, before) = (CommandBatch.Rent(), Store.LastLsn);
+        TestClient.AddCall(batch, command);
+        TestClient.AddCall(batch, [.. command.Select(word => word == "key" ? second : word)]);
+        (batch.Owner, batch.Policy, batch.Progress.SubmittedAt) = (this, WritePolicy.Local, Now);
+        Parts.Executor.Execute(batch);
+        ConfirmLeadership(durable: before);
+        Assert.Equal(early, Replies.Count);
+        ConfirmLeadership(durable: Store.LastLsn);
+        Assert.Single(Replies);
+    }
+
+    /// <summary>The first pull fetches a new stamp from the leader, and the second echoes it.</summary>
+    private void ConfirmLeadership(Lsn durable)
+    {
+        Parts.Waiting.FlushedThrough(Store.LastLsn);
+        EndTurn();
+        for (int round = 0; round < 2; round++)
+        {
+            var pull = new Pull
+            {
+                Number = Node.Sent.Count + 1, Term = Core.Term, Incarnation = 1, After = Core.Last, AfterTerm = Core.Term,
+                Applied = Core.Last, Durable = durable, DurableTerm = Core.Term, MaxBytes = 1 << 16, WaitMicros = 300_000,
+                Echo = Node.LastSent<PullAnswerMessage>().Answer.SentAt,
+            };
+            Core.Receive(Second, pull, Now);
+            EndTurn();
+        }
+    }
 
     private (string[] Replies, long Records) Run(params string[] scripts)
     {

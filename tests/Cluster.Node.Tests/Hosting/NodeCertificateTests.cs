@@ -119,6 +119,34 @@ public class NodeCertificateTests
         await log.Reported.WaitAsync(Patience);
     }
 
+    [Fact]
+    public async Task A_certificate_outlives_its_root_if_a_renewed_root_is_trusted_too()
+    {
+        using var folder = new TemporaryFolder();
+        using ECDsa key = ECDsa.Create(ECCurve.NamedCurves.nistP256), rootKey = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        using X509Certificate2 old = Sign("root", rootKey, "root", rootKey, 5), renewed = Sign("root", rootKey, "root", rootKey, 90);
+        using var own = Sign("cluster.internal", key, "root", rootKey, days: 60);
+        string pem = $"{own.ExportCertificatePem()}\n{key.ExportPkcs8PrivateKeyPem()}";
+        using var shown = new NodeCertificate(new TlsFiles(folder.File("node.pem", pem), "", "", Verify: true), new LogSignals());
+        await shown.ShowToPeers([old, renewed]);
+        Assert.Equal(own.NotAfter.ToUniversalTime(), shown.NotAfter);
+    }
+
+    [Fact]
+    public void A_cross_signature_that_peers_may_not_need_does_not_end_a_certificate()
+    {
+        using var folder = new TemporaryFolder();
+        using ECDsa key = ECDsa.Create(ECCurve.NamedCurves.nistP256), rootKey = ECDsa.Create(ECCurve.NamedCurves.nistP256),
+            intermediateKey = ECDsa.Create(ECCurve.NamedCurves.nistP256), oldKey = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        using var crossed = Sign("root", rootKey, "old root", oldKey, days: 5);
+        using var intermediate = Sign("intermediate", intermediateKey, "root", rootKey, days: 90);
+        using var own = Sign("cluster.internal", key, "intermediate", intermediateKey, days: 60);
+        string pem = $"{new X509Certificate2Collection { own, intermediate, crossed }.ExportCertificatePems()}\n"
+            + key.ExportPkcs8PrivateKeyPem();
+        using var shown = new NodeCertificate(new TlsFiles(folder.File("node.pem", pem), "", "", Verify: false), new LogSignals());
+        Assert.Equal(own.NotAfter.ToUniversalTime(), shown.NotAfter);
+    }
+
     private static X509Certificate2 Sign(string name, ECDsa key, string issuer, ECDsa issuerKey, int days)
     {
         var request = new CertificateRequest($"CN={name}", key, HashAlgorithmName.SHA256);

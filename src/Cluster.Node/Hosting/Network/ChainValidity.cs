@@ -7,7 +7,9 @@ namespace Cluster.Node.Hosting;
 /// <param name="EndingAuthority">The subject of the authority that expires first; null if none expires before the node's own.</param>
 internal sealed record ChainValidity(DateTime NotBefore, DateTime NotAfter, string? EndingAuthority)
 {
-    public static ChainValidity Of(SslStreamCertificateContext chain) => Of([chain.TargetCertificate, .. chain.IntermediateCertificates]);
+    /// <summary>Without a path to a root only the issuer counts. A peer may not need the later certificates of the file.</summary>
+    public static ChainValidity Of(SslStreamCertificateContext chain) =>
+        Of([chain.TargetCertificate, .. chain.IntermediateCertificates.Take(1)]);
 
     /// <param name="chain">The node's own certificate comes first.</param>
     public static ChainValidity Of(X509Certificate2[] chain)

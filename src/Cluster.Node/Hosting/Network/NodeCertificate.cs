@@ -107,15 +107,21 @@ internal sealed class NodeCertificate : IDisposable
         }
     }
 
-    private void JudgeAuthority()
+    private void JudgeAuthority() => Judge(isNew: true);
+
+    /// <param name="isNew">The certificate or the roots have changed, so a warning is due even if it is the second.</param>
+    private void Judge(bool isNew)
     {
         lock (_judging)
         {
+            bool wasUntrusted = _isUntrusted;
             _isUntrusted = Verify && !JudgeChain();
-            if (_isUntrusted)
+            if (_isUntrusted && (isNew || !wasUntrusted))
                 _log.LogWarning("this node does not trust the authority of its certificate {File} ({Issuer}): other nodes and clients "
                     + "with the same trust will refuse new connections. Check the file and SSL_CERT_FILE",
                     _files.Certificate, Current.Issuer);
+            else if (!_isUntrusted && wasUntrusted && !isNew)
+                _log.LogInformation("this node now trusts the authority of its certificate {File}", _files.Certificate);
         }
     }
 
@@ -125,23 +131,12 @@ internal sealed class NodeCertificate : IDisposable
         bool isAuthorityEnding = Verify && _validity.EndingAuthority is not null && NotAfter - _time.GetUtcNow().UtcDateTime < WarnBefore;
         if (!_isUntrusted && !isAuthorityEnding) return;
         if (_judgingAgain.IsCompleted && Interlocked.Increment(ref _checks) % ChecksPerJudgement == 0)
-            _judgingAgain = OnOwnThread(JudgeAgain);
+            _judgingAgain = OnOwnThread(() => Judge(isNew: false));
     }
 
     /// <summary>Reading the machine's roots takes a while, and must not hold up a pool thread.</summary>
     private static Task OnOwnThread(Action judge) =>
         Task.Factory.StartNew(judge, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
-
-    private void JudgeAgain()
-    {
-        lock (_judging)
-        {
-            if (!JudgeChain() || !_isUntrusted) return;
-            _isUntrusted = false;
-        }
-
-        _log.LogInformation("this node now trusts the authority of its certificate {File}", _files.Certificate);
-    }
 
     private void LogExpiry()
     {
@@ -168,17 +163,22 @@ internal sealed class NodeCertificate : IDisposable
     private bool JudgeChain()
     {
         var certificate = _chain;
-        var trusted = ValidityIfTrusted(certificate);
+        var trusted = ValidityIfTrusted(certificate, _time.GetUtcNow().UtcDateTime);
+        // A renewed authority may be trusted beside the one that ends.
+        if (trusted?.EndingAuthority is not null && ValidityIfTrusted(certificate, trusted.NotAfter.AddSeconds(1)) is { } next
+            && next.Includes(trusted.NotAfter))
+            trusted = next with { NotBefore = trusted.NotBefore };
         _validity = trusted ?? ChainValidity.Of(certificate);
         return trusted is not null;
     }
 
-    private ChainValidity? ValidityIfTrusted(SslStreamCertificateContext certificate)
+    private ChainValidity? ValidityIfTrusted(SslStreamCertificateContext certificate, DateTime at)
     {
         using var chain = new X509Chain { ChainPolicy = RemotingTls.PolicyOf(_roots) ?? new X509ChainPolicy() };
         chain.ChainPolicy.RevocationMode = X509RevocationMode.NoCheck;
         chain.ChainPolicy.DisableCertificateDownloads = true;
         chain.ChainPolicy.VerificationFlags = X509VerificationFlags.IgnoreNotTimeValid;
+        chain.ChainPolicy.VerificationTime = at;
         chain.ChainPolicy.ExtraStore.AddRange(certificate.IntermediateCertificates.ToArray());
         try
         {

@@ -64,6 +64,7 @@ internal sealed partial class StagedKeys
     private void SeeAllPending()
     {
         if (_view == KeyView.Newest) Seen = Lsn.Max(Seen, _store.LastPendingLsn);
+        HasReadWrites |= !Writes.Operations.IsEmpty;
     }
 
     /// <summary>Returns false if a merge has moved a key meanwhile.</summary>

@@ -53,6 +53,7 @@ public sealed class ScriptRunTests : PartTestKit
     [InlineData("key", 0, "hsetnx", "key", "f", "v")]
     [InlineData("other", 1, "eval", Count, "1", "key")]
     [InlineData("key", 0, "eval", Count, "1", "key")]
+    [InlineData("other", 0, "eval", "redis.call('hset', KEYS[1], 'f', 'v'); return redis.call('dbsize')", "1", "key")]
     public void Under_local_a_run_waits_for_its_commit_only_if_it_reads_its_own_writes(string second, int early, params string[] command)
     {
         Run("redis.call('hset', 'other', 'old', 1); redis.call('hset', KEYS[1], 'old', 1)");

@@ -3,12 +3,14 @@ namespace Cluster.Node.Hosting;
 /// <summary>Reports changes to a group of files. It polls every second, because not every file system sends notifications.</summary>
 internal sealed class WatchedFile : IDisposable
 {
+    private const int HashedBytesMax = 64 << 10;
+
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
 
     private readonly string[] _paths;
     private readonly Action _changed;
     private readonly Timer _timer;
-    private readonly (DateTime Written, long Length)[] _seen;
+    private readonly (DateTime Written, long Length, int Hash)[] _seen;
 
     /// <param name="changed">Called on a pool thread once per change, never concurrently. It must not throw.</param>
     /// <param name="paths">The files, which may be temporarily missing.</param>
@@ -46,17 +48,34 @@ internal sealed class WatchedFile : IDisposable
     }
 
     /// <summary>Follows symbolic links, which mounted secrets use.</summary>
-    private static (DateTime Written, long Length) Stamp(string path)
+    private static (DateTime Written, long Length, int Hash) Stamp(string path)
     {
         try
         {
             var file = new FileInfo(path);
             if (file.ResolveLinkTarget(returnFinalTarget: true) is FileInfo target) file = target;
-            return file.Exists ? (file.LastWriteTimeUtc, file.Length) : default;
+            return file.Exists ? (file.LastWriteTimeUtc, file.Length, HashOf(file)) : default;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             return default;
+        }
+    }
+
+    /// <summary>A renewed certificate often has the length of the old one, and some tools give every file the same time.</summary>
+    private static int HashOf(FileInfo file)
+    {
+        if (file.Length is 0 or > HashedBytesMax) return 0;
+        try
+        {
+            var hash = default(HashCode);
+            hash.AddBytes(File.ReadAllBytes(file.FullName));
+            return hash.ToHashCode();
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            // It counts as a change, so that the reader of the file reports the error.
+            return 0;
         }
     }
 }

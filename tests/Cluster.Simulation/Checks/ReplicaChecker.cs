@@ -205,6 +205,9 @@ internal sealed class ReplicaChecker(SimulatedWorld world, ShardGroup shard, Sim
         CountCoverage(core);
     }
 
+    /// <summary>A crash now, or the one that has happened, may bring back records that <see cref="Log"/> has dropped.</summary>
+    public bool IsTruncating => _isTruncating;
+
     /// <summary>Catches up with what the store has appended and flushed.</summary>
     private void Follow()
     {

@@ -110,6 +110,7 @@ internal sealed partial class FaultPlan
         var members = shard.CommittedConfiguration;
         if (members.Voters.Length < 3 || !members.Learners.IsEmpty || shard.Leader is null || !AreVotersIntact(shard, members)
             || _unansweredRemovals > 0 || world.Loop.Now < _removalPendingUntil || world.Placement?.MayLeaveTwoVoters(shard) == true
+            || shard.Replicas.Any(replica => replica.IsTruncating)
             || shard.Replicas.Any(replica => !shard.Checker.Committed.Contains(replica.Log[replica.Log.Last.Configuration.Lsn])))
             return;
         var node = world.NodeOf(random.Pick(members.Voters.AsSpan()).Node);

@@ -143,7 +143,8 @@ internal sealed class BatchExecutor(
             // The rest of the timeout is for its reply, and for the commands that have waited behind it.
             if (now - _alone?.Batch.Progress.SubmittedAt > context.WriteTimeoutMicros / 5 * 4)
                 StopLongCommand("ERR the command was stopped and changed nothing: it takes longer than cluster.write-timeout allows");
-            while (_held.FirstOlderThan(now - context.WriteTimeoutMicros) is { } held) RejectRest(held, HoldReason);
+            long heldMax = RunsAlone ? context.WriteTimeoutMicros : throttle.HoldMicrosMax;
+            while (_held.FirstOlderThan(now - heldMax) is { } held) RejectRest(held, HoldReason);
             CommitAdvanced();
             if (_leadership.CanFinishAccepted) ResumeLanes();
         }

@@ -22,6 +22,12 @@ internal sealed class WriteThrottle(ReplicaContext context, long keepBytes)
         : _store.Log.IsNearlyFull ? ShardErrors.LogFull
         : ShardErrors.PendingFull;
 
+    /// <summary>
+    /// For how long a batch may be held. Under a slow quorum its commit needs the rest of the timeout, or its outcome would be unknown.
+    /// </summary>
+    public long HoldMicrosMax => context.WriteTimeoutMicros
+        - (_quorum.IsOn ? Math.Min(context.WriteTimeoutMicros / 2, (long)context.Settings.CommitLagMax.TotalMicroseconds * 5 / 4) : 0);
+
     public long ThrottledMicros(long now) =>
         _resync.ThrottledMicros + _resync.ThrottledNow(now) + _quorum.ThrottledMicros + _quorum.ThrottledNow(now);
 

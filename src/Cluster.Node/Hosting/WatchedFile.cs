@@ -9,20 +9,25 @@ internal sealed class WatchedFile : IDisposable
 
     private readonly string[] _paths;
     private readonly Action _changed;
-    private readonly Timer _timer;
+    private readonly TaskCompletionSource _stopped = new();
     private readonly (DateTime Written, long Length, int Hash)[] _seen;
 
-    /// <param name="changed">Called on a pool thread once per change, never concurrently. It must not throw.</param>
+    /// <param name="changed">Called once per change on the watch's own thread, so it may wait for a disk. It must not throw.</param>
     /// <param name="paths">The files, which may be temporarily missing.</param>
     public WatchedFile(Action changed, params string[] paths)
     {
         _paths = paths;
         _changed = changed;
         _seen = [.. paths.Select(Stamp)];
-        _timer = new Timer(static state => ((WatchedFile)state!).Look(), this, Interval, Timeout.InfiniteTimeSpan);
+        new Thread(Watch) { IsBackground = true, Name = "file-watch" }.Start();
     }
 
-    public void Dispose() => _timer.Dispose();
+    public void Dispose() => _stopped.TrySetResult();
+
+    private void Watch()
+    {
+        while (!_stopped.Task.Wait(Interval)) Look();
+    }
 
     private void Look()
     {
@@ -36,15 +41,6 @@ internal sealed class WatchedFile : IDisposable
         }
 
         if (isChanged) _changed();
-
-        try
-        {
-            _timer.Change(Interval, Timeout.InfiniteTimeSpan);
-        }
-        catch (ObjectDisposedException)
-        {
-            // The node is stopping.
-        }
     }
 
     /// <summary>Follows symbolic links, which mounted secrets use.</summary>

@@ -17,22 +17,32 @@ internal sealed class WriterLane : IStorageLane, IDisposable
     /// <summary>200 µs. An owner that waited for the sync takes about 70 µs to wake before it can submit more records.</summary>
     private static readonly long PollTicks = Stopwatch.Frequency / 5_000;
 
-    private readonly long _lookTicks;
+    /// <summary>A writer runs for a few microseconds between two waits, and clients wait for it.</summary>
+    private static readonly TimeSpan WriterSlice = TimeSpan.FromMicroseconds(100);
 
-    private readonly object _gate = new();
+    /// <summary>Longer than that of any other thread, so that each can interrupt a merge.</summary>
+    private static readonly TimeSpan BackgroundSlice = TimeSpan.FromMilliseconds(5);
+
+    private readonly long _lookTicks;
+    private readonly TimeSpan _slice;
+
+    private readonly Lock _gate = new();
+    private readonly WakeSignal _wake = new();
     private readonly PriorityQueue<IStorageParticipant, long> _later = new();
     private readonly Thread _thread;
     private List<IStorageParticipant> _waiting = [];
     private List<IStorageParticipant> _running = [];
     private bool _hasWork;
+    private bool _isAsleep;
     private bool _stopping;
     private int _luck = LuckMax / 2;
     private int _rounds;
 
-    /// <param name="looks">Whether to poll before sleeping. False for work that can wait for a wake-up.</param>
-    public WriterLane(string name, bool looks = true)
+    /// <param name="isUrgent">False for work that no client waits for. Such a lane does not poll, and gives way to other threads.</param>
+    public WriterLane(string name, bool isUrgent = true)
     {
-        _lookTicks = looks && Environment.ProcessorCount > 1 ? PollTicks : 0;
+        _lookTicks = isUrgent && Environment.ProcessorCount > 1 ? PollTicks : 0;
+        _slice = isUrgent ? WriterSlice : BackgroundSlice;
         _thread = new Thread(Run) { IsBackground = true, Name = name };
         _thread.Start();
     }
@@ -45,9 +55,11 @@ internal sealed class WriterLane : IStorageLane, IDisposable
                 return;
             _waiting.Add(participant);
             Volatile.Write(ref _hasWork, true);
-            if (_waiting.Count == 1)
-                Monitor.Pulse(_gate);
+            if (!TryEndSleep())
+                return;
         }
+
+        _wake.Set();
     }
 
     public void ScheduleAfter(IStorageParticipant participant, TimeSpan delay)
@@ -55,24 +67,33 @@ internal sealed class WriterLane : IStorageLane, IDisposable
         lock (_gate)
         {
             _later.Enqueue(participant, Stopwatch.GetTimestamp() + (long)(delay.TotalSeconds * Stopwatch.Frequency));
-            Monitor.Pulse(_gate);
+            if (!TryEndSleep())
+                return;
         }
+
+        _wake.Set();
     }
 
     public void Dispose()
     {
         lock (_gate)
-        {
             _stopping = true;
-            Monitor.Pulse(_gate);
-        }
-
+        _wake.Set();
         if (Thread.CurrentThread != _thread)
             _thread.Join();
     }
 
+    /// <summary>Under the lock. On true the caller must set the event.</summary>
+    private bool TryEndSleep()
+    {
+        var wasAsleep = _isAsleep;
+        _isAsleep = false;
+        return wasAsleep;
+    }
+
     private void Run()
     {
+        TimeSlice.Request(_slice);
         while (Next())
         {
             foreach (var participant in _running)
@@ -98,7 +119,14 @@ internal sealed class WriterLane : IStorageLane, IDisposable
                 return;
             }
 
+            var yieldedAt = Stopwatch.GetTimestamp();
             Thread.Yield();
+            if (Stopwatch.GetTimestamp() - yieldedAt > PollTicks / 4)
+            {
+                // Another thread wants this core. A writer that sleeps gets it back sooner than one that has yielded.
+                _luck = 0;
+                return;
+            }
         }
 
         _luck = Math.Max(_luck - 1, 0);
@@ -107,9 +135,10 @@ internal sealed class WriterLane : IStorageLane, IDisposable
     /// <summary>Waits for the next round. Returns false on shutdown.</summary>
     private bool Next()
     {
-        lock (_gate)
+        while (true)
         {
-            while (true)
+            var millis = Timeout.Infinite;
+            lock (_gate)
             {
                 var now = Stopwatch.GetTimestamp();
                 while (_later.TryPeek(out var due, out var at) && at <= now)
@@ -119,19 +148,19 @@ internal sealed class WriterLane : IStorageLane, IDisposable
                         _waiting.Add(due);
                 }
 
-                if (_waiting.Count > 0)
-                    break;
-                if (_stopping)
-                    return false;
+                _isAsleep = _waiting.Count == 0 && !_stopping;
+                if (!_isAsleep)
+                {
+                    (_waiting, _running) = (_running, _waiting);
+                    Volatile.Write(ref _hasWork, false);
+                    return _running.Count > 0;
+                }
+
                 if (_later.TryPeek(out _, out var next))
-                    Monitor.Wait(_gate, (int)Math.Clamp(((next - now) * 1000 / Stopwatch.Frequency) + 1, 1, 60_000));
-                else
-                    Monitor.Wait(_gate);
+                    millis = (int)Math.Clamp(((next - now) * 1000 / Stopwatch.Frequency) + 1, 1, 60_000);
             }
 
-            (_waiting, _running) = (_running, _waiting);
-            Volatile.Write(ref _hasWork, false);
-            return true;
+            _wake.Wait(millis);
         }
     }
 }

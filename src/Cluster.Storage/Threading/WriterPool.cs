@@ -23,7 +23,7 @@ public sealed class WriterPool : IStorageScheduler, IDisposable
     public IStorageLane AssignBackground()
     {
         lock (_gate)
-            return _background ??= new WriterLane("storage-background", looks: false);
+            return _background ??= new WriterLane("storage-background", isUrgent: false);
     }
 
     /// <summary>Stops the threads after their current rounds. Close the logs first.</summary>

@@ -12,13 +12,14 @@ internal sealed class MergePolicy(MergeOptions options, ShardLog log, KeyState s
     /// <summary>A data file smaller than the target size divided by this is included in its neighbours' merge.</summary>
     private const int SmallShare = 4;
 
-    /// <summary>One merge takes at most the log's size divided by this, but at least one segment.</summary>
+    /// <summary>One merge takes at most the mergeable or the kept log divided by this, but at least one segment.</summary>
     private const int LogShare = 4;
 
     /// <summary>How long the computed pressure is cached.</summary>
-    private static readonly TimeSpan Fresh = TimeSpan.FromMilliseconds(200);
+    public static readonly TimeSpan Fresh = TimeSpan.FromMilliseconds(200);
 
     private long _measuredAt;
+    private Lsn _measuredCommit;
     private double _pressure;
 
     /// <summary>A merge of normal size does not fit on the disk. The smallest one is planned, which frees space for the next.</summary>
@@ -26,6 +27,9 @@ internal sealed class MergePolicy(MergeOptions options, ShardLog log, KeyState s
 
     /// <summary>A merge of the log that begins at or below this LSN takes all data files (<see cref="MergeJob.NeedsOlder"/>).</summary>
     public Lsn TakesAllFilesThrough { get; set; }
+
+    /// <summary>A merge of the log is due, but waits for more of it or for a pause of the writes.</summary>
+    public bool IsPostponed { get; private set; }
 
     private FileUsage Usage => state.Directory.Usage!;
 
@@ -73,9 +77,14 @@ internal sealed class MergePolicy(MergeOptions options, ShardLog log, KeyState s
         _measuredAt = time.GetTimestamp();
         var logRatio = Ratio(logDead, logBytes);
         var dataRatio = Ratio(dataDead + tombstones, dataBytes);
-        _pressure = Math.Max(logRatio, Ratio(logDead + dataDead, logBytes + dataBytes));
-        if (logRatio > options.Ratio)
-            return OfLog(live, segments.AsSpan(first, candidates), logBytes);
+        var commit = state.CommitLsn;
+        var portion = Portion(segments.AsSpan(first + candidates));
+        var slack = commit == _measuredCommit ? 0 : portion;
+        _measuredCommit = commit;
+        _pressure = Math.Max(Ratio(logDead, logBytes + slack), Ratio(logDead + dataDead, logBytes + dataBytes + slack));
+        IsPostponed = logRatio > options.Ratio && logBytes < slack;
+        if (logRatio > options.Ratio && !IsPostponed)
+            return OfLog(live, segments.AsSpan(first, candidates), Math.Max(portion, logBytes / LogShare));
         foreach (var file in live)
         {
             if (file.Info.Bytes >= options.MinBytes / SmallShare && DeadBytes(file) > options.Ratio * file.Info.Bytes)
@@ -101,15 +110,27 @@ internal sealed class MergePolicy(MergeOptions options, ShardLog log, KeyState s
     private static double TombstoneBytes(DataFile file) =>
         file.Info.Entries == 0 ? 0 : (file.Info.Bytes - file.ValueBytes) * ((double)file.Tombstones / file.Info.Entries);
 
+    /// <summary>
+    /// Beside a long kept log, one segment of garbage is no reason to take a core from clients. While they write, a merge of the log waits
+    /// for this many bytes, and counts as many as live in its pressure. Each merge also rewrites the sessions and the small data files.
+    /// </summary>
+    private long Portion(ReadOnlySpan<Segment> kept)
+    {
+        long bytes = 0;
+        foreach (var segment in kept)
+            bytes += segment.WrittenBytes;
+        return log.Shortage is null ? Math.Min(bytes / LogShare, options.FileBytes) : 0;
+    }
+
     private double Ratio(double dead, long bytes) => bytes < Math.Max(1, options.MinBytes) ? 0 : dead / bytes;
 
     /// <summary>Merges even a small log in parts: space is freed only when a merge ends, and garbage grows until then.</summary>
-    private MergePlan OfLog(DataFile[] live, ReadOnlySpan<Segment> candidates, long logBytes)
+    private MergePlan OfLog(DataFile[] live, ReadOnlySpan<Segment> candidates, long bytesMax)
     {
         var count = 0;
         long bytes = 0;
         double kept = 0;
-        var most = IsShortOfSpace ? 0 : Math.Min(options.FileBytes, logBytes / LogShare);
+        var most = IsShortOfSpace ? 0 : Math.Min(options.FileBytes, bytesMax);
         while (count < candidates.Length && (count == 0 || bytes + candidates[count].WrittenBytes <= most))
         {
             bytes += candidates[count].WrittenBytes;

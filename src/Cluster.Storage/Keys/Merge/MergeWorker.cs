@@ -286,6 +286,12 @@ internal sealed class MergeWorker : IStorageParticipant
             return;
         }
 
+        if (limit.Value > 0 && _policy.IsPostponed)
+        {
+            _lane.ScheduleAfter(this, MergePolicy.Fresh);
+            return;
+        }
+
         Interlocked.Exchange(ref _idle, 1);
         // An offer made during this round must not wait for the next offer.
         if (HasNewCandidates || Floor.Value != floor)

@@ -75,6 +75,31 @@ public class MergeGarbageTests
         Assert.True(reader.MoveNext());
     }
 
+    [Theory]
+    [InlineData(100, true, false)]
+    [InlineData(100, false, true)]
+    [InlineData(600, true, true)]
+    public void Beside_a_long_kept_log_a_merge_waits_for_a_quarter_of_it_or_for_a_pause(int floor, bool keepsWriting, bool merges)
+    {
+        using var bench = new HintBench(new LogBench(3) { SegmentBytes = 6000 }).Open(merge: MergeBench.Eager with { FileBytes = 1 << 20 });
+        for (var i = 0; i < 2000; i++)
+            Put(bench, i % 40);
+        Commit(bench);
+        bench.Store.ReleaseBelow(new Lsn(floor));
+        for (var round = 0; round < 30; round++)
+        {
+            bench.Bench.Time.Advance(TimeSpan.FromMilliseconds(100));
+            bench.Bench.Scheduler.RunAll();
+            bench.Store.ReclaimMemory();
+            if (!keepsWriting)
+                continue;
+            Put(bench, 0);
+            Commit(bench);
+        }
+
+        Assert.Equal(merges, bench.Store.MergeStatus.Merges > 0);
+    }
+
     /// <summary>Otherwise a full disk would stay full: with writes rejected, nothing else triggers a release.</summary>
     [Fact]
     public void An_idle_shard_releases_merged_segments_once_they_are_unpinned()

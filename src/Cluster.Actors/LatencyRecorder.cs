@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Cluster.Storage;
 
 namespace Cluster.Actors;
@@ -8,6 +7,6 @@ public sealed class LatencyRecorder
 {
     public DurationHistogram Histogram { get; } = DurationHistogram.ForLatencies();
 
-    /// <summary>Records operations that began together at that <see cref="Stopwatch"/> timestamp and end now.</summary>
-    public void RecordSince(long timestamp, int count) => Histogram.Record(Stopwatch.GetElapsedTime(timestamp), count);
+    /// <summary>Records operations that began and ended together.</summary>
+    public void Record(TimeSpan duration, int count) => Histogram.Record(duration, count);
 }

@@ -15,7 +15,7 @@ public static class DoubleText
     /// <summary>Accepts `inf`, `infinity` and hexadecimal integers. Rejects spaces, NaN, overflow, and underflow to zero.</summary>
     public static bool TryParse(ReadOnlySpan<byte> text, out double value)
     {
-        value = 0;
+        if (TryParseDigits(text, out value)) return true;
         var unsigned = text is [(byte)'+' or (byte)'-', .. var rest] ? rest : text;
         if (Ascii.EqualsIgnoreCase(unsigned, "inf"u8) || Ascii.EqualsIgnoreCase(unsigned, "infinity"u8))
         {
@@ -34,6 +34,22 @@ public static class DoubleText
         if (value != 0) return double.IsFinite(value);
         int exponent = text.IndexOfAny((byte)'e', (byte)'E');
         return !(exponent < 0 ? text : text[..exponent]).ContainsAnyInRange((byte)'1', (byte)'9');
+    }
+
+    /// <summary>Most scores are counts or times. A double holds up to 15 digits exactly.</summary>
+    private static bool TryParseDigits(ReadOnlySpan<byte> text, out double value)
+    {
+        value = 0;
+        if (text.Length is 0 or > 15) return false;
+        long number = 0;
+        foreach (byte next in text)
+        {
+            if (!char.IsAsciiDigit((char)next)) return false;
+            number = number * 10 + (next - '0');
+        }
+
+        value = number;
+        return true;
     }
 
     /// <summary>Writes the fewest digits that read back as the same number. Returns the length.</summary>

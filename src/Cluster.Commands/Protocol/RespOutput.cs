@@ -87,8 +87,17 @@ public ref struct RespOutput
     public void Bulk(scoped ReadOnlySpan<byte> bytes)
     {
         Number((byte)'$', bytes.Length);
-        Raw(bytes);
-        Raw("\r\n"u8);
+        if (bytes.Length > _span.Length - _used - 2)
+        {
+            Raw(bytes);
+            Raw("\r\n"u8);
+            return;
+        }
+
+        var span = _span.Slice(_used, bytes.Length + 2);
+        bytes.CopyTo(span);
+        (span[^2], span[^1]) = ((byte)'\r', (byte)'\n');
+        _used += span.Length;
     }
 
     public void Bulk(string text) => Bulk(Encoding.UTF8.GetBytes(text));
@@ -145,7 +154,9 @@ public ref struct RespOutput
         const int longest = 1 + 20 + 2;
         var span = Room(longest);
         span[0] = kind;
-        Utf8Formatter.TryFormat(value, span[1..], out int length);
+        int length = 1;
+        if ((ulong)value < 10) span[1] = (byte)('0' + value);
+        else Utf8Formatter.TryFormat(value, span[1..], out length);
         span[length + 1] = (byte)'\r';
         span[length + 2] = (byte)'\n';
         _used += length + 3;

@@ -4,7 +4,7 @@ using System.Text;
 
 namespace Cluster.Commands;
 
-/// <summary>Finds commands by name, in any case, without allocating. It compares the first eight letters of a name in one step.</summary>
+/// <summary>Finds commands by name, in any case, without allocating. It compares eight letters of a name in one step.</summary>
 public sealed class CommandIndex<T> where T : CommandInfo
 {
     private const int NameBytesMax = 32;
@@ -20,14 +20,17 @@ public sealed class CommandIndex<T> where T : CommandInfo
             byte[] name = command.NameBytes;
             ref var slot = ref SlotOf(name);
             if (slot.Command is not null) throw new ArgumentException($"{command.Name} is listed twice", nameof(commands));
-            ulong letters = StartOf(Array.ConvertAll(name, next => (byte)(char.IsAsciiLetter((char)next) ? 0x20 : 0)));
-            slot = new Slot(command, StartOf(name) | letters, letters, name.Length);
+            byte[] cases = Array.ConvertAll(name, next => (byte)(char.IsAsciiLetter((char)next) ? 0x20 : 0));
+            int last = Math.Max(0, name.Length - sizeof(ulong));
+            ulong letters = StartOf(cases), endLetters = StartOf(cases.AsSpan(last));
+            slot = new Slot(command, StartOf(name) | letters, letters, StartOf(name.AsSpan(last)) | endLetters, endLetters, name.Length);
         }
     }
 
     /// <param name="Start">In lower case.</param>
     /// <param name="Letters">The bits in which the start may differ.</param>
-    private readonly record struct Slot(T? Command, ulong Start, ulong Letters, int Length);
+    /// <param name="End">Like the start, for the last eight bytes.</param>
+    private readonly record struct Slot(T? Command, ulong Start, ulong Letters, ulong End, ulong EndLetters, int Length);
 
     /// <summary>Null if there is no such command.</summary>
     public T? Find(ReadOnlySpan<byte> name) => name.Length is 0 or > NameBytesMax ? null : SlotOf(name).Command;
@@ -48,7 +51,9 @@ public sealed class CommandIndex<T> where T : CommandInfo
             ref var slot = ref _slots[hash & (_slots.Length - 1)];
             if (slot.Command is null) return ref slot;
             if ((start | slot.Letters) != slot.Start || name.Length != slot.Length) continue;
-            if (name.Length <= sizeof(ulong) || Ascii.EqualsIgnoreCase(name, slot.Command.NameBytes)) return ref slot;
+            if (name.Length <= sizeof(ulong)) return ref slot;
+            if ((StartOf(name[^sizeof(ulong)..]) | slot.EndLetters) != slot.End) continue;
+            if (name.Length <= 2 * sizeof(ulong) || Ascii.EqualsIgnoreCase(name, slot.Command.NameBytes)) return ref slot;
         }
     }
 }

@@ -76,7 +76,8 @@ internal sealed partial class RespConnection
     private void Complete(ReplyRound round)
     {
         for (int i = 0; i < round.Batches; i++) round.Batch(i).RejectReorderedReads();
-        if (!round.Blocks) services.Metrics.CommandDurations.RecordSince(round.SubmittedAt, round.Commands);
+        round.StopClock();
+        if (!round.Blocks) services.Metrics.CommandDurations.Record(round.Duration, round.Commands);
         Volatile.Write(ref _replyBytesEach, round.ReplyBytes / round.Commands);
         _window.Complete(round.Cost, round.CostInFlight, round.Millis);
     }

@@ -14,13 +14,14 @@ namespace Cluster.Actors.Shards;
 public sealed partial class CommandBatch
 {
     private const int PooledMax = 1024;
+    private const int RecentMax = 64;
 
     private static readonly ConcurrentQueue<CommandBatch> Pool = [];
     private static int s_pooled;
 
-    /// <summary>A per-thread cache of the last released batch.</summary>
+    /// <summary>The batches that this thread has released last. They are still in the processor's cache.</summary>
     [ThreadStatic]
-    private static CommandBatch? t_recent;
+    private static Stack<CommandBatch>? t_recent;
 
     private readonly PooledBytes _arguments = new();
     private Command[] _commands = new Command[4];
@@ -82,10 +83,12 @@ public sealed partial class CommandBatch
 
     public static CommandBatch Rent()
     {
-        var batch = t_recent;
-        if (batch is not null) t_recent = null;
-        else if (Pool.TryDequeue(out batch)) Interlocked.Decrement(ref s_pooled);
-        else batch = new CommandBatch();
+        if (t_recent is not { } recent || !recent.TryPop(out var batch))
+        {
+            if (Pool.TryDequeue(out batch)) Interlocked.Decrement(ref s_pooled);
+            else batch = new CommandBatch();
+        }
+
         batch._holders = 1;
         return batch;
     }
@@ -102,7 +105,8 @@ public sealed partial class CommandBatch
         if (left < 0) throw new InvalidOperationException("a batch was released more often than it was held");
         if (left > 0) return;
         Reset();
-        if (t_recent is null) t_recent = this;
+        var recent = t_recent ??= new Stack<CommandBatch>();
+        if (recent.Count < RecentMax) recent.Push(this);
         else if (Interlocked.Increment(ref s_pooled) <= PooledMax) Pool.Enqueue(this);
         else Interlocked.Decrement(ref s_pooled);
     }

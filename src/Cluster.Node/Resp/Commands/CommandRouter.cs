@@ -182,7 +182,8 @@ internal sealed partial class CommandRouter(RespServices services, ClientSession
         _round.EndLocal(from);
     }
 
-    public int ShardOf(ReadOnlySpan<byte> key) => HashSlot.ToShard(HashSlot.Of(key), Backend!.Router.Shards);
+    public int ShardOf(ReadOnlySpan<byte> key) =>
+        Backend!.Router.Shards is > 1 and var shards ? HashSlot.ToShard(HashSlot.Of(key), shards) : 0;
 
     /// <summary>Index of the round's batch for the shard; a read of a READONLY connection has its own.</summary>
     public int BatchFor(int shard, bool read)

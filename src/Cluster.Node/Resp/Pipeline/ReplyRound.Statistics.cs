@@ -12,12 +12,18 @@ internal sealed partial class ReplyRound
 
     private readonly CommandSample _sample = new();
     private bool _mayBlock;
+    private long _clockStart;
 
     /// <summary>CLIENT REPLY has turned the replies off. The commands run all the same.</summary>
     public bool IsMuted { get; set; }
 
     /// <summary>The reply to a last command that turns the replies on again. A muted round sends only this.</summary>
     public string? UnmutingReply { get; set; }
+
+    /// <summary>From the submission to <see cref="StopClock"/>.</summary>
+    public TimeSpan Duration { get; private set; }
+
+    public void StopClock() => Duration = Stopwatch.GetElapsedTime(_clockStart);
 
     /// <summary>Called before the command's handler.</summary>
     public void Executes(CommandSpec spec, CommandArguments arguments)
@@ -30,7 +36,7 @@ internal sealed partial class ReplyRound
     /// <summary>The commands of a complete round share its duration. Waiting in a blocking command is not slowness.</summary>
     public void Report(RespServices services, ClientSession session)
     {
-        long micros = _mayBlock ? 0 : (long)Stopwatch.GetElapsedTime(SubmittedAt).TotalMicroseconds;
+        long micros = _mayBlock ? 0 : Duration.Ticks / TimeSpan.TicksPerMicrosecond;
         long share = micros / _plans.Count;
         int bucket = services.Latency.HasHistograms ? LatencyHistograms.BucketOf(micros) : -1;
         var executed = CollectionsMarshal.AsSpan(_executed);

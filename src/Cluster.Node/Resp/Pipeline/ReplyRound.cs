@@ -67,9 +67,6 @@ internal sealed partial class ReplyRound(ConnectionLane lane) : IBatchOwner
     /// <summary>Null in the nested round of a transaction, which counts as one write.</summary>
     private FailedWrites? _failedWrites;
 
-    /// <summary>A Stopwatch timestamp.</summary>
-    public long SubmittedAt { get; private set; }
-
     public int Commands => _plans.Count;
 
     public int Protocol { get; private set; } = 2;
@@ -163,7 +160,7 @@ internal sealed partial class ReplyRound(ConnectionLane lane) : IBatchOwner
     public void Submit(ShardRouter? router, RespMetrics metrics, int chain)
     {
         metrics.RoundTaken(_plans.Count);
-        SubmittedAt = System.Diagnostics.Stopwatch.GetTimestamp();
+        _clockStart = System.Diagnostics.Stopwatch.GetTimestamp();
         _failedWrites = metrics.FailedWrites;
         _router = router;
         _submittedAt = _completedAt = Environment.TickCount64;

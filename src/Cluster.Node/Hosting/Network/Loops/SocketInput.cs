@@ -10,7 +10,7 @@ namespace Cluster.Node.Hosting;
 /// The input of a <see cref="LoopConnection"/>. A read is one call of recv and may return no bytes. Its reader must consume all of them.
 /// Invariant: while the socket may hold input or its end, the signal is set or an edge is still to come.
 /// </summary>
-internal sealed class SocketInput(Socket socket, WorkLoop loop) : PipeReader, IValueTaskSource<ReadResult>
+internal sealed class SocketInput(SafeSocketHandle socket, WorkLoop loop) : PipeReader, IValueTaskSource<ReadResult>
 {
     private const int BufferBytes = 64 << 10;
 
@@ -67,24 +67,15 @@ internal sealed class SocketInput(Socket socket, WorkLoop loop) : PipeReader, IV
     {
         bool isCanceled = Volatile.Read(ref _isCanceled) == 1 && Interlocked.Exchange(ref _isCanceled, 0) == 1;
         byte[] buffer = ArrayPool<byte>.Shared.Rent(BufferBytes);
-        SocketError error;
-        try
-        {
-            _length = socket.Receive(buffer, SocketFlags.None, out error);
-        }
-        catch (ObjectDisposedException)
-        {
-            error = SocketError.OperationAborted;
-        }
-
-        if (error == SocketError.Success && _length > 0)
+        _length = SocketCalls.Receive(socket, buffer);
+        if (_length > 0)
         {
             if (_length == buffer.Length || _isExceptional) _readable.Set();
             return new ReadResult(new ReadOnlySequence<byte>(_buffer = buffer, 0, _length), isCanceled, isCompleted: false);
         }
 
         ArrayPool<byte>.Shared.Return(buffer);
-        if (error == SocketError.WouldBlock) return new ReadResult(default, isCanceled, isCompleted: false);
+        if (_length == SocketCalls.WouldBlock) return new ReadResult(default, isCanceled, isCompleted: false);
         _readable.Set();
         return new ReadResult(default, isCanceled, isCompleted: true);
     }

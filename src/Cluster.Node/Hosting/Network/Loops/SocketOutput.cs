@@ -9,7 +9,7 @@ namespace Cluster.Node.Hosting;
 /// The output of a <see cref="LoopConnection"/>. A flush sends on the caller's thread, and ends when the kernel has all bytes.
 /// One that has to wait for the client goes on in the thread pool.
 /// </summary>
-internal sealed class SocketOutput(Socket socket) : PipeWriter
+internal sealed class SocketOutput(SafeSocketHandle socket) : PipeWriter
 {
     private const int SmallestBytes = 4096;
 
@@ -70,18 +70,10 @@ internal sealed class SocketOutput(Socket socket) : PipeWriter
     {
         while (_sent < _written && !_isBroken)
         {
-            SocketError error;
-            try
-            {
-                _sent += socket.Send(_buffer.AsSpan(_sent, _written - _sent), SocketFlags.None, out error);
-            }
-            catch (ObjectDisposedException)
-            {
-                error = SocketError.OperationAborted;
-            }
-
-            if (error == SocketError.WouldBlock) return false;
-            _isBroken = error != SocketError.Success;
+            int sent = SocketCalls.Send(socket, _buffer.AsSpan(_sent, _written - _sent));
+            if (sent == SocketCalls.WouldBlock) return false;
+            if (sent == SocketCalls.Failed) _isBroken = true;
+            else _sent += sent;
         }
 
         Release();

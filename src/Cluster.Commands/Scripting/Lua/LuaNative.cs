@@ -13,6 +13,7 @@ internal static unsafe partial class LuaNative
     public const int FirstUpvalue = Registry - 1;
     public const int OutOfMemory = 4;
     public const int FullCollection = 2;
+    public const int GenerationalMode = 10;
 
     private const string Library = "lua54";
 
@@ -32,7 +33,7 @@ internal static unsafe partial class LuaNative
     public static partial int lua_pcallk(nint state, int arguments, int results, int handler, nint context, nint continuation);
 
     [LibraryImport(Library)]
-    public static partial int lua_gc(nint state, int operation);
+    public static partial int lua_gc(nint state, int operation, int first = 0, int second = 0);
 
     [LibraryImport(Library)]
     public static partial void luaL_where(nint state, int level);

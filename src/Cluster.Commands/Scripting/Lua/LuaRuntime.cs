@@ -36,6 +36,9 @@ internal sealed unsafe class LuaRuntime : IDisposable
         _self = new WeakGCHandle<LuaRuntime>(this, trackResurrection: true);
         _state = lua_newstate(&Allocate, WeakGCHandle<LuaRuntime>.ToIntPtr(_self));
         ExtraSpace(_state) = WeakGCHandle<LuaRuntime>.ToIntPtr(_self);
+
+        // Nearly all that a run makes dies with it. Its memory is then reused while it is still in the processor's cache.
+        _ = lua_gc(_state, GenerationalMode);
     }
 
     ~LuaRuntime() => Close();

@@ -9,6 +9,7 @@ internal sealed class TestKeys : IStagedKeys, IShardCommands
     private static readonly CommandIndex<DataCommand> Index = new([.. DataCommands.All, .. DataCommands.Unlisted]);
 
     private readonly Dictionary<string, (byte[] Value, byte Tag, long ExpiresAt)> _keys = [];
+    private readonly Dictionary<string, long> _versions = [];
     private uint _owners;
 
     public TestKeys(int seed = 1)
@@ -51,7 +52,14 @@ internal sealed class TestKeys : IStagedKeys, IShardCommands
         Assert.True(found?.Accepts(command.Length), $"{command[0]} is unknown, or takes other arguments");
         var reply = new ReplyBuffer(Keyspace);
         CommandCall.Run(found!, list.Arguments, Keyspace, Protocol, reply);
+        NoteStored();
         return Text(reply.Span).Replace("\r\n", " ", StringComparison.Ordinal).TrimEnd();
+    }
+
+    /// <summary>Does what a shard does when it has appended the writes of a command.</summary>
+    public void NoteStored()
+    {
+        if (Keyspace.HasUnstored) Keyspace.NoteStored(Find(Keyspace.UnstoredKey).Version);
     }
 
     CommandInfo? IShardCommands.Find(ReadOnlySpan<byte> name) => Index.Find(name);
@@ -63,8 +71,9 @@ internal sealed class TestKeys : IStagedKeys, IShardCommands
 
     public bool Owns(ReadOnlySpan<byte> key) => true;
 
-    public StoredKey Find(ReadOnlySpan<byte> key) =>
-        _keys.TryGetValue(Text(key), out var found) ? new StoredKey(true, found.Tag, found.Value.Length, found.ExpiresAt) : default;
+    public StoredKey Find(ReadOnlySpan<byte> key) => _keys.TryGetValue(Text(key), out var found)
+        ? new StoredKey(true, found.Tag, found.Value.Length, found.ExpiresAt, _versions[Text(key)])
+        : default;
 
     public bool TryRead(ReadOnlySpan<byte> key, ByteBuffer to)
     {
@@ -93,7 +102,7 @@ internal sealed class TestKeys : IStagedKeys, IShardCommands
     public void Put(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, byte tag = 0, long expiresAt = 0)
     {
         _keys[Text(key)] = (value.ToArray(), tag, expiresAt);
-        WrittenBytes += key.Length + value.Length;
+        _versions[Text(key)] = WrittenBytes += key.Length + value.Length;
     }
 
     public void Delete(ReadOnlySpan<byte> key) => Assert.True(_keys.Remove(Text(key)), "only a stored key is deleted");

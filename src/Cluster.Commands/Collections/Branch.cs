@@ -6,8 +6,9 @@ namespace Cluster.Commands;
 /// <summary>
 /// An inner node of a <see cref="Tree"/>, with the child that a search has taken. Its page has an entry per child: the lowest key that the
 /// child may hold, and the child's page. The first entry's key is ignored.
-/// The numbers of elements below the children lie in a second, small page, because they change far more often. That page leaves out the
-/// child that changed last, whose number follows from the total. Repeated changes at one place, as in a queue, therefore do not write it.
+/// The numbers of elements below the children lie in a second, small page, because they change far more often. That page leaves out
+/// one child, whose number follows from the total. Repeated changes at one end, as in a queue, therefore do not write it.
+/// A search by key and most changes leave those numbers encoded. Only members that say so may be used before <see cref="ReadCounts"/>.
 /// </summary>
 internal sealed class Branch(Keyspace keys, PageSet pages)
 {
@@ -16,7 +17,9 @@ internal sealed class Branch(Keyspace keys, PageSet pages)
     private readonly uint[] _counts = new uint[ChildrenMax + 1];
     private Page _entries = null!;
     private Page _countsPage = null!;
-    private int _implied;
+
+    /// <summary>What the counts were read from.</summary>
+    private (Page? Page, int Version, long Total) _read;
 
     public uint Number => _entries.Number;
 
@@ -24,6 +27,12 @@ internal sealed class Branch(Keyspace keys, PageSet pages)
 
     /// <summary>The selected child.</summary>
     public int Index { get; private set; }
+
+    /// <summary>After <see cref="SelectKey"/>: it is the last child.</summary>
+    public bool IsAtEnd { get; private set; }
+
+    /// <summary>The number of the selected child follows from the total. Needs no counts.</summary>
+    public bool IsImplied => _countsPage.Span[0] == Index;
 
     public long Total => Before(Children);
 
@@ -43,14 +52,23 @@ internal sealed class Branch(Keyspace keys, PageSet pages)
         return sum;
     }
 
-    public void Load(uint number, long total)
+    /// <summary>The page of the child that may hold the key, in the branch with that number.</summary>
+    public static uint ChildFor(PageSet pages, uint branch, ReadOnlySpan<byte> key) => Search(pages, pages.Get(branch), key).PageNumber;
+
+    public void Load(uint number)
     {
         (_entries, _countsPage) = pages.GetBoth(number, number | PageRange.CountsFlag);
-        ReadOnlySpan<byte> bytes = _countsPage.Span;
-        _implied = bytes[0];
-        Children = Varint.ReadAll(bytes[1..], _counts);
-        _counts[_implied] = (uint)(total - Total);
         keys.Spend(4);
+    }
+
+    public void ReadCounts(long total)
+    {
+        if (_read == (_countsPage, _countsPage.Version, total)) return;
+        _read = (_countsPage, _countsPage.Version, total);
+        ReadOnlySpan<byte> bytes = _countsPage.Span;
+        int implied = bytes[0];
+        Children = Varint.ReadAll(bytes[1..], _counts);
+        _counts[implied] = (uint)(total - Total);
     }
 
     /// <summary>Becomes a new branch with one child.</summary>
@@ -61,15 +79,16 @@ internal sealed class Branch(Keyspace keys, PageSet pages)
         Index = 0;
     }
 
-    /// <summary>Selects the child that may hold the key, and returns its page.</summary>
+    /// <summary>Selects the child that may hold the key, and returns its page. Needs no counts.</summary>
     public uint SelectKey(ReadOnlySpan<byte> key)
     {
-        var bytes = _entries.Span;
-        int selected = 0, next = Entry.Skip(bytes, 0, 1);
-        Index = EntrySearch.PassLower(bytes, key, ref next, ref selected, out bool found);
-        if (found) Index++;
-        return new Entry(pages, bytes, found ? next : selected).PageNumber;
+        var child = Search(pages, _entries, key);
+        (Index, IsAtEnd) = (_entries.Found.Index, child.End == _entries.Length);
+        return child.PageNumber;
     }
+
+    /// <summary>Selects the first child, and returns its page. Needs no counts.</summary>
+    public uint SelectFirst() => PageOf(Index = 0);
 
     /// <summary>Selects the child that holds the rank, or else the last one. Returns its page, and the rank within it.</summary>
     public uint SelectRank(ref long rank)
@@ -78,11 +97,20 @@ internal sealed class Branch(Keyspace keys, PageSet pages)
         return PageOf(Index);
     }
 
-    /// <summary>The selected child has gained or lost elements.</summary>
+    /// <summary>The selected child has gained or lost elements. It becomes the implied one.</summary>
     public void Add(long elements)
     {
         _counts[Index] = (uint)(_counts[Index] + elements);
-        if (_implied != Index) SaveCounts(Index);
+        _read.Total += elements;
+        if (!IsImplied) SaveCounts(Index);
+    }
+
+    /// <summary>Like <see cref="Add"/>, but before <see cref="ReadCounts"/>. The implied child stays.</summary>
+    public void AddInPlace(long elements)
+    {
+        if (IsImplied) return;
+        _countsPage.AddToVarint(1 + Varint.Skip(_countsPage.Span[1..], Index), elements);
+        pages.Changed(_countsPage);
     }
 
     /// <summary>The last elements of the selected child have moved to a new child after it.</summary>
@@ -113,6 +141,7 @@ internal sealed class Branch(Keyspace keys, PageSet pages)
         _counts.AsSpan(child, right.Children).CopyTo(right._counts);
         right.SaveCounts(right.Children - 1);
         _entries.Truncate(offset);
+        pages.Changed(_entries);
         Children = child;
         SaveCounts(0);
         return new Entry(pages, right._entries.Span, 0).Key;
@@ -126,7 +155,18 @@ internal sealed class Branch(Keyspace keys, PageSet pages)
     }
 
     /// <summary>Lets go of the pages, which may be large.</summary>
-    public void Reset() => _entries = _countsPage = null!;
+    public void Reset() => (_entries, _countsPage, _read) = (null!, null!, default);
+
+    private static Entry Search(PageSet pages, Page page, scoped ReadOnlySpan<byte> key)
+    {
+        var entries = page.Span;
+        var (index, selected) = page.Found;
+        if (index > 0 && new Entry(pages, entries, selected).Key.SequenceCompareTo(key) > 0) (index, selected) = (0, 0);
+        int next = Entry.Skip(entries, selected, 1);
+        index += EntrySearch.PassLower(entries, key, ref next, ref selected, out bool found);
+        page.Found = found ? (index + 1, next) : (index, selected);
+        return new Entry(pages, entries, page.Found.Offset);
+    }
 
     private void Allocate()
     {
@@ -148,7 +188,7 @@ internal sealed class Branch(Keyspace keys, PageSet pages)
 
     private void SaveCounts(int implied)
     {
-        _implied = implied;
+        _read = default;
         uint count = _counts[implied];
         _counts[implied] = 0;
         _countsPage.Assign([(byte)implied]);

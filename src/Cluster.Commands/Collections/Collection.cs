@@ -11,8 +11,9 @@ public sealed class Collection
 
     internal const byte Version = 1;
     internal const int HeaderBytes = 2;
+    internal const int PagesPart = 1, TablePart = 2, FirstTreePart = 4;
 
-    private const int PagesPart = 1, TablePart = 2, FirstTreePart = 4, StatePart = 128;
+    private const int StatePart = 128;
 
     private readonly Keyspace _keys;
     private readonly Tree?[] _trees = new Tree?[TreesMax];
@@ -60,6 +61,12 @@ public sealed class Collection
     internal bool IsChanged { get; set; }
 
     internal long ExpiresAt { get; set; }
+
+    /// <summary>The <see cref="StoredKey.Version"/> that it was opened from, or that it has become. 0 if that is not known.</summary>
+    internal long StoredVersion { get; set; }
+
+    /// <summary>For how many of the next commands the pages have been prefetched.</summary>
+    internal int PrefetchedCommands { get; set; }
 
     /// <summary>The next open collection whose key has the same hash code.</summary>
     internal Collection? SameHash { get; set; }
@@ -110,10 +117,19 @@ public sealed class Collection
         _keys.Staged.Put(Key.Span, head.Span, KeyTags.Of(Type, Pages.HasAny), ExpiresAt);
     }
 
+    /// <summary>After <see cref="Save"/>: becomes what loading its head would give. Returns false if it is not worth keeping.</summary>
+    internal bool TrySettle()
+    {
+        if (!HasKey || Type is not (KeyType.List or KeyType.Stream) || !Tree.IsDeep || !Pages.TrySettle()) return false;
+        if (IsChanged) StoredVersion = 0;
+        (Existed, IsChanged, SameHash) = (true, false, null);
+        return true;
+    }
+
     internal void Reset()
     {
         Existed = HasKey = IsChanged = false;
-        ExpiresAt = 0;
+        ExpiresAt = StoredVersion = PrefetchedCommands = 0;
         SameHash = null;
         Key.Reset();
         _state.Reset();

@@ -9,6 +9,11 @@ namespace Cluster.Commands;
 /// </summary>
 internal static class EntrySearch
 {
+    /// <summary>Two lengths of one byte each, and eight more bytes.</summary>
+    private const int ShortEntryStart = 2 + sizeof(ulong);
+
+    private const int LongOrOwnPageBits = 0x8180;
+
     /// <summary>The offset of the entry with that key, or else the page's length.</summary>
     public static int Find(ReadOnlySpan<byte> page, ReadOnlySpan<byte> key)
     {
@@ -37,6 +42,15 @@ internal static class EntrySearch
         int passed = 0, at = offset, last = before, order = 1;
         for (int next; at < page.Length; last = at, at = next, passed++)
         {
+            // The bytes after a short key only raise its prefix, so an entry that is lower with them is lower without them.
+            if (page.Length - at >= ShortEntryStart && page.Slice(at, ShortEntryStart) is var entry
+                && (BinaryPrimitives.ReadUInt16LittleEndian(entry) & LongOrOwnPageBits) == 0
+                && BinaryPrimitives.ReadUInt64BigEndian(entry[2..]) < wanted)
+            {
+                next = at + 2 + entry[0] + (entry[1] >> 1);
+                continue;
+            }
+
             next = Next(page, at, out int start, out int length);
             ulong prefix = PrefixOf(page, start, length);
             if (prefix < wanted) continue;

@@ -36,12 +36,6 @@ public sealed class HashTable
 
     public bool TryFind(scoped ReadOnlySpan<byte> key, out Entry entry) => Locate(key, out _, out _, out entry);
 
-    /// <summary>Passes the key's bucket to <see cref="IStagedKeys.Expect"/>.</summary>
-    public void Expect(scoped ReadOnlySpan<byte> key)
-    {
-        if (!IsInline) _pages.Expect(BucketOf(HashOf(key), out _) | PageRange.BucketFlag);
-    }
-
     /// <summary>
     /// For a loop over the arguments from <paramref name="first"/> on, with a key at every <paramref name="stride"/>: call it before each.
     /// Now and then it lets the processor fetch the buckets of the next ones.
@@ -49,7 +43,8 @@ public sealed class HashTable
     public void LookAhead(CommandArguments arguments, int index, int first, int stride = 1)
     {
         if (IsInline || index + stride >= arguments.Count || (index - first) % (LookAheadKeys * stride) != 0) return;
-        for (int i = index; i < Math.Min(arguments.Count, index + LookAheadKeys * stride); i += stride) Expect(arguments[i]);
+        for (int i = index; i < Math.Min(arguments.Count, index + LookAheadKeys * stride); i += stride)
+            _pages.Expect(BucketOf(HashOf(arguments[i]), out _) | PageRange.BucketFlag);
         _keys.Staged.Prefetch();
     }
 
@@ -108,6 +103,16 @@ public sealed class HashTable
     /// </summary>
     public Enumerator Scan(ulong cursor, long count) => new(this, (long)Math.Min(cursor, PositionsEnd), count);
 
+    internal static uint HashOf(ulong seed, ReadOnlySpan<byte> key) => (uint)SipHash.Low(seed, ~seed, key);
+
+    /// <param name="bits">How many low bits of the hash select that bucket.</param>
+    internal static uint BucketOf(uint hash, uint buckets, out int bits)
+    {
+        bits = BitOperations.Log2(buckets);
+        uint low = hash & ((1u << bits) - 1);
+        return low + (1u << bits) < buckets ? hash & ((1u << ++bits) - 1) : low;
+    }
+
     internal void Load(ReadOnlySpan<byte> head, ref int at)
     {
         Count = Varint.Read(head, ref at);
@@ -141,15 +146,9 @@ public sealed class HashTable
     /// <summary>The bucket whose split created this one.</summary>
     private static uint ParentOf(uint bucket) => bucket - (1u << BitOperations.Log2(bucket));
 
-    private uint HashOf(ReadOnlySpan<byte> key) => (uint)SipHash.Low(_seed, ~_seed, key);
+    private uint HashOf(ReadOnlySpan<byte> key) => HashOf(_seed, key);
 
-    /// <param name="bits">How many low bits of the hash select that bucket.</param>
-    private uint BucketOf(uint hash, out int bits)
-    {
-        bits = BitOperations.Log2(_pages.Buckets);
-        uint low = hash & ((1u << bits) - 1);
-        return low + (1u << bits) < _pages.Buckets ? hash & ((1u << ++bits) - 1) : low;
-    }
+    private uint BucketOf(uint hash, out int bits) => BucketOf(hash, _pages.Buckets, out bits);
 
     private Page Bucket(uint number) => _pages.GetOrEmpty(number | PageRange.BucketFlag);
 

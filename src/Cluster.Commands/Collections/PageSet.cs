@@ -10,6 +10,12 @@ internal sealed class Page : ByteBuffer
     public bool IsDirty { get; set; }
 
     public bool IsStored { get; set; }
+
+    /// <summary>Grows with each change, so that what was derived from its bytes can be kept.</summary>
+    public int Version { get; set; }
+
+    /// <summary>For a branch: the entry that the last search has found, and from which the next may begin. A change resets it.</summary>
+    public (int Index, int Offset) Found { get; set; }
 }
 
 /// <summary>
@@ -26,6 +32,9 @@ internal sealed class PageSet(Keyspace keys, Collection collection)
     /// <summary>A spare page keeps its memory if that is no more than a branch usually needs.</summary>
     private const int SpareBytesMax = 2048;
 
+    /// <summary>The paths to both ends of a few trees.</summary>
+    private const int SettledPagesMax = 32;
+
     private Dictionary<uint, Page> _pages = [];
     private PageOwner _owner;
     private uint _limit;
@@ -37,6 +46,9 @@ internal sealed class PageSet(Keyspace keys, Collection collection)
     public uint Buckets { get; set; }
 
     public bool HasAny => _allocated > 0 || Buckets > 0;
+
+    /// <summary>The command has read or changed the page.</summary>
+    public bool Has(uint number) => _pages.ContainsKey(number);
 
     /// <summary>A page that may be absent, and is empty then.</summary>
     public Page GetOrEmpty(uint number)
@@ -55,7 +67,7 @@ internal sealed class PageSet(Keyspace keys, Collection collection)
     /// <summary>Two pages whose reads overlap.</summary>
     public (Page, Page) GetBoth(uint first, uint second)
     {
-        if (!_pages.ContainsKey(first))
+        if (!Has(first))
         {
             Expect(first);
             Expect(second);
@@ -72,7 +84,9 @@ internal sealed class PageSet(Keyspace keys, Collection collection)
     public void Changed(Page? page)
     {
         collection.IsChanged = true;
-        if (page is null or { IsDirty: true }) return;
+        if (page is null) return;
+        (page.Version, page.Found) = (page.Version + 1, default);
+        if (page.IsDirty) return;
         page.IsDirty = true;
         _dirty++;
     }
@@ -139,6 +153,21 @@ internal sealed class PageSet(Keyspace keys, Collection collection)
         }
     }
 
+    /// <summary>After <see cref="Flush"/>: treats its pages as just read. Returns false if they are many or large.</summary>
+    public bool TrySettle()
+    {
+        if (_pages.Count > SettledPagesMax) return false;
+        foreach (var (number, page) in _pages)
+        {
+            if (page.Capacity > SpareBytesMax) return false;
+            (page.IsDirty, page.IsStored) = (false, true);
+            if (page.Length == 0) _pages.Remove(number);
+        }
+
+        (_dirty, _freed) = (0, 0);
+        return true;
+    }
+
     public void Reset()
     {
         (_owner, _limit, _allocated, _freed, _dirty, Buckets) = (default, 0, 0, 0, 0, 0);
@@ -157,7 +186,7 @@ internal sealed class PageSet(Keyspace keys, Collection collection)
     private Page Add(uint number)
     {
         var page = keys.SparePages.TryPop(out var spare) ? spare : new Page();
-        (page.Number, page.IsDirty, page.IsStored) = (number, false, false);
+        (page.Number, page.IsDirty, page.IsStored, page.Found) = (number, false, false, default);
         _pages.Add(number, page);
         return page;
     }

@@ -26,11 +26,18 @@ public sealed class Tree
     private Page _leaf = null!;
     private int _offset;
     private int _index;
+
+    /// <summary>The branches of the path have read their counts, and <see cref="_rank"/> is known.</summary>
+    private bool _isCounted;
+
     private long _rank;
 
     internal Tree(Keyspace keys, PageSet pages) => (_keys, _pages) = (keys, pages);
 
     public long Count { get; private set; }
+
+    /// <summary>It has so many leaves that few of them are in the processor's cache.</summary>
+    internal bool IsDeep => _height > 1;
 
     private Branch Parent => _path[_height - 1];
 
@@ -42,6 +49,7 @@ public sealed class Tree
     public long RankOf(scoped ReadOnlySpan<byte> key, out bool found)
     {
         found = SeekKey(key);
+        CountPath();
         return _rank;
     }
 
@@ -100,9 +108,29 @@ public sealed class Tree
         while (count > 0)
         {
             SeekRank(rank, Count - count);
-            int entries = (int)Math.Min(count, LeafCount - _index);
+            if (count > 1) CountPath();
+            int entries = count == 1 ? 1 : (int)Math.Min(count, LeafCount - _index);
             RemoveFound(entries);
             count -= entries;
+        }
+    }
+
+    /// <summary>Lets the processor fetch the pages on the paths to the keys, level by level. It has no effect but on the speed.</summary>
+    internal void Prefetch(ExpectedKeys expected)
+    {
+        Span<uint> numbers = stackalloc uint[ExpectedKeys.CountMax];
+        numbers.Fill(_root);
+        for (int depth = 1; depth <= _height; depth++)
+        {
+            for (int i = 0; i < expected.Count; i++)
+            {
+                uint number = numbers[i] = Branch.ChildFor(_pages, numbers[i], expected[i]);
+                if (_pages.Has(number)) continue;
+                _pages.Expect(number);
+                if (depth < _height) _pages.Expect(number | PageRange.CountsFlag);
+            }
+
+            _keys.Staged.Prefetch();
         }
     }
 
@@ -141,27 +169,45 @@ public sealed class Tree
     private Branch LoadBranch(int depth, uint number)
     {
         if (depth == _path.Count) _path.Add(new Branch(_keys, _pages));
-        _path[depth].Load(number, depth == 0 ? Count : _path[depth - 1].CountOf(_path[depth - 1].Index));
+        _path[depth].Load(number);
         return _path[depth];
+    }
+
+    private Branch CountBranch(int depth)
+    {
+        _path[depth].ReadCounts(depth == 0 ? Count : _path[depth - 1].CountOf(_path[depth - 1].Index));
+        return _path[depth];
+    }
+
+    /// <summary>Before or after an edit, but not within one: the counts must agree with <see cref="Count"/>.</summary>
+    private void CountPath()
+    {
+        if (_isCounted) return;
+        (_isCounted, _rank) = (true, _index);
+        for (int depth = 0; depth < _height; depth++) _rank += CountBranch(depth).Before(_path[depth].Index);
     }
 
     private bool SeekKey(scoped ReadOnlySpan<byte> key)
     {
         _pages.Trim();
         _keys.Spend(2 + key.Length / 128);
-        _rank = 0;
         uint number = _root;
+        bool isFirst = true, isLast = true, isImplied = true;
         for (int depth = 0; depth < _height; depth++)
         {
             var branch = LoadBranch(depth, number);
             number = branch.SelectKey(key);
-            _rank += branch.Before(branch.Index);
+            isFirst &= branch.Index == 0;
+            isLast &= branch.IsAtEnd;
+            isImplied &= branch.IsImplied;
         }
 
         _leaf = _height == 0 ? _inline : _pages.Get(number);
         int before = _offset = 0;
         _index = EntrySearch.PassLower(_leaf.Span, key, ref _offset, ref before, out bool found);
-        _rank += _index;
+        _isCounted = false;
+        // More changes tend to follow at an end, so a change makes that leaf the implied one.
+        if ((isFirst || isLast) && !isImplied) CountPath();
         return found;
     }
 
@@ -171,12 +217,20 @@ public sealed class Tree
         ArgumentOutOfRangeException.ThrowIfGreaterThan(rank, rankMax);
         _pages.Trim();
         _keys.Spend(2);
-        _rank = rank;
+        (_isCounted, _rank) = (rank > 0, rank);
         uint number = _root;
-        for (int depth = 0; depth < _height; depth++) number = LoadBranch(depth, number).SelectRank(ref rank);
+        bool isImplied = true;
+        for (int depth = 0; depth < _height; depth++)
+        {
+            var branch = LoadBranch(depth, number);
+            number = _isCounted ? CountBranch(depth).SelectRank(ref rank) : branch.SelectFirst();
+            isImplied &= branch.IsImplied;
+        }
+
         _leaf = _height == 0 ? _inline : _pages.Get(number);
         _index = (int)rank;
-        _offset = _index == LeafCount ? _leaf.Length : Entry.Skip(_leaf.Span, 0, _index);
+        _offset = _isCounted && _index == LeafCount ? _leaf.Length : Entry.Skip(_leaf.Span, 0, _index);
+        if (!isImplied) CountPath();
     }
 
     private void Write(scoped ReadOnlySpan<byte> key, scoped ReadOnlySpan<byte> value, bool replaces)
@@ -185,7 +239,9 @@ public sealed class Tree
         var encoded = Entry.Encode(_keys, _pages, key, value);
         if (replaces) Found.FreeValue();
         EditLeaf(replaces ? Found.End - _offset : 0, encoded, replaces ? 0 : 1);
-        if (_leaf.Length > LeafBytesMax && LeafCount > 1) SplitLeaf();
+        if (_leaf.Length <= LeafBytesMax) return;
+        CountPath();
+        if (LeafCount > 1) SplitLeaf();
     }
 
     private void EditLeaf(int removed, scoped ReadOnlySpan<byte> inserted, int elements)
@@ -193,7 +249,11 @@ public sealed class Tree
         _leaf.Splice(_offset, removed, inserted);
         _pages.Changed(_height == 0 ? null : _leaf);
         Count += elements;
-        for (int depth = 0; depth < _height && elements != 0; depth++) _path[depth].Add(elements);
+        for (int depth = 0; depth < _height && elements != 0; depth++)
+        {
+            if (_isCounted) _path[depth].Add(elements);
+            else _path[depth].AddInPlace(elements);
+        }
     }
 
     /// <summary>At either end of the tree the new part is split off alone, so that appending leaves full nodes behind.</summary>
@@ -251,11 +311,12 @@ public sealed class Tree
         }
 
         EditLeaf(end - _offset, default, -entries);
-        if (_height == 0) return;
+        if (_height == 0 || _leaf.Length >= LeafBytesMax / 4) return;
+        CountPath();
         // A leaf at either end is about to be emptied or filled, as in a queue.
         bool isAtEnd = _rank == 0 || _rank == Count;
         if (_leaf.Length == 0) RemoveLeaf();
-        else if (_leaf.Length < LeafBytesMax / 4 && Parent.Children > 1 && !isAtEnd) MergeLeaf();
+        else if (Parent.Children > 1 && !isAtEnd) MergeLeaf();
         Shrink();
     }
 
@@ -281,14 +342,18 @@ public sealed class Tree
 
     private void Shrink()
     {
-        for (var root = _path[0]; root.Children == 1; root = LoadBranch(0, _root))
+        while (_path[0].Children == 1)
         {
-            _root = root.PageOf(0);
-            root.Free();
-            if (--_height > 0) continue;
-            _inline.Assign(_pages.Get(_root).Span);
-            _pages.Free(_root);
-            return;
+            _root = _path[0].PageOf(0);
+            _path[0].Free();
+            if (--_height == 0)
+            {
+                _inline.Assign(_pages.Get(_root).Span);
+                _pages.Free(_root);
+                return;
+            }
+
+            LoadBranch(0, _root).ReadCounts(Count);
         }
     }
 

@@ -28,10 +28,10 @@ public interface IStagedKeys
     /// <summary>Like <see cref="Find"/>, and appends the key's value if it has that type.</summary>
     StoredKey ReadIf(ReadOnlySpan<byte> key, KeyType type, ByteBuffer to);
 
-    /// <summary>Notes a head or page that will probably be read soon. It has no effect but on the speed.</summary>
+    /// <summary>Notes a page that will probably be read soon. It has no effect but on the speed.</summary>
     void Expect(ReadOnlySpan<byte> key);
 
-    /// <summary>Lets the processor fetch the expected keys all at once.</summary>
+    /// <summary>Lets the processor begin to fetch the expected pages.</summary>
     void Prefetch();
 
     /// <summary>Fills the span from a range of the value, which must exist.</summary>

@@ -43,7 +43,8 @@ public static class KeyTags
 /// <summary>What is known of a key without reading its value.</summary>
 /// <param name="Length">The bytes of a string, or of a collection's head.</param>
 /// <param name="ExpiresAt">µs of cluster time; 0 for never.</param>
-public readonly record struct StoredKey(bool Exists, byte Tag, int Length, long ExpiresAt)
+/// <param name="Version">Differs from that of every other value in the store, with its pages. 0 for a value that is only staged.</param>
+public readonly record struct StoredKey(bool Exists, byte Tag, int Length, long ExpiresAt, long Version = 0)
 {
     public KeyType Type => KeyTags.TypeOf(Tag);
 }

@@ -21,6 +21,10 @@ public sealed class Keyspace
     private readonly Dictionary<int, Collection> _byName = [];
     private readonly Stack<Collection> _spare = [];
     private readonly List<ByteBuffer> _buffers = [];
+
+    /// <summary>C28: a long list or stream as the last command on it has left it. A queue's next command then reads no page.</summary>
+    private Collection? _kept;
+
     private int _buffersUsed;
     private long _steps;
     private long _entryBytes;
@@ -52,8 +56,15 @@ public sealed class Keyspace
     /// <summary>The next command names the same key and no other. The end of this one may then leave its collection open.</summary>
     public bool KeepsOpen { get; set; }
 
-    /// <summary>Between two commands: the collection that the first has left open.</summary>
-    public Collection? KeptOpen => _open is [var only] ? only : null;
+    /// <summary>Null unless the running command is part of a run of data commands.</summary>
+    public ICommandRun? Run { get; set; }
+
+    /// <summary>The last command has left a collection that can be kept once its version is known. See <see cref="NoteStored"/>.</summary>
+    public bool HasUnstored => _kept is { StoredVersion: 0 };
+
+    public ReadOnlySpan<byte> UnstoredKey => _kept!.Key.Span;
+
+    internal ExpectedKeys Expected => field ??= new ExpectedKeys();
 
     /// <summary>Pages that no collection uses.</summary>
     internal Stack<Page> SparePages { get; } = [];
@@ -116,12 +127,14 @@ public sealed class Keyspace
     public Collection? Open(ReadOnlySpan<byte> key, KeyType type)
     {
         if (FindOpen(key) is { } open) return open.Type == type ? open : null;
+        if (_kept is { StoredVersion: not 0 } kept && kept.Type == type && key.SequenceEqual(kept.Key.Span) && TryReopen(kept)) return kept;
         Scratch.Clear();
         var stored = Staged.ReadIf(key, type, Scratch);
         if (stored.Exists && stored.Type != type) return null;
         var collection = Create(type);
         Name(collection, key);
         if (stored.Exists) collection.Load(Scratch.Span, stored.ExpiresAt);
+        collection.StoredVersion = stored.Version;
         return collection;
     }
 
@@ -184,12 +197,23 @@ public sealed class Keyspace
 
         foreach (var collection in _open)
             if (collection is { HasKey: true, IsChanged: true }) collection.Save();
+        var kept = _open is [var only] && only.TrySettle() ? only : null;
+        if (kept is not null) _open.Clear();
         Abandon();
+        if (kept is null) return;
+        DropKept();
+        _kept = kept;
     }
+
+    /// <summary>
+    /// The writes are in the store, and nothing was staged for <see cref="UnstoredKey"/> after the last command. It has this version now.
+    /// </summary>
+    public void NoteStored(long version) => _kept!.StoredVersion = version;
 
     /// <summary>Closes the open collections without staging their changes.</summary>
     public void Abandon()
     {
+        if (HasUnstored) DropKept();
         foreach (var collection in _open)
         {
             if (_spare.Count == KeptMax) break;
@@ -216,6 +240,26 @@ public sealed class Keyspace
         if ((_entryBytes += bytes) > EntryBytesMax) throw new CommandLimitException("ERR the command needs too much memory");
     }
 
+    private bool TryReopen(Collection kept)
+    {
+        if (Staged.Find(kept.Key.Span).Version != kept.StoredVersion) return false;
+        _kept = null;
+        _open.Add(kept);
+        Index(kept);
+        return true;
+    }
+
+    private void DropKept()
+    {
+        if (_kept is not null && _spare.Count < KeptMax)
+        {
+            _kept.Reset();
+            _spare.Push(_kept);
+        }
+
+        _kept = null;
+    }
+
     private void ReturnBuffers()
     {
         if (_buffers.Count > KeptMax) _buffers.RemoveRange(KeptMax, _buffers.Count - KeptMax);
@@ -239,7 +283,12 @@ public sealed class Keyspace
     {
         collection.Key.Assign(key);
         collection.HasKey = true;
-        int hash = HashOf(key);
+        Index(collection);
+    }
+
+    private void Index(Collection collection)
+    {
+        int hash = HashOf(collection.Key.Span);
         collection.SameHash = _byName.GetValueOrDefault(hash);
         _byName[hash] = collection;
     }

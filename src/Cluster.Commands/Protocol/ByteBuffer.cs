@@ -12,6 +12,8 @@ public class ByteBuffer : IBufferWriter<byte>
 
     public int Length { get; private set; }
 
+    public int Capacity => _bytes.Length;
+
     public Span<byte> Span => _bytes.AsSpan(0, Length);
 
     public void Clear() => Length = 0;
@@ -50,7 +52,7 @@ public class ByteBuffer : IBufferWriter<byte>
     {
         int tail = Length - offset - removed;
         Grow(inserted.Length - removed);
-        _bytes.AsSpan(offset + removed, tail).CopyTo(_bytes.AsSpan(offset + inserted.Length));
+        if (inserted.Length != removed) _bytes.AsSpan(offset + removed, tail).CopyTo(_bytes.AsSpan(offset + inserted.Length));
         inserted.CopyTo(_bytes.AsSpan(offset));
         Length += inserted.Length - removed;
     }

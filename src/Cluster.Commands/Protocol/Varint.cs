@@ -1,3 +1,4 @@
+using System.Numerics;
 using System.Runtime.CompilerServices;
 using System.Runtime.Intrinsics;
 
@@ -34,6 +35,32 @@ public static class Varint
         }
 
         to.Advance(at);
+    }
+
+    /// <summary>Changes the number at the offset. The later bytes move if its length changes.</summary>
+    public static void AddToVarint(this ByteBuffer bytes, int offset, long added)
+    {
+        int end = offset, length = 0;
+        ulong rest = (ulong)(Read(bytes.Span, ref end) + added);
+        Span<byte> encoded = stackalloc byte[10];
+        for (; rest >= 0x80; rest >>= 7) encoded[length++] = (byte)(rest | 0x80);
+        encoded[length++] = (byte)rest;
+        bytes.Splice(offset, end - offset, encoded[..length]);
+    }
+
+    /// <summary>The offset after that many numbers.</summary>
+    public static int Skip(ReadOnlySpan<byte> from, int numbers)
+    {
+        int at = 0;
+        for (; from.Length - at >= 16; at += 16)
+        {
+            int ends = 16 - BitOperations.PopCount(Vector128.Create(from[at..]).ExtractMostSignificantBits());
+            if (ends >= numbers) break;
+            numbers -= ends;
+        }
+
+        for (; numbers > 0; at++) numbers -= 1 - (from[at] >> 7);
+        return at;
     }
 
     /// <summary>Reads numbers of up to 32 bits until the bytes end, and returns how many. Sixteen small ones take one step.</summary>

@@ -33,6 +33,7 @@ internal struct ScoreUpdate
     public void Run(ref CommandCall call, scoped ReadOnlySpan<double> scores, int stride)
     {
         if (!SortedSet.TryOpen(ref call, 1, out var set)) return;
+        if (scores.Length == 1) set.PrefetchChanges(call.Arguments);
         double? last = null;
         int first = call.Count - 1 - (scores.Length - 1) * stride;
         for (int i = 0; i < scores.Length; i++)

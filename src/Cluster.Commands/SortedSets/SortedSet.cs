@@ -81,6 +81,26 @@ public readonly struct SortedSet(Keyspace keys, Collection collection)
 
     internal Element At(long rank) => new(collection.Tree.At(rank).Key);
 
+    /// <summary>
+    /// Prefetches the places in the order that this command and the next ones of its run will change. A member's old and new place each lie
+    /// behind a chain of cache misses, which then overlap.
+    /// </summary>
+    internal void PrefetchChanges(CommandArguments command)
+    {
+        if (!collection.Tree.IsDeep || collection.PrefetchedCommands-- > 0) return;
+        keys.Expected.Clear();
+        ExpectChange(command);
+        int later = 0;
+        for (; later + 1 < ExpectedKeys.CountMax / 2 && keys.Run is { } run && run.TryPeek(later + 1, out var next); later++)
+        {
+            if (!next[1].SequenceEqual(command[1])) break;
+            ExpectChange(next);
+        }
+
+        collection.PrefetchedCommands = later;
+        if (keys.Expected.Count > 1) collection.Tree.Prefetch(keys.Expected);
+    }
+
     /// <param name="old">The member's present score, or null if it is new.</param>
     internal void Put(scoped ReadOnlySpan<byte> member, double score, double? old)
     {
@@ -114,6 +134,23 @@ public readonly struct SortedSet(Keyspace keys, Collection collection)
     {
         ulong bits = BitConverter.DoubleToUInt64Bits(WithoutNegativeZero(score));
         return bits < SignBit ? bits | SignBit : ~bits;
+    }
+
+    /// <summary>Looks only at the last member of the command, and not at its options.</summary>
+    private void ExpectChange(CommandArguments command)
+    {
+        bool removes = command.Is(0, "ZREM"u8), increments = command.Is(0, "ZINCRBY"u8);
+        if (command.Count < 3 || !(removes || increments || command.Is(0, "ZADD"u8))) return;
+        var member = command[command.Count - 1];
+        bool exists = TryScore(member, out double old);
+        if (!removes && DoubleText.TryParse(command[command.Count - 2], out double score))
+        {
+            if (increments) score += old;
+            if (exists && score == old) return;
+            keys.Expected.Add(KeyOf(score, member));
+        }
+
+        if (exists) keys.Expected.Add(KeyOf(old, member));
     }
 
     /// <summary>Valid until the next key is built.</summary>

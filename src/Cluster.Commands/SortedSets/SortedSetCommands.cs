@@ -50,6 +50,7 @@ internal static class SortedSetCommands
     private static void Remove(ref CommandCall call)
     {
         if (!SortedSet.TryOpen(ref call, 1, out var set)) return;
+        if (call.Count == 3) set.PrefetchChanges(call.Arguments);
         long removed = 0;
         for (int i = 2; i < call.Count; i++) removed += set.Remove(call[i]) ? 1 : 0;
         if (removed > 0) call.Keys.Notify(KeyEvent.SortedSet, "zrem"u8, call[1]);

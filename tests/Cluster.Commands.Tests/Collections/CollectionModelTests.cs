@@ -152,6 +152,7 @@ public class CollectionModelTests
     private static Collection Open(TestKeys keys, Random random)
     {
         if (random.Next(3) == 0) keys.Keyspace.EndCommand();
+        keys.NoteStored();
         return keys.Keyspace.Open("c"u8, KeyType.List)!;
     }
 

@@ -37,4 +37,19 @@ public class PageSearchTests
             Assert.Equal(numbers, read[..Varint.ReadAll(bulk.Span, read)]);
         }
     }
+
+    [Fact]
+    public void A_number_that_is_changed_in_place_may_change_its_length()
+    {
+        var (random, numbers, bytes, read) = (new Random(1), new uint[64], new ByteBuffer(), new uint[64]);
+        bytes.AppendVarints(numbers);
+        for (int round = 0; round < 5000; round++)
+        {
+            int index = random.Next(numbers.Length);
+            uint changed = (uint)random.NextInt64(1L << random.Next(33));
+            bytes.AddToVarint(Varint.Skip(bytes.Span, index), (long)changed - numbers[index]);
+            numbers[index] = changed;
+            Assert.Equal(numbers, read[..Varint.ReadAll(bytes.Span, read)]);
+        }
+    }
 }

@@ -88,6 +88,23 @@ public class CollectionCacheTests
         Assert.InRange(keys[..200].Count(IsCached), oldCopiesMin, oldCopiesMax);
     }
 
+    [Fact]
+    public void Copies_that_are_read_outlast_a_stream_of_copies_that_are_only_written()
+    {
+        var (cache, hasher, value) = (new CollectionCache(256 << 10, 256 << 10), new SipKeyHasher(7, 8), new byte[1000]);
+        void Put(byte[] key) => cache.Put(1, hasher.Hash(key), LocationOf(1, key, value), key, value);
+        bool IsCached(byte[] key) => cache.TryRead(1, hasher.Hash(key), LocationOf(1, key, value), key, value);
+        var keys = Enumerable.Range(0, 2000).Select(BitConverter.GetBytes).ToArray();
+        for (var i = 0; i < keys.Length; i++)
+        {
+            Put(keys[i]);
+            for (var read = 0; read <= Math.Min(i, 100); read += 10)
+                Assert.True(IsCached(keys[read]), $"copy {read} is gone after {i} copies");
+        }
+
+        Assert.False(IsCached(keys[1]));
+    }
+
     [Theory]
     [InlineData(1)]
     [InlineData(2)]

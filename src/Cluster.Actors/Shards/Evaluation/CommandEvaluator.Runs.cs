@@ -18,6 +18,8 @@ internal sealed partial class CommandEvaluator
     /// <summary>A script's arguments are its name, the number of its keys, and the keys.</summary>
     private const int FirstKeyOfScript = 3;
 
+    private readonly RunCursor _run = new();
+
     private enum RunKind
     {
         None,
@@ -66,27 +68,6 @@ internal sealed partial class CommandEvaluator
     }
 
     /// <summary>
-    /// Lets the processor fetch what the next commands will read: the buckets of the collection that is open, or else their heads. That a
-    /// command's member is its second argument, or the last for a sorted set, is only a guess. Returns the first command that is left.
-    /// </summary>
-    private int Announce(CommandBatch batch, int from, int end, bool isOpen)
-    {
-        end = Math.Min(end, from + ShardStore.PrefetchMax);
-        if (isOpen && Keyspace.KeptOpen is null or { Table.IsInline: true }) return end;
-        var open = isOpen ? Keyspace.KeptOpen : null;
-        var openKey = batch.CallArguments(from)[1];
-        for (int i = from; i < end; i++)
-        {
-            var arguments = batch.CallArguments(i);
-            if (open is null || !arguments[1].SequenceEqual(openKey)) _staged.Expect(arguments[1]);
-            else if (arguments.Count > 2) open.Table.Expect(arguments[open.Type == KeyType.SortedSet ? arguments.Count - 1 : 2]);
-        }
-
-        _staged.Prefetch();
-        return end;
-    }
-
-    /// <summary>
     /// Returns the first command that is left. That is <paramref name="from"/>, with nothing changed, if the commands must be evaluated
     /// one by one. Some may be deferred then.
     /// </summary>
@@ -115,7 +96,7 @@ internal sealed partial class CommandEvaluator
         }
         finally
         {
-            Keyspace.KeepsOpen = false;
+            (Keyspace.KeepsOpen, Keyspace.Run, _run.Batch) = (false, null, null);
             _staged.Close();
         }
 
@@ -130,13 +111,14 @@ internal sealed partial class CommandEvaluator
     {
         own = ReplyDependency.None;
         var key = batch.CallArguments(from)[1];
-        for (int i = from, announced = from; i < end; i++)
+        (Keyspace.Run, _run.Batch, _run.End) = (_run, batch, end);
+        for (int i = from; i < end; i++)
         {
-            bool isOpen = Keyspace.KeepsOpen;
+            if ((i - from) % CommandPrefetch.CommandsMax == 0) Prefetch.Fetch(batch, i, end);
+            _run.Index = i;
+            _staged.HasReadWrites |= Keyspace.KeepsOpen;
             var nextKey = i + 1 < end ? batch.CallArguments(i + 1)[1] : default;
             Keyspace.KeepsOpen = i + 1 < end && key.SequenceEqual(nextKey);
-            _staged.HasReadWrites |= isOpen;
-            if (i >= announced && (isOpen || !Keyspace.KeepsOpen)) announced = Announce(batch, i, end, isOpen);
             if (!TryRunPart(batch, i, out own)) return false;
             key = nextKey;
         }
@@ -151,10 +133,9 @@ internal sealed partial class CommandEvaluator
     private bool TryRunScripts(CommandBatch batch, int from, ref int end, out ReplyDependency own)
     {
         own = ReplyDependency.None;
-        for (int i = from; i < end; i++) _staged.Expect(batch.CallArguments(i)[FirstKeyOfScript]);
-        _staged.Prefetch();
         for (int i = from; i < end; i++)
         {
+            if ((i - from) % CommandPrefetch.CommandsMax == 0) Prefetch.Fetch(batch, i, end);
             _stagedExpiryBase = ExpiryBase(_staged.ClusterTime = _clock.Now);
             if (!TryRunPart(batch, i, out own)) return false;
             if (_staged.Writes.HasStringOrDelete || Keyspace.Scripts.HasLogLines) end = i + 1;
@@ -169,5 +150,20 @@ internal sealed partial class CommandEvaluator
         own = ReplyDependency.None;
         return Limiter.Admits(batch, index) && TryRunStaged(batch, index, out own) && !batch.IsRefused(index)
             && (batch.ReplyLength <= LongReplies.BytesMax / 2 || !batch[index].IsWrite);
+    }
+
+    private sealed class RunCursor : ICommandRun
+    {
+        public CommandBatch? Batch { get; set; }
+
+        public int Index { get; set; }
+
+        public int End { get; set; }
+
+        public bool TryPeek(int distance, out CommandArguments command)
+        {
+            command = Index + distance < End ? Batch!.CallArguments(Index + distance) : default;
+            return Index + distance < End;
+        }
     }
 }

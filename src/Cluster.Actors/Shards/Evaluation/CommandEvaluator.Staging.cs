@@ -238,6 +238,7 @@ internal sealed partial class CommandEvaluator
         var result = _store.AppendKeys(_term, _store.Stamp(_clock), session, writes.Bytes, writes.Operations);
         if (isWrite || !result.Appended) Appended(batch, index, result);
         if (!result.Appended) return ReplyDependency.None;
+        if (from == this && batch[index].Kind == CommandKind.Call) _staged.NoteAppended();
         // Other commands have waited for a long one already, so its record does not hold them up further.
         if (from == this && _hasCalled && writes.Operations.Length > FewOperations)
             TurnSteps += (long)writes.Operations.Length * StepsPerOperation;

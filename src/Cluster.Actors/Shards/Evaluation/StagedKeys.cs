@@ -32,8 +32,6 @@ internal sealed partial class StagedKeys : IStagedKeys
 
     private readonly ShardStore _store;
     private readonly HybridClock _clock;
-    private readonly KeyHash[] _expected = new KeyHash[ShardStore.PrefetchMax];
-    private int _expectedCount;
     private KeyView _view;
     private ValueFetch? _fetched;
     private long _ownerLsn;
@@ -101,6 +99,12 @@ internal sealed partial class StagedKeys : IStagedKeys
         Keyspace.Abandon();
         Writes.Clear();
         Events.Clear();
+    }
+
+    /// <summary>The writes are appended, and the last thing that was staged was a data command or its replies.</summary>
+    public void NoteAppended()
+    {
+        if (Keyspace.HasUnstored) Keyspace.NoteStored(VersionOf(_store.Find(Keyspace.UnstoredKey)));
     }
 
     /// <summary>An expired key is deleted along with the other writes (S11).</summary>
@@ -202,16 +206,15 @@ internal sealed partial class StagedKeys : IStagedKeys
         Writes.Remove(key);
     }
 
-    /// <summary>Only the shard's actor may look at the directory without a guard.</summary>
+    /// <summary>A worker must leave the store's expected pages to the shard's actor.</summary>
     public void Expect(ReadOnlySpan<byte> key)
     {
-        if (_view != KeyView.Frozen && _expectedCount < _expected.Length) _expected[_expectedCount++] = _store.HashOf(key);
+        if (_view != KeyView.Frozen) _store.Expected.Add(_store.HashOf(key));
     }
 
     public void Prefetch()
     {
-        if (_expectedCount > 1) _store.Prefetch(_expected.AsSpan(0, _expectedCount));
-        _expectedCount = 0;
+        if (_view != KeyView.Frozen) _store.Expected.Begin();
     }
 
     public PageOwner NewOwner() => new(_ownerLsn, _owners++);
@@ -237,8 +240,13 @@ internal sealed partial class StagedKeys : IStagedKeys
         if (IsOpen) Events.CheckSize();
     }
 
-    private static StoredKey Describe(ReadOnlySpan<byte> key, in KeyLookup lookup) =>
-        lookup.Found ? new StoredKey(true, lookup.Tag, Math.Max(0, lookup.ValueLength(key.Length)), lookup.ExpiresAt) : default;
+    private static StoredKey Describe(ReadOnlySpan<byte> key, in KeyLookup lookup) => !lookup.Found
+        ? default
+        : new StoredKey(true, lookup.Tag, Math.Max(0, lookup.ValueLength(key.Length)), lookup.ExpiresAt, VersionOf(lookup));
+
+    /// <summary>An open store never uses a location for other bytes (S25), and pages change only together with their head (C18).</summary>
+    private static long VersionOf(in KeyLookup lookup) =>
+        !lookup.Found || StagedWrites.Holds(lookup.Location) ? 0 : ((long)lookup.Location.File << 32) | lookup.Location.Offset;
 
     private bool TryAppendValue(ReadOnlySpan<byte> key, in KeyHash hash, in KeyLookup lookup, ByteBuffer to)
     {

@@ -51,6 +51,9 @@ internal sealed class BatchExecutor(
 
     public void BeginTurn() => evaluator.TurnSteps = 0;
 
+    /// <inheritdoc cref="CommandPrefetch.Fetch(ShardQueue)"/>
+    public int PrefetchQueued(ShardQueue queue) => evaluator.Prefetch.Fetch(queue);
+
     public void Execute(CommandBatch batch)
     {
         _long?.KillIfAsked(batch);

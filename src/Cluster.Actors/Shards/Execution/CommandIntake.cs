@@ -38,8 +38,10 @@ internal sealed class CommandIntake(
         executor.ResumeHeld();
         int taken = 0;
         for (; _leadership.CanAppend && taken < BatchesPerWakeMax && _forwards.TryTakeQueued(out var batch); taken++) Execute(batch);
-        for (; taken < BatchesPerWakeMax && _blocked.TryTake(out var batch); taken++)
+        for (int prefetchedEnd = 0; taken < BatchesPerWakeMax; taken++)
         {
+            if (taken >= prefetchedEnd && queue.Count > 1 && _leadership.CanAppend) prefetchedEnd = taken + executor.PrefetchQueued(queue);
+            if (!_blocked.TryTake(out var batch)) break;
             batch.TakeSequence(hybrid);
             bool isLocal = reads.Serves(batch);
             if (!isLocal || !reads.TryRead(batch)) Admit(batch);

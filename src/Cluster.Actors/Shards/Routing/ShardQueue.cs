@@ -8,7 +8,8 @@ namespace Cluster.Actors.Shards;
 /// </summary>
 public sealed class ShardQueue(int shard, int batchesMax, long bytesMax, TimeProvider time)
 {
-    private readonly ConcurrentQueue<CommandBatch> _batches = new();
+    private readonly Lock _gate = new();
+    private readonly RingDeque<CommandBatch> _batches = new();
     private readonly ConcurrentQueue<BlockedCall> _interrupted = new();
     private readonly MonotonicClock _clock = new(time);
     private Action? _wake;
@@ -37,20 +38,15 @@ public sealed class ShardQueue(int shard, int batchesMax, long bytesMax, TimePro
         // A rejected batch needs it too: an unknown outcome names its shard.
         batch.Shard = Shard;
         if (!IsServed) return false;
-        long bytes = batch.ArgumentBytes;
-        if (Interlocked.Increment(ref _count) > batchesMax)
+        lock (_gate)
         {
-            Interlocked.Decrement(ref _count);
-            return false;
+            // A single batch above the limit passes when it is alone: it could never be served otherwise.
+            if (_count >= batchesMax || (_bytes > 0 && _bytes + batch.ArgumentBytes > bytesMax)) return false;
+            _bytes += batch.ArgumentBytes;
+            _batches.PushBack(batch);
+            _count++;
         }
-        // A single batch above the limit passes when it is alone: it could never be served otherwise.
-        if (Interlocked.Add(ref _bytes, bytes) > bytesMax && Volatile.Read(ref _bytes) != bytes)
-        {
-            Interlocked.Add(ref _bytes, -bytes);
-            Interlocked.Decrement(ref _count);
-            return false;
-        }
-        _batches.Enqueue(batch);
+
         if (Interlocked.Exchange(ref _wakePending, 1) == 0) Volatile.Read(ref _wake)?.Invoke();
         RefuseIfAbandoned(); // the actor may have ended since the first check
         return true;
@@ -59,13 +55,7 @@ public sealed class ShardQueue(int shard, int batchesMax, long bytesMax, TimePro
     /// <summary>For the actor, before it drains: a put from here on wakes it again.</summary>
     public void BeginDrain() => Interlocked.Exchange(ref _wakePending, 0);
 
-    public bool TryTake(out CommandBatch batch)
-    {
-        if (!_batches.TryDequeue(out batch!)) return false;
-        Interlocked.Decrement(ref _count);
-        Interlocked.Add(ref _bytes, -batch.ArgumentBytes);
-        return true;
-    }
+    public bool TryTake(out CommandBatch batch) => TryTake(onlyIfAbandoned: false, out batch);
 
     /// <summary>From now on this wakes the consumer; it is called at once, so that nothing that waits is forgotten.</summary>
     public void Attach(Action wake)
@@ -76,6 +66,17 @@ public sealed class ShardQueue(int shard, int batchesMax, long bytesMax, TimePro
 
     /// <summary>The consumer is gone; puts are rejected until the next one attaches. What is queued stays for it.</summary>
     public void Detach(Action wake) => Interlocked.CompareExchange(ref _wake, null, wake);
+
+    /// <summary>For the actor: the first batches, which stay queued. While it is attached, no other thread takes them.</summary>
+    internal int Peek(Span<CommandBatch?> first)
+    {
+        lock (_gate)
+        {
+            int count = IsServed ? Math.Min(first.Length, _count) : 0;
+            for (int i = 0; i < count; i++) first[i] = _batches[i];
+            return count;
+        }
+    }
 
     /// <summary>Thread-safe. Each call comes at most once, so the connections bound this queue.</summary>
     internal void Interrupt(BlockedCall call)
@@ -95,9 +96,21 @@ public sealed class ShardQueue(int shard, int batchesMax, long bytesMax, TimePro
 
     private void RefuseIfAbandoned()
     {
-        while (!IsServed && TryTake(out var batch))
+        while (!IsServed && TryTake(onlyIfAbandoned: true, out var batch)) batch.Reject(ShardErrors.Stopping);
+    }
+
+    private bool TryTake(bool onlyIfAbandoned, out CommandBatch batch)
+    {
+        batch = null!;
+        if (Count == 0) return false;
+        lock (_gate)
         {
-            batch.Reject(ShardErrors.Stopping);
+            // A new actor may have attached meanwhile, and may be looking at the batch.
+            if (_count == 0 || (onlyIfAbandoned && IsServed)) return false;
+            batch = _batches.PopFront();
+            _bytes -= batch.ArgumentBytes;
+            _count--;
+            return true;
         }
     }
 }

@@ -1,13 +1,15 @@
 using System.Buffers;
 using System.Numerics;
+using System.Runtime.InteropServices;
 using System.Runtime.Intrinsics;
 using System.Runtime.Intrinsics.X86;
 
 namespace Cluster.Storage.Keys;
 
 /// <summary>
-/// A part of a <see cref="CollectionCache"/>: copies that are written round a ring, where each displaces the oldest, and their index. A new
-/// value of a key overwrites its copy if it fits. The index has sets of eight slots; a slot holds some bits of the hash and an offset.
+/// A part of a <see cref="CollectionCache"/>: copies that are written round a ring, where each displaces the oldest, and their index. An
+/// old copy that was used during its round stays for another. A new value of a key overwrites its copy if it fits.
+/// The index has sets of eight slots; a slot holds bits of the hash, a size and an offset.
 /// </summary>
 /// <remarks>
 /// Invariants, under the lock:
@@ -21,9 +23,18 @@ internal sealed unsafe class CacheRing(byte* memory, int bytesMin, int bytesMax)
 
     private const int SlotsPerSet = 8;
     private const int BytesPerSlot = 256;
-    private const int UsualCopyLines = 5;
     private const int UnitBytes = 16;
-    private const uint OffsetMask = (1u << 18) - 1;
+
+    /// <summary>Bounds the work of one new copy in a ring that is full of used ones.</summary>
+    private const int KeptPerCopyMax = 16;
+
+    private const int OffsetBits = 18;
+    private const uint OffsetMask = (1u << OffsetBits) - 1;
+
+    /// <summary>Three bits of a slot tell a prefetch how many pairs of lines follow the copy's first pair.</summary>
+    private const uint PairsMax = 7;
+
+    private const uint TagMask = ~(OffsetMask | (PairsMax << OffsetBits));
 
     private readonly uint* _slots = (uint*)(memory + bytesMax);
     private readonly uint _setMask = (uint)(bytesMax / BytesPerSlot / SlotsPerSet - 1);
@@ -40,7 +51,8 @@ internal sealed unsafe class CacheRing(byte* memory, int bytesMin, int bytesMax)
         public long Generation;
         public ValueLocation Location;
         public uint Store;
-        public int Slot;
+        public ushort Slot;
+        public bool WasUsed;
         public ushort Bytes;
         public ushort KeyLength;
     }
@@ -56,6 +68,7 @@ internal sealed unsafe class CacheRing(byte* memory, int bytesMin, int bytesMax)
             return false;
         if (generation != 0)
             copy->Generation = generation;
+        copy->WasUsed = true;
         ValueOf(copy).CopyTo(value);
         return true;
     }
@@ -66,10 +79,23 @@ internal sealed unsafe class CacheRing(byte* memory, int bytesMin, int bytesMax)
         var copy = Find(store, hash, key);
         if (copy == null || copy->Generation != generation)
             return false;
+        copy->WasUsed = true;
         var value = ValueOf(copy);
         value.CopyTo(to.GetSpan(value.Length));
         to.Advance(value.Length);
         return true;
+    }
+
+    /// <summary>Copies the beginning or end of the key's copy, however old. Returns its length, or 0.</summary>
+    public int Peek(uint store, uint hash, ReadOnlySpan<byte> key, Span<byte> to, bool atEnd)
+    {
+        using var locked = new Locked(ref _gate);
+        var copy = Find(store, hash, key);
+        var value = copy == null ? default : ValueOf(copy);
+        if (value.Length > to.Length)
+            value = atEnd ? value[^to.Length..] : value[..to.Length];
+        value.CopyTo(to);
+        return value.Length;
     }
 
     public void Put(uint store, uint hash, ValueLocation location, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long generation)
@@ -87,6 +113,8 @@ internal sealed unsafe class CacheRing(byte* memory, int bytesMin, int bytesMax)
             key.CopyTo(new Span<byte>(copy + 1, key.Length));
         }
 
+        var pairs = Math.Min(PairsMax, (uint)(((nint)copy & (LineBytes - 1)) + needed - 1) / (2 * LineBytes));
+        _slots[copy->Slot] = (_slots[copy->Slot] & (TagMask | OffsetMask)) | (pairs << OffsetBits);
         copy->Location = location;
         copy->Generation = generation;
         value.CopyTo(new Span<byte>((byte*)(copy + 1) + key.Length, value.Length));
@@ -133,9 +161,15 @@ internal sealed unsafe class CacheRing(byte* memory, int bytesMin, int bytesMax)
         var matches = Matches(set, TagOf(hash));
         if (matches == 0)
             return false;
-        var copy = (byte*)CopyOf(set[BitOperations.TrailingZeroCount(matches)]);
-        for (var line = 0; Sse.IsSupported && line < UsualCopyLines; line++)
-            Sse.Prefetch0(copy + line * LineBytes);
+        var slot = set[BitOperations.TrailingZeroCount(matches)];
+        var line = (byte*)CopyOf(slot);
+        // Far more lines can be under way to the second level of the processor's cache than to the first.
+        for (var pairs = (int)((slot >> OffsetBits) & PairsMax); Sse.IsSupported && pairs >= 0; pairs--, line += 2 * LineBytes)
+        {
+            Sse.Prefetch1(line);
+            Sse.Prefetch1(line + LineBytes);
+        }
+
         return true;
     }
 
@@ -143,12 +177,12 @@ internal sealed unsafe class CacheRing(byte* memory, int bytesMin, int bytesMax)
         new((byte*)(copy + 1) + copy->KeyLength, copy->Location.ValueLength(copy->KeyLength));
 
     /// <summary>Never 0, which is the tag of a free slot.</summary>
-    private static uint TagOf(uint hash) => (hash & ~OffsetMask) | (OffsetMask + 1);
+    private static uint TagOf(uint hash) => (hash & TagMask) | (~TagMask + 1);
 
     /// <summary>A bit for each slot with that tag.</summary>
     private static uint Matches(uint* set, uint tag)
     {
-        var (mask, wanted) = (Vector128.Create(~OffsetMask), Vector128.Create(tag));
+        var (mask, wanted) = (Vector128.Create(TagMask), Vector128.Create(tag));
         return Vector128.Equals(Vector128.Load(set) & mask, wanted).ExtractMostSignificantBits()
             | (Vector128.Equals(Vector128.Load(set + 4) & mask, wanted).ExtractMostSignificantBits() << 4);
     }
@@ -181,29 +215,43 @@ internal sealed unsafe class CacheRing(byte* memory, int bytesMin, int bytesMax)
     private Copy* Add(int slot, uint hash, int needed)
     {
         needed = (needed + UnitBytes - 1) & -UnitBytes;
-        if (_next + needed > _limit)
-        {
-            EvictBelow(bytesMax);
-            (_end, _next, _oldest) = (_next, 0, 0);
-        }
-
-        EvictBelow(_next + needed);
+        _slots[slot] = 0;
+        MakeRoom(needed);
         var copy = (Copy*)(memory + _next);
-        copy->Slot = slot;
+        (copy->Slot, copy->WasUsed) = ((ushort)slot, false);
         copy->Bytes = (ushort)needed;
         _slots[slot] = TagOf(hash) | (uint)(_next / UnitBytes);
         _next += needed;
         return copy;
     }
 
-    private void EvictBelow(int offset)
+    /// <summary>Frees that many bytes at <see cref="_next"/>.</summary>
+    private void MakeRoom(int needed)
     {
-        while (_oldest < Math.Min(offset, _end))
+        for (var kept = 0; _next + needed > (_oldest < _end ? _oldest : _limit);)
         {
+            if (_oldest == _end)
+            {
+                (_end, _next, _oldest) = (_next, 0, 0);
+                continue;
+            }
+
             var copy = (Copy*)(memory + _oldest);
-            if (CopyOf(_slots[copy->Slot]) == copy)
-                _slots[copy->Slot] = 0;
-            _oldest += copy->Bytes;
+            int bytes = copy->Bytes;
+            _oldest += bytes;
+            ref var slot = ref _slots[copy->Slot];
+            if (slot == 0 || CopyOf(slot) != copy)
+                continue;
+            if (!copy->WasUsed || kept++ >= KeptPerCopyMax)
+            {
+                slot = 0;
+                continue;
+            }
+
+            copy->WasUsed = false;
+            NativeMemory.Copy(copy, memory + _next, (nuint)bytes);
+            slot = (slot & ~OffsetMask) | (uint)(_next / UnitBytes);
+            _next += bytes;
         }
     }
 

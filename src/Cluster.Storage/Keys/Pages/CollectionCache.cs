@@ -78,6 +78,14 @@ public sealed unsafe class CollectionCache
         return found;
     }
 
+    /// <inheritdoc cref="CacheRing.Peek"/>
+    internal int Peek(uint store, in KeyHash hash, ReadOnlySpan<byte> key, Span<byte> to, bool atEnd)
+    {
+        var length = RingOf(store, hash, out var bits).Peek(store, bits, key, to, atEnd);
+        GC.KeepAlive(this);
+        return length;
+    }
+
     /// <summary>Replaces the key's copy by the whole value at that location, or removes it if the value is too large.</summary>
     /// <param name="generation">The store's if the location is the key's newest, or else 0.</param>
     internal void Put(

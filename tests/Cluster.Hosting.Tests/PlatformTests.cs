@@ -16,7 +16,7 @@ public class PlatformTests
     private static readonly string[] Headers =
     [
         "errno", "fcntl", "limits", "signal", "stddef", "stdio", "stdlib", "time", "unistd",
-        "sys/epoll", "sys/eventfd", "sys/file", "sys/resource", "sys/socket", "sys/stat", "sys/uio",
+        "sys/epoll", "sys/eventfd", "sys/file", "sys/resource", "sys/socket", "sys/stat", "sys/syscall", "sys/uio", "linux/futex",
     ];
 
     private static readonly Type[] Types =
@@ -38,6 +38,10 @@ public class PlatformTests
         ["EdgeTriggered"] = "EPOLLET",
         ["ControlAdd"] = "EPOLL_CTL_ADD",
         ["Terminate"] = "SIGTERM",
+        ["NoSignal"] = "MSG_NOSIGNAL",
+        ["TryAgain"] = "EAGAIN",
+        ["WaitPrivate"] = "FUTEX_WAIT_PRIVATE",
+        ["WakePrivate"] = "FUTEX_WAKE_PRIVATE",
     };
 
     [ProbedFact("hash clang && ls /usr/{aarch64,x86_64}-linux-gnu/include", "clang, libc6-dev-arm64-cross and libc6-dev-amd64-cross")]
@@ -82,6 +86,9 @@ public class PlatformTests
         yield return $"offsetof(epoll_event, data) == {(processor == Architecture.X64 ? 4 : 8)}";
         yield return "sizeof(epoll_event) == offsetof(epoll_event, data) + 8";
         yield return "RLIMIT_NOFILE == 7";
+        yield return processor == Architecture.X64
+            ? "SYS_futex == 202 && SYS_sched_setattr == 314 && SYS_sched_getattr == 315"
+            : "SYS_futex == 98 && SYS_sched_setattr == 274 && SYS_sched_getattr == 275";
     }
 
     private static string[] Layouts() =>
@@ -94,11 +101,12 @@ public class PlatformTests
         "sizeof(struct statx) == 256 && offsetof(struct statx, stx_dev_minor) == offsetof(struct statx, stx_dev_major) + 4",
     ];
 
-    /// <summary>The widths of result and parameters, one digit each. Linux passes the variadic mode of open like any other.</summary>
+    /// <summary>The widths of result and parameters, one digit each. Linux passes variadic integers and pointers like any others.</summary>
     private static string Signature(MethodInfo method)
     {
         string name = method.GetCustomAttribute<LibraryImportAttribute>()!.EntryPoint ?? method.Name;
-        var parameters = method.GetParameters().Take(name == "open" ? 2 : int.MaxValue).Select(parameter => parameter.ParameterType);
+        int declared = name switch { "open" => 2, "syscall" => 1, _ => int.MaxValue };
+        var parameters = method.GetParameters().Take(declared).Select(parameter => parameter.ParameterType);
         var widths = parameters.Prepend(method.ReturnType)
             .Select(type => type.IsPrimitive ? Marshal.SizeOf(type) : type.IsAssignableTo(typeof(SafeHandle)) ? sizeof(int) : nint.Size);
         return $"widths(&{name}) == {string.Concat(widths)}";

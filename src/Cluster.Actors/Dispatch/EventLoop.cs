@@ -22,9 +22,6 @@ public sealed class EventLoop : WorkLoop, IDisposable
     /// <summary>Only a slow script or a large value makes a shard's turn this long.</summary>
     private const long StuckMillis = 50;
 
-    /// <summary>Reading the clock after each of a client's short pieces would cost 1 % of the loop.</summary>
-    private const int PiecesPerClockReading = 4;
-
     /// <summary>After 1 ms of turns in one pass, the further ones run on other cores.</summary>
     private static readonly long TurnTicksMax = Stopwatch.Frequency / 1000;
 
@@ -194,10 +191,10 @@ public sealed class EventLoop : WorkLoop, IDisposable
     private bool TryRunClients()
     {
         long until = Stopwatch.GetTimestamp() + ClientTicksMax;
-        for (int pieces = 1; _clients.TryDequeue(out var work); pieces++)
+        while (_clients.TryDequeue(out var work))
         {
             if (!TryRun(work)) return false;
-            if (pieces % PiecesPerClockReading == 0 && Stopwatch.GetTimestamp() > until) break;
+            if (Stopwatch.GetTimestamp() > until) break;
         }
 
         return true;

@@ -86,9 +86,10 @@ public class PlatformTests
         yield return $"offsetof(epoll_event, data) == {(processor == Architecture.X64 ? 4 : 8)}";
         yield return "sizeof(epoll_event) == offsetof(epoll_event, data) + 8";
         yield return "RLIMIT_NOFILE == 7";
-        yield return processor == Architecture.X64
-            ? "SYS_futex == 202 && SYS_sched_setattr == 314 && SYS_sched_getattr == 315"
-            : "SYS_futex == 98 && SYS_sched_setattr == 274 && SYS_sched_getattr == 275";
+        object calls = Named("SystemCalls").GetMethod("Of")!.Invoke(null, [processor])!;
+        object? Number(string call) => calls.GetType().GetProperty(call)!.GetValue(calls);
+        yield return $"SYS_futex == {Number("Futex")}";
+        yield return $"SYS_sched_setattr == {Number("SetScheduling")} && SYS_sched_getattr == {Number("GetScheduling")}";
     }
 
     private static string[] Layouts() =>

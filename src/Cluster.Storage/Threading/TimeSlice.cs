@@ -14,16 +14,9 @@ internal static partial class TimeSlice
     /// <summary>For the calling thread. It keeps its priority, and a policy that an operator has chosen.</summary>
     public static void Request(TimeSpan slice)
     {
-        // The C library has functions for these calls only from version 2.41 on.
-        var (set, get) = RuntimeInformation.ProcessArchitecture switch
-        {
-            Architecture.X64 => (314, 315),
-            Architecture.Arm64 => (274, 275),
-            _ => (0, 0),
-        };
+        var (_, set, get) = SystemCalls.Of(RuntimeInformation.ProcessArchitecture);
         var attributes = default(Attributes);
-        if (!OperatingSystem.IsLinux() || set == 0 || Call(get, 0, ref attributes, Attributes.Bytes, 0) != 0
-            || attributes.Policy != NormalPolicy)
+        if (!OperatingSystem.IsLinux() || Call(get, 0, ref attributes, Attributes.Bytes, 0) != 0 || attributes.Policy != NormalPolicy)
             return;
         (attributes.Size, attributes.Flags, attributes.Nanos) = (Attributes.Bytes, NotInherited, (ulong)slice.TotalNanoseconds);
         _ = Call(set, 0, ref attributes, 0, 0);

@@ -11,13 +11,7 @@ internal sealed unsafe partial class WakeSignal
     private const int Idle = 0, Signaled = 1, Waiting = 2;
     private const int WaitPrivate = 128, WakePrivate = 129;
 
-    private static readonly long FutexCall = RuntimeInformation.ProcessArchitecture switch
-    {
-        Architecture.X64 => 202,
-        Architecture.Ppc64le => 221,
-        Architecture.S390x => 238,
-        _ => 98,
-    };
+    private static readonly long FutexCall = SystemCalls.Of(RuntimeInformation.ProcessArchitecture).Futex;
 
     /// <summary>The kernel knows the word by its address.</summary>
     private readonly int[] _state = GC.AllocateArray<int>(1, pinned: true);

@@ -7,13 +7,16 @@ namespace Cluster.Storage.Keys.Merge;
 /// Chooses what to merge, based on estimates. Every plan makes progress: it removes dead bytes, or it rewrites an old file so that
 /// tombstones can later be dropped. A file is clean of a tombstone's key once it has been written after that tombstone.
 /// </summary>
-internal sealed class MergePolicy(MergeOptions options, ShardLog log, KeyState state, TimeProvider time)
+internal sealed class MergePolicy(MergeOptions options, ShardLog log, KeyState state, TimeProvider time, SpaceGuard? space)
 {
     /// <summary>A data file smaller than the target size divided by this is included in its neighbours' merge.</summary>
     private const int SmallShare = 4;
 
     /// <summary>One merge takes at most the mergeable or the kept log divided by this, but at least one segment.</summary>
     private const int LogShare = 4;
+
+    /// <summary>A merge waits only while this many portions fit on the disk. Otherwise its garbage could stop writes.</summary>
+    private const int AmplePortions = 8;
 
     /// <summary>How long the computed pressure is cached.</summary>
     public static readonly TimeSpan Fresh = TimeSpan.FromMilliseconds(200);
@@ -119,7 +122,8 @@ internal sealed class MergePolicy(MergeOptions options, ShardLog log, KeyState s
         long bytes = 0;
         foreach (var segment in kept)
             bytes += segment.WrittenBytes;
-        return log.Shortage is null ? Math.Min(bytes / LogShare, options.FileBytes) : 0;
+        var portion = Math.Min(bytes / LogShare, options.FileBytes);
+        return log.Shortage is null && space?.HasSpaceFor(AmplePortions * portion) != false ? portion : 0;
     }
 
     private double Ratio(double dead, long bytes) => bytes < Math.Max(1, options.MinBytes) ? 0 : dead / bytes;

@@ -65,7 +65,7 @@ internal sealed class MergeWorker : IStorageParticipant
         _log = log;
         _state = state;
         _lane = options.Log.Environment.Scheduler.AssignBackground();
-        _policy = new MergePolicy(options.Merge, log, state, options.Log.Environment.Time);
+        _policy = new MergePolicy(options.Merge, log, state, options.Log.Environment.Time, options.Log.Environment.Space);
         _throttle = new MergeThrottle(options.Log.Environment.Time, options.Merge);
         // After recovery the directory already points into the manifest's files.
         _mergedThrough = state.Manifest?.MergedThrough ?? Lsn.None;

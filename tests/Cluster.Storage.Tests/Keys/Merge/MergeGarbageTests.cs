@@ -100,6 +100,36 @@ public class MergeGarbageTests
         Assert.Equal(merges, bench.Store.MergeStatus.Merges > 0);
     }
 
+    [Theory]
+    [InlineData(100, false)]
+    [InlineData(7, true)]
+    public void A_merge_does_not_wait_on_a_disk_with_little_free_space(int freeMiB, bool merges)
+    {
+        var log = new LogBench(3) { SegmentBytes = 256 << 10 };
+        using var space = log.Space =
+            SpaceGuard.Open(LogBench.Root, new SpaceLimits { LowBytes = 0, HighBytes = 0, ReserveBytes = 0 }, log.Environment);
+        using var bench = new HintBench(log).Open(merge: new MergeOptions { MinBytes = 1, BytesPerSecond = 1 << 30 });
+        bench.Store.ReleaseBelow(Lsn.First);
+        for (var i = 0; i < 120; i++)
+        {
+            bench.Store.AppendPut(log.Term, 1, session: default, "key"u8, new byte[64 << 10]);
+            Commit(bench);
+        }
+
+        log.Files.FreeSpace = (long)freeMiB << 20;
+        bench.Store.ReleaseBelow(new Lsn(10));
+        for (var round = 0; round < 30; round++)
+        {
+            Put(bench, 0);
+            Commit(bench);
+            log.Time.Advance(TimeSpan.FromMilliseconds(100));
+            log.Scheduler.RunAll();
+            bench.Store.ReclaimMemory();
+        }
+
+        Assert.Equal(merges, bench.Store.MergeStatus.Merges > 0);
+    }
+
     /// <summary>Otherwise a full disk would stay full: with writes rejected, nothing else triggers a release.</summary>
     [Fact]
     public void An_idle_shard_releases_merged_segments_once_they_are_unpinned()

@@ -51,7 +51,7 @@ internal sealed class ClientSession(long id, EndPoint? remote, EndPoint? local)
     public RespConnection? Connection { get; set; }
 
     /// <summary>Null while CLIENT TRACKING is off.</summary>
-    public Tracker? Tracker { get; set; }
+    public Tracker? Tracker { get; set => (field, HasNeverTracked) = (value, HasNeverTracked && value is null); }
 
     /// <summary>Null before the first blocking command on keys.</summary>
     public BlockingKeys? BlockingKeys { get; set; }
@@ -116,7 +116,10 @@ internal sealed class ClientSession(long id, EndPoint? remote, EndPoint? local)
     public long BookmarkOf(int shard) => _bookmarks?.GetValueOrDefault(shard) ?? 0;
 
     /// <summary>Makes the connection's writes safe to retry if a leader is lost before it replies.</summary>
-    public ConnectionSession Repeatable { get; } = new();
+    public ConnectionSession Repeatable { get; set; } = null!;
+
+    /// <summary>It has never cached keys. Invalidations and reads of scripts name a session, and could reach its next connection.</summary>
+    public bool HasNeverTracked { get; private set; } = true;
 
     /// <summary>The session and sequence that CLUSTER SESSION assigned to the next write, if any.</summary>
     public NamedWrite NextWrite { get; set; }

@@ -7,6 +7,9 @@ internal sealed partial class RespConnection
 {
     private Exception? _failure;
 
+    /// <summary>A command was not served, was deferred or has blocked. A shard may then still have work of this session.</summary>
+    private bool _hasLooseEnds;
+
     /// <summary>The rounds before this one have passed <see cref="OrderDeferredAsync"/>.</summary>
     private long _orderedUntil;
 
@@ -76,6 +79,7 @@ internal sealed partial class RespConnection
     private void Complete(ReplyRound round)
     {
         for (int i = 0; i < round.Batches; i++) round.Batch(i).RejectReorderedReads();
+        _hasLooseEnds = _hasLooseEnds || round.Blocks || _lane.HasChainEnded || round.HasUnserved();
         round.StopClock();
         if (!round.Blocks) services.Metrics.CommandDurations.Record(round.Duration, round.Commands);
         Volatile.Write(ref _replyBytesEach, round.ReplyBytes / round.Commands);

@@ -67,7 +67,8 @@ internal sealed partial class RespConnection(RespServices services, ClientSessio
     {
         using var drain = stopping.UnsafeRegister(static state => ((RespConnection)state!).BeginStopping(), this);
         services.Guard.Add(this);
-        session.Connection = this;
+        var lease = services.SpareSessions.Take();
+        (session.Repeatable, session.Connection) = (lease.Session, this);
         var writing = WriteAsync();
         try
         {
@@ -86,6 +87,7 @@ internal sealed partial class RespConnection(RespServices services, ClientSessio
         }
 
         if (_failure is not null) throw new InvalidOperationException("a reply could not be written", _failure);
+        if (!_hasLooseEnds && session.HasNeverTracked) services.SpareSessions.Return(lease);
     }
 
     private void Abandon()

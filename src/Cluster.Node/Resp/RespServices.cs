@@ -49,6 +49,8 @@ public sealed class RespServices(Guid nodeId, string nodeName, string version, R
 
     public string Version { get; } = version;
 
+    internal SpareSessions SpareSessions { get; } = new(TimeProvider.System);
+
     public Routing Routing { get; } = routing;
 
     public Identity Identity { get; init; }

@@ -16,7 +16,8 @@ public class PlatformTests
     private static readonly string[] Headers =
     [
         "errno", "fcntl", "limits", "signal", "stddef", "stdio", "stdlib", "time", "unistd",
-        "sys/epoll", "sys/eventfd", "sys/file", "sys/resource", "sys/socket", "sys/stat", "sys/syscall", "sys/uio", "linux/futex",
+        "sys/epoll", "sys/eventfd", "sys/file", "sys/mman", "sys/resource", "sys/socket", "sys/stat", "sys/syscall", "sys/uio",
+        "linux/futex", "linux/mman",
     ];
 
     private static readonly Type[] Types =
@@ -39,6 +40,7 @@ public class PlatformTests
         ["ControlAdd"] = "EPOLL_CTL_ADD",
         ["Terminate"] = "SIGTERM",
         ["NoSignal"] = "MSG_NOSIGNAL",
+        ["Collapse"] = "MADV_COLLAPSE",
         ["TryAgain"] = "EAGAIN",
         ["WaitPrivate"] = "FUTEX_WAIT_PRIVATE",
         ["WakePrivate"] = "FUTEX_WAKE_PRIVATE",

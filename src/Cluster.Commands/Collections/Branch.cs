@@ -15,13 +15,13 @@ internal sealed class Branch(Keyspace keys, PageSet pages)
     public const int ChildrenMax = 64;
 
     private readonly uint[] _counts = new uint[ChildrenMax + 1];
-    private Page _entries = null!;
+    private Page? _entries;
     private Page _countsPage = null!;
 
     /// <summary>What the counts were read from.</summary>
     private (Page? Page, int Version, long Total) _read;
 
-    public uint Number => _entries.Number;
+    public uint Number { get; private set; }
 
     public int Children { get; private set; }
 
@@ -36,9 +36,12 @@ internal sealed class Branch(Keyspace keys, PageSet pages)
 
     public long Total => Before(Children);
 
+    /// <summary>A search by <see cref="BranchRoutes"/> does not need this page, so it is read on demand.</summary>
+    private Page Entries => _entries ??= pages.Get(Number);
+
     public long CountOf(int child) => _counts[child];
 
-    public uint PageOf(int child) => new Entry(pages, _entries.Span, Entry.Skip(_entries.Span, 0, child)).PageNumber;
+    public uint PageOf(int child) => new Entry(pages, Entries.Span, Entry.Skip(Entries.Span, 0, child)).PageNumber;
 
     /// <summary>The elements below the children before that one.</summary>
     public long Before(int child)
@@ -53,11 +56,14 @@ internal sealed class Branch(Keyspace keys, PageSet pages)
     }
 
     /// <summary>The page of the child that may hold the key, in the branch with that number.</summary>
-    public static uint ChildFor(PageSet pages, uint branch, ReadOnlySpan<byte> key) => Search(pages, pages.Get(branch), key).PageNumber;
+    public static uint ChildFor(PageSet pages, uint branch, ReadOnlySpan<byte> key) =>
+        pages.Routes?.TrySelect(pages, branch, key, out var child) == true ? child.Page : Search(pages, pages.Get(branch), key).PageNumber;
 
     public void Load(uint number)
     {
-        (_entries, _countsPage) = pages.GetBoth(number, number | PageRange.CountsFlag);
+        Number = number;
+        uint counts = number | PageRange.CountsFlag;
+        (_entries, _countsPage) = pages.Routes is null ? pages.GetBoth(number, counts) : (null, pages.Get(counts));
         keys.Spend(4);
     }
 
@@ -82,8 +88,14 @@ internal sealed class Branch(Keyspace keys, PageSet pages)
     /// <summary>Selects the child that may hold the key, and returns its page. Needs no counts.</summary>
     public uint SelectKey(ReadOnlySpan<byte> key)
     {
-        var child = Search(pages, _entries, key);
-        (Index, IsAtEnd) = (_entries.Found.Index, child.End == _entries.Length);
+        if (pages.Routes?.TrySelect(pages, Number, key, out var routed) == true)
+        {
+            (Index, IsAtEnd) = (routed.Index, routed.IsLast);
+            return routed.Page;
+        }
+
+        var child = Search(pages, Entries, key);
+        (Index, IsAtEnd) = (Entries.Found.Index, child.End == Entries.Length);
         return child.PageNumber;
     }
 
@@ -123,9 +135,9 @@ internal sealed class Branch(Keyspace keys, PageSet pages)
     /// <summary>Removes a child. The one before it has taken its elements, if it had any.</summary>
     public void Remove(int child)
     {
-        int offset = Entry.Skip(_entries.Span, 0, child);
-        _entries.Splice(offset, Entry.Skip(_entries.Span, offset, 1) - offset, default);
-        pages.Changed(_entries);
+        int offset = Entry.Skip(Entries.Span, 0, child);
+        Entries.Splice(offset, Entry.Skip(Entries.Span, offset, 1) - offset, default);
+        EntriesChanged();
         if (child > 0) _counts[child - 1] += _counts[child];
         _counts.AsSpan(child + 1, --Children - child).CopyTo(_counts.AsSpan(child));
         SaveCounts(Math.Max(0, child - 1));
@@ -134,17 +146,17 @@ internal sealed class Branch(Keyspace keys, PageSet pages)
     /// <summary>Makes <paramref name="right"/> a new branch with the children from that one on. Returns the lowest key for it.</summary>
     public ReadOnlySpan<byte> MoveTo(Branch right, int child)
     {
-        int offset = Entry.Skip(_entries.Span, 0, child);
+        int offset = Entry.Skip(Entries.Span, 0, child);
         right.Allocate();
-        right._entries.Append(_entries.Span[offset..]);
+        right.Entries.Append(Entries.Span[offset..]);
         right.Children = Children - child;
         _counts.AsSpan(child, right.Children).CopyTo(right._counts);
         right.SaveCounts(right.Children - 1);
-        _entries.Truncate(offset);
-        pages.Changed(_entries);
+        Entries.Truncate(offset);
+        EntriesChanged();
         Children = child;
         SaveCounts(0);
-        return new Entry(pages, right._entries.Span, 0).Key;
+        return new Entry(pages, right.Entries.Span, 0).Key;
     }
 
     public void Free()
@@ -152,10 +164,11 @@ internal sealed class Branch(Keyspace keys, PageSet pages)
         _countsPage.Clear();
         pages.Changed(_countsPage);
         pages.Free(Number);
+        pages.Routes?.Forget(Number, isFreed: true);
     }
 
     /// <summary>Lets go of the pages, which may be large.</summary>
-    public void Reset() => (_entries, _countsPage, _read) = (null!, null!, default);
+    public void Reset() => (_entries, _countsPage, _read) = (null, null!, default);
 
     private static Entry Search(PageSet pages, Page page, scoped ReadOnlySpan<byte> key)
     {
@@ -170,7 +183,7 @@ internal sealed class Branch(Keyspace keys, PageSet pages)
 
     private void Allocate()
     {
-        _entries = pages.Allocate();
+        Number = (_entries = pages.Allocate()).Number;
         _countsPage = pages.GetOrEmpty(Number | PageRange.CountsFlag);
         Children = 0;
     }
@@ -179,11 +192,17 @@ internal sealed class Branch(Keyspace keys, PageSet pages)
     {
         Span<byte> number = stackalloc byte[sizeof(uint)];
         BinaryPrimitives.WriteUInt32LittleEndian(number, child);
-        _entries.Splice(Entry.Skip(_entries.Span, 0, index), 0, Entry.Encode(keys, pages, separator, number));
-        pages.Changed(_entries);
+        Entries.Splice(Entry.Skip(Entries.Span, 0, index), 0, Entry.Encode(keys, pages, separator, number));
+        EntriesChanged();
         _counts.AsSpan(index, Children++ - index).CopyTo(_counts.AsSpan(index + 1));
         _counts[index] = (uint)count;
         SaveCounts(index);
+    }
+
+    private void EntriesChanged()
+    {
+        pages.Changed(Entries);
+        pages.Routes?.Forget(Number, isFreed: false);
     }
 
     private void SaveCounts(int implied)

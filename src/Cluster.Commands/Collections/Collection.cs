@@ -120,9 +120,20 @@ public sealed class Collection
     /// <summary>After <see cref="Save"/>: becomes what loading its head would give. Returns false if it is not worth keeping.</summary>
     internal bool TrySettle()
     {
-        if (!HasKey || Type is not (KeyType.List or KeyType.Stream) || !Tree.IsDeep || !Pages.TrySettle()) return false;
+        if (!HasKey || _trees[0] is not { IsDeep: true } tree) return false;
+        if (Type == KeyType.SortedSet)
+        {
+            // Its next change lies elsewhere, so only its routes are of use.
+            tree.ForgetPages();
+            Pages.ForgetAll();
+        }
+        else if (!Pages.TrySettle())
+        {
+            return false;
+        }
+
         if (IsChanged) StoredVersion = 0;
-        (Existed, IsChanged, SameHash) = (true, false, null);
+        (Existed, IsChanged, SameHash, PrefetchedCommands) = (true, false, null, 0);
         return true;
     }
 

@@ -13,7 +13,7 @@ public readonly record struct PageRange(PageOwner Owner, uint Limit, uint Bucket
     /// <summary>How much of a head <see cref="OfHead"/> reads.</summary>
     public const int HeadBytes = Collection.HeaderBytes + Bytes;
 
-    internal const uint CountsFlag = 1u << 30;
+    internal const uint CountsFlag = PageKey.CompanionFlag;
     internal const uint BucketFlag = 1u << 31;
 
     /// <summary>A larger range is left to the shard's page sweep.</summary>

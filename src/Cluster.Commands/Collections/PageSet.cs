@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using Cluster.Storage.Keys;
 
 namespace Cluster.Commands;
@@ -35,26 +36,44 @@ internal sealed class PageSet(Keyspace keys, Collection collection)
     /// <summary>The paths to both ends of a few trees.</summary>
     private const int SettledPagesMax = 32;
 
-    private Dictionary<uint, Page> _pages = [];
+    /// <summary>Decoding a branch pays only for a collection that stays open for long.</summary>
+    private const int SearchesBeforeRoutes = 1024;
+
+    private readonly List<Page> _pages = [];
+
+    /// <summary>The numbers of those pages, in their order.</summary>
+    private KeyList<uint> _numbers = new();
+
     private PageOwner _owner;
     private uint _limit;
     private uint _allocated;
     private uint _freed;
     private int _dirty;
+    private int _searches;
 
     /// <summary>The buckets of the hash table; 0 while it lies in the head.</summary>
     public uint Buckets { get; set; }
 
     public bool HasAny => _allocated > 0 || Buckets > 0;
 
+    /// <summary>Null unless it is a large sorted set that has been searched often since it was opened.</summary>
+    public BranchRoutes? Routes { get; private set; }
+
+    /// <summary>Before a search by key in a deep tree.</summary>
+    public void NoteSearch()
+    {
+        if (Routes is not null || collection.Type != KeyType.SortedSet || ++_searches < SearchesBeforeRoutes) return;
+        (Routes, keys.SpareRoutes) = (keys.SpareRoutes ?? new BranchRoutes(), null);
+    }
+
     /// <summary>The command has read or changed the page.</summary>
-    public bool Has(uint number) => _pages.ContainsKey(number);
+    public bool Has(uint number) => _numbers.IndexOf(number) >= 0;
 
     /// <summary>A page that may be absent, and is empty then.</summary>
     public Page GetOrEmpty(uint number)
     {
         keys.Spend();
-        if (_pages.TryGetValue(number, out var page)) return page;
+        if (Find(number) is { } page) return page;
         page = Add(number);
         page.IsStored = !_owner.IsNone && keys.Staged.TryRead(new PageKey(_owner, number).Span, page);
         return page;
@@ -94,12 +113,12 @@ internal sealed class PageSet(Keyspace keys, Collection collection)
     /// <summary>A new page, which the caller must fill.</summary>
     public Page Allocate()
     {
-        // Numbers that were freed by this command are still in the dictionary.
+        // Numbers that were freed by this command are still in the list.
         while (_limit < 2L * (_allocated + _freed + 1)) _limit = Math.Max(2, 2 * _limit);
         if (_limit > PageRange.CountsFlag) throw new CommandLimitException("ERR the collection is too large");
         uint number;
         do number = (uint)keys.Random.Next((int)_limit);
-        while (_pages.ContainsKey(number) || (!_owner.IsNone && keys.Staged.Find(new PageKey(_owner, number).Span).Exists));
+        while (Has(number) || (!_owner.IsNone && keys.Staged.Find(new PageKey(_owner, number).Span).Exists));
         _allocated++;
         var page = Add(number);
         Changed(page);
@@ -109,7 +128,7 @@ internal sealed class PageSet(Keyspace keys, Collection collection)
     /// <summary>Deletes an allocated page without reading it.</summary>
     public void Free(uint number)
     {
-        if (!_pages.TryGetValue(number, out var page)) (page = Add(number)).IsStored = true;
+        if (Find(number) is not { } page) (page = Add(number)).IsStored = true;
         page.Clear();
         Changed(page);
         _allocated--;
@@ -122,9 +141,7 @@ internal sealed class PageSet(Keyspace keys, Collection collection)
     /// </summary>
     public void Trim()
     {
-        if (_pages.Count < CleanPagesMax + 2 * _dirty) return;
-        foreach (var (number, page) in _pages)
-            if (!page.IsDirty) _pages.Remove(number);
+        if (_pages.Count >= CleanPagesMax + 2 * _dirty) Forget(static page => !page.IsDirty);
     }
 
     public void Load(ReadOnlySpan<byte> head, ref int at)
@@ -145,7 +162,7 @@ internal sealed class PageSet(Keyspace keys, Collection collection)
     {
         if (_dirty == 0) return;
         if (_owner.IsNone && HasAny) _owner = keys.Staged.NewOwner();
-        foreach (var page in _pages.Values)
+        foreach (var page in CollectionsMarshal.AsSpan(_pages))
         {
             if (!page.IsDirty) continue;
             if (page.Length > 0) keys.Staged.Put(new PageKey(_owner, page.Number).Span, page.Span);
@@ -157,37 +174,57 @@ internal sealed class PageSet(Keyspace keys, Collection collection)
     public bool TrySettle()
     {
         if (_pages.Count > SettledPagesMax) return false;
-        foreach (var (number, page) in _pages)
+        foreach (var page in CollectionsMarshal.AsSpan(_pages))
         {
             if (page.Capacity > SpareBytesMax) return false;
             (page.IsDirty, page.IsStored) = (false, true);
-            if (page.Length == 0) _pages.Remove(number);
         }
 
+        Forget(static page => page.Length == 0);
         (_dirty, _freed) = (0, 0);
         return true;
     }
 
     public void Reset()
     {
-        (_owner, _limit, _allocated, _freed, _dirty, Buckets) = (default, 0, 0, 0, 0, 0);
+        (_owner, _limit, _allocated, _searches, Buckets) = (default, 0, 0, 0, 0);
+        Routes?.Clear();
+        if (Routes is not null) (keys.SpareRoutes, Routes) = (Routes, null);
+        ForgetAll();
+    }
+
+    /// <summary>After <see cref="Flush"/>, or to abandon the changes. The pages are reused, so nothing may refer to them.</summary>
+    public void ForgetAll()
+    {
+        (_dirty, _freed) = (0, 0);
         if (_pages.Count == 0) return;
-        foreach (var page in _pages.Values)
+        foreach (var page in CollectionsMarshal.AsSpan(_pages))
         {
             if (keys.SparePages.Count == SparePagesMax) break;
             page.Reset(SpareBytesMax);
             keys.SparePages.Push(page);
         }
 
-        if (_pages.Capacity > 2 * SparePagesMax) _pages = [];
-        else _pages.Clear();
+        _pages.Clear();
+        if (_numbers.Capacity > 2 * SparePagesMax) (_numbers, _pages.Capacity) = (new(), 0);
+        else _numbers.Clear();
+    }
+
+    private Page? Find(uint number) => _numbers.IndexOf(number) is >= 0 and var index ? _pages[index] : null;
+
+    private void Forget(Predicate<Page> which)
+    {
+        if (_pages.RemoveAll(which) == 0) return;
+        _numbers.Clear();
+        foreach (var page in _pages) _numbers.Add(page.Number);
     }
 
     private Page Add(uint number)
     {
         var page = keys.SparePages.TryPop(out var spare) ? spare : new Page();
         (page.Number, page.IsDirty, page.IsStored, page.Found) = (number, false, false, default);
-        _pages.Add(number, page);
+        _numbers.Add(number);
+        _pages.Add(page);
         return page;
     }
 }

@@ -118,6 +118,12 @@ public sealed class Tree
     /// <summary>Lets the processor fetch the pages on the paths to the keys, level by level. It has no effect but on the speed.</summary>
     internal void Prefetch(ExpectedKeys expected)
     {
+        if (_pages.Routes is not null)
+        {
+            PrefetchRouted(expected);
+            return;
+        }
+
         Span<uint> numbers = stackalloc uint[ExpectedKeys.CountMax];
         numbers.Fill(_root);
         for (int depth = 1; depth <= _height; depth++)
@@ -160,10 +166,32 @@ public sealed class Tree
 
     internal void Reset()
     {
-        (Count, _height, _leaf) = (0, 0, null!);
+        (Count, _height) = (0, 0);
         _inline.Reset();
+        ForgetPages();
+    }
+
+    internal void ForgetPages()
+    {
+        _leaf = null!;
         _sibling?.Reset();
         foreach (var branch in _path) branch.Reset();
+    }
+
+    /// <summary>The paths are known without their pages, so the counts and leaves can be expected in the order of their use.</summary>
+    private void PrefetchRouted(ExpectedKeys expected)
+    {
+        Span<uint> parents = stackalloc uint[ExpectedKeys.CountMax], leaves = stackalloc uint[ExpectedKeys.CountMax];
+        leaves.Fill(_root);
+        for (int depth = 0; depth < _height; depth++)
+            for (int i = 0; i < expected.Count; i++) leaves[i] = Branch.ChildFor(_pages, parents[i] = leaves[i], expected[i]);
+        for (int i = 0; i < expected.Count; i++)
+        {
+            _pages.Expect(parents[i] | PageRange.CountsFlag);
+            _pages.Expect(leaves[i]);
+        }
+
+        _keys.Staged.Prefetch();
     }
 
     private Branch LoadBranch(int depth, uint number)
@@ -191,6 +219,7 @@ public sealed class Tree
     {
         _pages.Trim();
         _keys.Spend(2 + key.Length / 128);
+        if (IsDeep) _pages.NoteSearch();
         uint number = _root;
         bool isFirst = true, isLast = true, isImplied = true;
         for (int depth = 0; depth < _height; depth++)

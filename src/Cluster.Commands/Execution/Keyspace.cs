@@ -18,11 +18,15 @@ public sealed class Keyspace
     private const long EntryBytesMax = 384L << 20;
 
     private readonly List<Collection> _open = [];
-    private readonly Dictionary<int, Collection> _byName = [];
     private readonly Stack<Collection> _spare = [];
     private readonly List<ByteBuffer> _buffers = [];
 
-    /// <summary>C28: a long list or stream as the last command on it has left it. A queue's next command then reads no page.</summary>
+    /// <summary>The open collections that were given a key, apart from <see cref="_firstNamed"/>.</summary>
+    private readonly Dictionary<int, Collection> _byName = [];
+
+    private Collection? _firstNamed;
+
+    /// <summary>C28: a large list, stream or sorted set as its last command has left it. The next one reads fewer pages.</summary>
     private Collection? _kept;
 
     private int _buffersUsed;
@@ -68,6 +72,9 @@ public sealed class Keyspace
 
     /// <summary>Pages that no collection uses.</summary>
     internal Stack<Page> SparePages { get; } = [];
+
+    /// <summary>Empty, with the memory that the last sorted set has needed for them.</summary>
+    internal BranchRoutes? SpareRoutes { get; set; }
 
     /// <summary>For building one entry or head.</summary>
     internal ByteBuffer Scratch { get; } = new();
@@ -223,7 +230,7 @@ public sealed class Keyspace
 
         _open.Clear();
         _byName.Clear();
-        _entryBytes = 0;
+        (_firstNamed, _entryBytes) = (null, 0);
         if (_open.Capacity > 1024)
         {
             _open.Capacity = 0;
@@ -288,6 +295,7 @@ public sealed class Keyspace
 
     private void Index(Collection collection)
     {
+        if ((_firstNamed ??= collection) == collection) return;
         int hash = HashOf(collection.Key.Span);
         collection.SameHash = _byName.GetValueOrDefault(hash);
         _byName[hash] = collection;
@@ -295,8 +303,8 @@ public sealed class Keyspace
 
     private Collection? FindOpen(ReadOnlySpan<byte> key)
     {
+        if (_firstNamed is { HasKey: true } first && key.SequenceEqual(first.Key.Span)) return first;
         if (_byName.Count == 0) return null;
-        if (_open is [{ HasKey: true } only] && key.SequenceEqual(only.Key.Span)) return only;
         var open = _byName.GetValueOrDefault(HashOf(key));
         while (open is not null && !(open.HasKey && key.SequenceEqual(open.Key.Span))) open = open.SameHash;
         return open;

@@ -143,14 +143,12 @@ public readonly struct SortedSet(Keyspace keys, Collection collection)
         if (command.Count < 3 || !(removes || increments || command.Is(0, "ZADD"u8))) return;
         var member = command[command.Count - 1];
         bool exists = TryScore(member, out double old);
-        if (!removes && DoubleText.TryParse(command[command.Count - 2], out double score))
-        {
-            if (increments) score += old;
-            if (exists && score == old) return;
-            keys.Expected.Add(KeyOf(score, member));
-        }
-
+        double score = 0;
+        bool puts = !removes && DoubleText.TryParse(command[command.Count - 2], out score);
+        if (increments) score += old;
+        if (puts && exists && score == old) return;
         if (exists) keys.Expected.Add(KeyOf(old, member));
+        if (puts) keys.Expected.Add(KeyOf(score, member));
     }
 
     /// <summary>Valid until the next key is built.</summary>

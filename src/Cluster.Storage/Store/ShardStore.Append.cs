@@ -62,9 +62,10 @@ public sealed partial class ShardStore
     }
 
     /// <summary>Appends several operations as one atomic record; keys and values are ranges of <paramref name="source"/>.</summary>
+    /// <param name="hashes">Those of the operations' keys, if the caller has them.</param>
     public AppendResult AppendKeys(
         Term term, long timestamp, scoped in SessionWrite session,
-        ReadOnlySpan<byte> source, ReadOnlySpan<KeyOperation> operations)
+        ReadOnlySpan<byte> source, ReadOnlySpan<KeyOperation> operations, ReadOnlySpan<KeyHash> hashes = default)
     {
         ArgumentOutOfRangeException.ThrowIfZero(operations.Length);
         long length = 0;
@@ -94,7 +95,7 @@ public sealed partial class ShardStore
         }
 
         var lsn = Commit(session, opening, out var record);
-        AddToOverlay(lsn, record, record.Length - (int)length, source, operations);
+        AddToOverlay(lsn, record, record.Length - (int)length, source, operations, hashes);
         return AppendResult.At(lsn);
     }
 
@@ -221,13 +222,15 @@ public sealed partial class ShardStore
     }
 
     private void AddToOverlay(
-        Lsn lsn, RecordLocation record, int offset, ReadOnlySpan<byte> source, ReadOnlySpan<KeyOperation> operations)
+        Lsn lsn, RecordLocation record, int offset, ReadOnlySpan<byte> source, ReadOnlySpan<KeyOperation> operations,
+        ReadOnlySpan<KeyHash> hashes)
     {
         var recordBytes = record.Length;
-        foreach (ref readonly var operation in operations)
+        for (var i = 0; i < operations.Length; i++)
         {
+            ref readonly var operation = ref operations[i];
             var key = source.Slice(operation.KeyOffset, operation.KeyLength);
-            var hash = _state.Hash(key);
+            var hash = hashes.IsEmpty ? _state.Hash(key) : hashes[i];
             var length = (int)EncodedLength(operation);
             if (operation.Kind == KeyOperationKind.Put)
             {

@@ -25,6 +25,18 @@ public class CollectionCacheTests
     }
 
     [Fact]
+    public void No_two_pages_have_the_same_hash()
+    {
+        var pages = (
+            from lsn in (long[])[0, 1, 2, 1L << 30, 1L << 52]
+            from owner in (uint[])[0, 1, PageKey.CompanionFlag]
+            from flags in (uint[])[0, PageKey.CompanionFlag, 1u << 31, PageKey.CompanionFlag | (1u << 31)]
+            from number in (uint[])[0, 1, 2, PageKey.CompanionFlag - 1]
+            select new PageKey(new PageOwner(lsn, owner), flags | number)).ToArray();
+        Assert.Equal(pages.Length, pages.Select(page => new SipKeyHasher(7, 8).Hash(page.Span)).Distinct().Count());
+    }
+
+    [Fact]
     public void A_move_carries_only_the_copy_of_the_moved_value()
     {
         var (cache, hash, value) = (new CollectionCache(8 << 10, 8 << 10), new KeyHash(1, 2), new byte[3]);
@@ -39,7 +51,7 @@ public class CollectionCacheTests
     [Theory]
     [InlineData(8 << 10, ulong.MaxValue)]
     [InlineData(64 << 10, 0x80003UL)]
-    [InlineData(8 << 20, ulong.MaxValue)]
+    [InlineData(16 << 20, ulong.MaxValue)]
     public void Stores_on_several_threads_get_their_own_bytes_while_copies_grow_and_are_evicted(int bytes, ulong hashMask)
     {
         var (cache, hasher) = (new CollectionCache(Math.Max(8 << 10, bytes / 4), bytes), new WeakHasher(hashMask, 0));

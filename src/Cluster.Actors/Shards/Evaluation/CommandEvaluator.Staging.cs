@@ -235,7 +235,7 @@ internal sealed partial class CommandEvaluator
         // A read has only deleted expired keys. That is no client's write, so it has no stamp, no policy and no unknown outcome.
         bool isWrite = batch[index].IsWrite;
         var session = !isWrite ? default : from._hasCalled && !isSystem ? WriteWithLongReplies(batch, index, writes) : Write(batch, index);
-        var result = _store.AppendKeys(_term, _store.Stamp(_clock), session, writes.Bytes, writes.Operations);
+        var result = _store.AppendKeys(_term, _store.Stamp(_clock), session, writes.Bytes, writes.Operations, writes.Hashes);
         if (isWrite || !result.Appended) Appended(batch, index, result);
         if (!result.Appended) return ReplyDependency.None;
         if (from == this && batch[index].Kind == CommandKind.Call) _staged.NoteAppended();

@@ -24,11 +24,14 @@ internal sealed class StagedWrites(ShardStore store)
     /// <summary>The room of each operation's value.</summary>
     private readonly List<int> _capacities = [];
 
-    private Dictionary<KeyHash, int> _indexes = [];
+    private KeyList<KeyHash> _hashes = new();
 
     public ReadOnlySpan<byte> Bytes => _bytes.Written;
 
     public ReadOnlySpan<KeyOperation> Operations => CollectionsMarshal.AsSpan(_operations);
+
+    /// <summary>Those of the operations' keys.</summary>
+    public ReadOnlySpan<KeyHash> Hashes => _hashes.Keys;
 
     /// <summary>A key has been deleted or given a string. A change feed must show that, whatever follows.</summary>
     public bool HasStringOrDelete { get; private set; }
@@ -47,15 +50,16 @@ internal sealed class StagedWrites(ShardStore store)
         _operations.Clear();
         _capacities.Clear();
         _bytes.Reset();
-        if (_operations.Capacity <= KeptMax) _indexes.Clear();
-        else (_indexes, _operations.Capacity, _capacities.Capacity) = ([], 0, 0);
+        if (_operations.Capacity <= KeptMax) _hashes.Clear();
+        else (_hashes, _operations.Capacity, _capacities.Capacity) = (new(), 0, 0);
     }
 
     /// <summary>The key's state if it was written here.</summary>
     public bool TryFind(in KeyHash hash, out KeyLookup lookup)
     {
         lookup = default;
-        if (_operations.Count == 0 || !_indexes.TryGetValue(hash, out int index)) return false;
+        int index = _hashes.IndexOf(hash);
+        if (index < 0) return false;
         ref readonly var operation = ref Operations[index];
         if (operation.Kind == KeyOperationKind.Delete) return true;
         bool expires = operation.ExpiresAt != 0;
@@ -109,16 +113,16 @@ internal sealed class StagedWrites(ShardStore store)
 
     private ref KeyOperation OperationOf(ReadOnlySpan<byte> key, out int index)
     {
-        ref int known = ref CollectionsMarshal.GetValueRefOrAddDefault(_indexes, store.HashOf(key), out bool exists);
-        if (!exists)
+        var hash = store.HashOf(key);
+        if ((index = _hashes.IndexOf(hash)) < 0)
         {
-            known = _operations.Count;
+            index = _operations.Count;
+            _hashes.Add(hash);
             _operations.Add(new KeyOperation(KeyOperationKind.Delete, _bytes.Length, key.Length, 0, 0));
             _capacities.Add(0);
             key.CopyTo(_bytes.Range(Reserve(key.Length), key.Length));
         }
 
-        index = known;
         return ref CollectionsMarshal.AsSpan(_operations)[index];
     }
 }

@@ -22,4 +22,8 @@ public readonly record struct KeyHash(ulong Low, ulong High)
     internal bool IsPage => (High & PageBit) != 0;
 
     internal bool IsMarker => (High & MarkerBit) != 0;
+
+    public bool Equals(KeyHash other) => Low == other.Low && High == other.High;
+
+    public override int GetHashCode() => (int)Low;
 }

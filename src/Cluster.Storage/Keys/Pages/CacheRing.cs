@@ -16,11 +16,14 @@ namespace Cluster.Storage.Keys;
 /// I1 Copies lie back to back from 0 to _next, and from _oldest to _end.
 /// I2 A slot is 0 or points to the start of one of those copies, whose header names that slot.
 /// </remarks>
-/// <param name="memory">Zeroed, aligned to a cache line, and of the size that <see cref="MemoryFor"/> gives.</param>
-internal sealed unsafe class CacheRing(byte* memory, int bytesMin, int bytesMax)
+/// <param name="index">Zeroed, aligned to a cache line, and of the size that <see cref="IndexBytesFor"/> gives.</param>
+/// <param name="filled">Called under the lock for each piece of <see cref="HugePages.Bytes"/>, when copies first come near its end.</param>
+internal sealed unsafe class CacheRing(byte* memory, uint* index, int bytesMin, int bytesMax, Action<nint> filled)
 {
-    public const int LineBytes = 64;
+    /// <summary>Each ring has its own lock, so that shards rarely wait for each other.</summary>
+    public const int BytesMax = UnitBytes << OffsetBits;
 
+    private const int LineBytes = 64;
     private const int SlotsPerSet = 8;
     private const int BytesPerSlot = 256;
     private const int UnitBytes = 16;
@@ -28,7 +31,7 @@ internal sealed unsafe class CacheRing(byte* memory, int bytesMin, int bytesMax)
     /// <summary>Bounds the work of one new copy in a ring that is full of used ones.</summary>
     private const int KeptPerCopyMax = 16;
 
-    private const int OffsetBits = 18;
+    private const int OffsetBits = 19;
     private const uint OffsetMask = (1u << OffsetBits) - 1;
 
     /// <summary>Three bits of a slot tell a prefetch how many pairs of lines follow the copy's first pair.</summary>
@@ -36,13 +39,14 @@ internal sealed unsafe class CacheRing(byte* memory, int bytesMin, int bytesMax)
 
     private const uint TagMask = ~(OffsetMask | (PairsMax << OffsetBits));
 
-    private readonly uint* _slots = (uint*)(memory + bytesMax);
+    private readonly uint* _slots = index;
     private readonly uint _setMask = (uint)(bytesMax / BytesPerSlot / SlotsPerSet - 1);
     private SpinLock _gate = new(enableThreadOwnerTracking: false);
     private int _limit = bytesMin;
     private int _next;
     private int _oldest;
     private int _end;
+    private int _filledEnd;
     private uint _displaced;
 
     /// <summary>The key and the value follow it.</summary>
@@ -57,7 +61,7 @@ internal sealed unsafe class CacheRing(byte* memory, int bytesMin, int bytesMax)
         public ushort KeyLength;
     }
 
-    public static int MemoryFor(int bytes) => bytes + bytes / BytesPerSlot * sizeof(uint);
+    public static int IndexBytesFor(int bytes) => bytes / BytesPerSlot * sizeof(uint);
 
     /// <param name="generation">Marks the copy as the key's newest value, unless it is 0.</param>
     public bool TryRead(uint store, uint hash, ValueLocation location, ReadOnlySpan<byte> key, Span<byte> value, long generation)
@@ -222,6 +226,8 @@ internal sealed unsafe class CacheRing(byte* memory, int bytesMin, int bytesMax)
         copy->Bytes = (ushort)needed;
         _slots[slot] = TagOf(hash) | (uint)(_next / UnitBytes);
         _next += needed;
+        if (_next > _filledEnd + HugePages.Bytes - 4 * CollectionCache.EntryBytesMax)
+            filled((nint)memory + (_filledEnd += HugePages.Bytes) - HugePages.Bytes);
         return copy;
     }
 

@@ -22,11 +22,11 @@ public sealed unsafe class CollectionCache
     /// <summary>With less memory than this, the cache of a process does not grow.</summary>
     private const long AmpleMemoryBytes = 2L << 30;
 
-    /// <summary>Each ring has its own lock, so that shards rarely wait for each other.</summary>
-    private const int RingBytesMax = 4 << 20;
-
     private readonly CacheRing[] _rings;
+    private readonly HugePages _hugePages;
     private readonly byte* _memory;
+    private readonly nint _indexes;
+    private nint _plainIndexBytes;
     private uint _lastStore;
 
     /// <param name="bytesMin">What writes may fill, at least 8 KiB.</param>
@@ -37,14 +37,18 @@ public sealed unsafe class CollectionCache
     {
         ArgumentOutOfRangeException.ThrowIfNotEqual(long.PopCount(bytesMax), 1, nameof(bytesMax));
         ArgumentOutOfRangeException.ThrowIfGreaterThan(bytesMin, bytesMax);
-        var ringBytes = (int)Math.Min(bytesMax, RingBytesMax);
+        var ringBytes = (int)Math.Min(bytesMax, CacheRing.BytesMax);
         _rings = new CacheRing[bytesMax / ringBytes];
         ArgumentOutOfRangeException.ThrowIfLessThan(bytesMin / _rings.Length, 8 << 10, nameof(bytesMin));
-        var stride = CacheRing.MemoryFor(ringBytes);
-        _memory = (byte*)NativeMemory.AllocZeroed((nuint)((long)_rings.Length * stride + CacheRing.LineBytes));
-        var aligned = _memory + (-(nint)_memory & (CacheRing.LineBytes - 1));
+        var (indexBytes, alignment) = (CacheRing.IndexBytesFor(ringBytes), Math.Min(ringBytes, HugePages.Bytes));
+        _memory = (byte*)NativeMemory.AllocZeroed((nuint)(bytesMax + (long)_rings.Length * indexBytes + alignment));
+        var copies = _memory + (-(nint)_memory & (alignment - 1));
+        (_indexes, _plainIndexBytes, _hugePages) = ((nint)(copies + bytesMax), _rings.Length * indexBytes, new HugePages(this));
         for (var i = 0; i < _rings.Length; i++)
-            _rings[i] = new CacheRing(aligned + (long)i * stride, (int)(bytesMin / _rings.Length), ringBytes);
+        {
+            _rings[i] = new CacheRing(
+                copies + (long)i * ringBytes, (uint*)(_indexes + i * indexBytes), (int)(bytesMin / _rings.Length), ringBytes, NoteFilled);
+        }
     }
 
     ~CollectionCache() => NativeMemory.Free(_memory);
@@ -122,10 +126,18 @@ public sealed unsafe class CollectionCache
         return mayExist;
     }
 
+    /// <summary>The rings fill at the same pace, so their indexes are in use by now.</summary>
+    private void NoteFilled(nint hugePage)
+    {
+        _hugePages.Request(hugePage, HugePages.Bytes);
+        if (Interlocked.Exchange(ref _plainIndexBytes, 0) is >= HugePages.Bytes and var indexBytes)
+            _hugePages.Request(_indexes, indexBytes);
+    }
+
     /// <summary>The pages of different stores have the same hashes, so the store is mixed in.</summary>
     private CacheRing RingOf(uint store, in KeyHash hash, out uint bits)
     {
-        var mixed = hash.Low + store * 0x9e3779b97f4a7c15;
+        var mixed = hash.Low ^ (store * 0x9e3779b97f4a7c15);
         bits = (uint)mixed;
         return _rings[(int)(mixed >> 32) & (_rings.Length - 1)];
     }

@@ -13,6 +13,9 @@ public struct PageKey
 {
     public const int Bytes = 24;
 
+    /// <summary>Two pages whose numbers differ only in this bit are read together. The cache finds both in one place.</summary>
+    public const uint CompanionFlag = 1u << 30;
+
     /// <summary>The page that says that all pages of its owner are garbage.</summary>
     private const uint MarkerNumber = uint.MaxValue;
 
@@ -43,9 +46,10 @@ public struct PageKey
     {
         var lsn = BinaryPrimitives.ReadUInt64LittleEndian(key[PrefixBytes..]);
         var numbers = BinaryPrimitives.ReadUInt64LittleEndian(key[(PrefixBytes + 8)..]);
-        var low = Mix(Mix(lsn) ^ numbers);
+        var companion = (numbers >> 32) & CompanionFlag;
+        var low = Mix(Mix(lsn) ^ numbers ^ (companion << 32)) ^ companion;
         var kind = numbers >> 32 == MarkerNumber ? KeyHash.MarkerBit : KeyHash.PageBit;
-        return new KeyHash(low, ((lsn | (low & (0xffUL << 56))) & ~KeyHash.HiddenBits) | kind);
+        return new KeyHash(low, ((lsn | (companion << 23) | ((low ^ (companion << 26)) & (0xffUL << 56))) & ~KeyHash.HiddenBits) | kind);
     }
 
     private static ulong Mix(ulong bits)

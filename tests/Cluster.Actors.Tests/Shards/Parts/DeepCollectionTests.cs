@@ -94,6 +94,34 @@ public sealed class DeepCollectionTests : PartTestKit
         }
     }
 
+    [Theory]
+    [InlineData("another evaluator")]
+    [InlineData("a truncation")]
+    [InlineData("a failed script")]
+    [InlineData("a rename")]
+    public void A_kept_sorted_set_has_the_ranks_that_are_in_the_log_after(string change)
+    {
+        const string addAndFail = "for i = 1, #ARGV, 2 do redis.call('zadd', KEYS[1], ARGV[i], ARGV[i + 1]) end; string.rep('x', 1e9)";
+        string[] members = [.. Enumerable.Range(0, 2400).Select(_ => NewElement())];
+        string[] Pairs(int parity) =>
+            [.. members.Index().Where(x => x.Index % 2 == parity).SelectMany(x => new[] { Text(x.Index), x.Item })];
+        void AssertRanks(int stride)
+        {
+            CommitAll();
+            for (int i = 0; i < members.Length; i += stride) Assert.Equal($":{i / stride}", Run(["zrank", "z", members[i]])[0]);
+        }
+
+        Run(["zadd", "all", .. Pairs(0), .. Pairs(1)], ["zadd", "z", .. Pairs(0)]);
+        AssertRanks(stride: 2);
+        var keep = Store.LastLsn;
+        if (change == "a rename") Run(["rename", "all", "z"]);
+        else if (change == "a failed script") Assert.Contains("memory", Run(["eval", addAndFail, "1", "z", .. Pairs(1)])[0]);
+        else Run(change == "a truncation" ? _evaluator : NewEvaluator(), ["zadd", "z", .. Pairs(1)]);
+        if (change == "a truncation") Store.TruncateAfter(keep, Assert.Null);
+        Node.RunDiskWork();
+        AssertRanks(stride: change is "a truncation" or "a failed script" ? 2 : 1);
+    }
+
     [Fact]
     public void Prefetching_accepts_any_arguments_and_any_bytes_in_the_place_of_a_head()
     {

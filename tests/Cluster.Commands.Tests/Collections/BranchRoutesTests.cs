@@ -1,0 +1,87 @@
+using System.Buffers.Binary;
+using static Cluster.Commands.Tests.TestKeys;
+
+namespace Cluster.Commands.Tests;
+
+/// <summary>A sorted set that stays open is searched by its decoded branches (C28).</summary>
+public class BranchRoutesTests
+{
+    private const int Steps = 60_000;
+
+    /// <summary>Three of them fill a leaf.</summary>
+    private static readonly byte[] Value = new byte[140];
+
+    /// <param name="scores">Keys with the same score have the same first eight bytes.</param>
+    [Theory]
+    [InlineData(1, 1 << 30, BranchRoutes.UsualCountMax)]
+    [InlineData(2, 300, BranchRoutes.UsualCountMax)]
+    [InlineData(3, 2, BranchRoutes.UsualCountMax)]
+    [InlineData(4, 1 << 30, 20)]
+    public void Ranks_stay_right_while_branches_are_split_and_freed(int seed, int scores, int routesMax)
+    {
+        var (keys, random, model, routed) = (new TestKeys(seed), new Random(seed), new List<string>(), 0);
+        keys.Keyspace.SpareRoutes = new BranchRoutes(routesMax);
+        for (int step = 0; step < Steps; step++)
+        {
+            if (random.Next(3) == 0) EndCommand(keys);
+            var set = Open(keys);
+            routed += set.Pages.Routes is null ? 0 : 1;
+            if (random.Next(20) < (step / (Steps / 4) % 2 == 0 ? 19 : 4))
+            {
+                string key = KeyOf(random, scores, step);
+                Assert.True(set.Tree.Set(Bytes(key), Value));
+                model.Insert(~model.BinarySearch(key, StringComparer.Ordinal), key);
+            }
+            else if (model.Count > 0)
+            {
+                int first = random.Next(model.Count), count = Math.Min(model.Count - first, random.Next(1000) == 0 ? 600 : 1);
+                if (count == 1) Assert.True(set.Tree.Remove(Bytes(model[first])));
+                else set.Tree.RemoveRange(first, count);
+                model.RemoveRange(first, count);
+            }
+
+            string wanted = model.Count == 0 || step % 2 == 0 ? KeyOf(random, scores, -step - 1) : model[random.Next(model.Count)];
+            int rank = model.BinarySearch(wanted, StringComparer.Ordinal);
+            Assert.Equal((rank < 0 ? ~rank : rank, rank >= 0), (set.Tree.RankOf(Bytes(wanted), out bool found), found));
+        }
+
+        Assert.InRange(routed, Steps / 2, Steps);
+        foreach (string key in model) Assert.True(Open(keys).Tree.Remove(Bytes(key)));
+        EndCommand(keys);
+        Assert.Equal(0, keys.Count);
+    }
+
+    [Fact]
+    public void An_abandoned_command_leaves_none_of_its_branches_behind()
+    {
+        var (keys, random) = (new TestKeys(), new Random(1));
+        string[] model = [.. Enumerable.Range(0, 3000).Select(number => KeyOf(random, 1 << 30, number)).Order(StringComparer.Ordinal)];
+        foreach (string key in model) Open(keys).Tree.Set(Bytes(key), Value);
+        EndCommand(keys);
+        for (int number = 0; number < 3000; number++) Open(keys).Tree.Set(Bytes(KeyOf(random, 1 << 30, -number - 1)), Value);
+        keys.Keyspace.Abandon();
+        for (int rank = 0; rank < model.Length; rank++)
+        {
+            Assert.Equal((rank, true), (Open(keys).Tree.RankOf(Bytes(model[rank]), out bool found), found));
+            EndCommand(keys);
+        }
+
+        Assert.NotNull(Open(keys).Pages.Routes);
+    }
+
+    private static Collection Open(TestKeys keys) => keys.Keyspace.Open("z"u8, KeyType.SortedSet)!;
+
+    private static void EndCommand(TestKeys keys)
+    {
+        keys.Keyspace.EndCommand();
+        keys.NoteStored();
+    }
+
+    /// <summary>Some begin with the lowest or the highest eight bytes.</summary>
+    private static string KeyOf(Random random, int scores, int number)
+    {
+        Span<byte> score = stackalloc byte[sizeof(long)];
+        BinaryPrimitives.WriteInt64BigEndian(score, random.Next(50) == 0 ? -random.Next(2) : (long)random.Next(scores) << 24);
+        return Text(score) + number;
+    }
+}

@@ -133,7 +133,7 @@ public sealed class Collection
         }
 
         if (IsChanged) StoredVersion = 0;
-        (Existed, IsChanged, SameHash, PrefetchedCommands) = (true, false, null, 0);
+        (Existed, IsChanged, SameHash) = (true, false, null);
         return true;
     }
 

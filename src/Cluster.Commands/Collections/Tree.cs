@@ -118,12 +118,6 @@ public sealed class Tree
     /// <summary>Lets the processor fetch the pages on the paths to the keys, level by level. It has no effect but on the speed.</summary>
     internal void Prefetch(ExpectedKeys expected)
     {
-        if (_pages.Routes is not null)
-        {
-            PrefetchRouted(expected);
-            return;
-        }
-
         Span<uint> numbers = stackalloc uint[ExpectedKeys.CountMax];
         numbers.Fill(_root);
         for (int depth = 1; depth <= _height; depth++)
@@ -132,7 +126,7 @@ public sealed class Tree
             {
                 uint number = numbers[i] = Branch.ChildFor(_pages, numbers[i], expected[i]);
                 if (_pages.Has(number)) continue;
-                _pages.Expect(number);
+                if (depth == _height || _pages.Routes?.Has(number) != true) _pages.Expect(number);
                 if (depth < _height) _pages.Expect(number | PageRange.CountsFlag);
             }
 
@@ -178,20 +172,31 @@ public sealed class Tree
         foreach (var branch in _path) branch.Reset();
     }
 
-    /// <summary>The paths are known without their pages, so the counts and leaves can be expected in the order of their use.</summary>
-    private void PrefetchRouted(ExpectedKeys expected)
+    /// <summary>
+    /// Prefetches the last counts and the leaves for keys with these first eight bytes, in the order of their use. It reads no page.
+    /// Returns false if the routes lead to fewer than half of the leaves.
+    /// </summary>
+    internal bool TryPrefetchRouted(ReadOnlySpan<ulong> wanted)
     {
-        Span<uint> parents = stackalloc uint[ExpectedKeys.CountMax], leaves = stackalloc uint[ExpectedKeys.CountMax];
+        Span<uint?> parents = stackalloc uint?[wanted.Length], leaves = stackalloc uint?[wanted.Length];
         leaves.Fill(_root);
         for (int depth = 0; depth < _height; depth++)
-            for (int i = 0; i < expected.Count; i++) leaves[i] = Branch.ChildFor(_pages, parents[i] = leaves[i], expected[i]);
-        for (int i = 0; i < expected.Count; i++)
         {
-            _pages.Expect(parents[i] | PageRange.CountsFlag);
-            _pages.Expect(leaves[i]);
+            leaves.CopyTo(parents);
+            _pages.Routes!.Guess(leaves, wanted);
+        }
+
+        int unknown = 0;
+        for (int i = 0; i < wanted.Length; i++)
+        {
+            if (leaves[i] is null) unknown++;
+            if (parents[i] is not { } parent) continue;
+            _pages.Expect(parent | PageRange.CountsFlag);
+            _pages.Expect(leaves[i] ?? parent);
         }
 
         _keys.Staged.Prefetch();
+        return 2 * unknown <= wanted.Length;
     }
 
     private Branch LoadBranch(int depth, uint number)

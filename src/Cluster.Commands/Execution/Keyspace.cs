@@ -68,6 +68,8 @@ public sealed class Keyspace
 
     public ReadOnlySpan<byte> UnstoredKey => _kept!.Key.Span;
 
+    internal Collection? Kept => _kept;
+
     internal ExpectedKeys Expected => field ??= new ExpectedKeys();
 
     /// <summary>Pages that no collection uses.</summary>

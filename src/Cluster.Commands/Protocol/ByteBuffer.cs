@@ -79,7 +79,11 @@ public class ByteBuffer : IBufferWriter<byte>
 
     private void Grow(int count)
     {
-        if (_bytes.Length - Length >= count) return;
+        if (_bytes.Length - Length < count) Enlarge(count);
+    }
+
+    private void Enlarge(int count)
+    {
         long needed = (long)Length + count;
         Growing(needed);
         byte[] larger = GC.AllocateUninitializedArray<byte>((int)Math.Max(Math.Max(needed, 64), Math.Min(2L * _bytes.Length, 1 << 30)));

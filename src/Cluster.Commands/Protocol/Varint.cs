@@ -1,6 +1,7 @@
 using System.Numerics;
 using System.Runtime.CompilerServices;
 using System.Runtime.Intrinsics;
+using System.Runtime.Intrinsics.X86;
 
 namespace Cluster.Commands;
 
@@ -40,6 +41,13 @@ public static class Varint
     /// <summary>Changes the number at the offset. The later bytes move if its length changes.</summary>
     public static void AddToVarint(this ByteBuffer bytes, int offset, long added)
     {
+        ref byte lowest = ref bytes.Span[offset];
+        if ((lowest & 0x7f) + added is >= 0 and < 0x80)
+        {
+            lowest += (byte)added;
+            return;
+        }
+
         int end = offset, length = 0;
         ulong rest = (ulong)(Read(bytes.Span, ref end) + added);
         Span<byte> encoded = stackalloc byte[10];
@@ -52,11 +60,14 @@ public static class Varint
     public static int Skip(ReadOnlySpan<byte> from, int numbers)
     {
         int at = 0;
-        for (; from.Length - at >= 16; at += 16)
+        for (; numbers > 0 && from.Length >= 16 && at < from.Length; at += 16)
         {
-            int ends = 16 - BitOperations.PopCount(Vector128.Create(from[at..]).ExtractMostSignificantBits());
-            if (ends >= numbers) break;
-            numbers -= ends;
+            // The last sixteen bytes may overlap those before them.
+            int start = Math.Min(at, from.Length - 16);
+            uint ends = (~Vector128.Create(from[start..])).ExtractMostSignificantBits() >> (at - start);
+            if (BitOperations.PopCount(ends) < numbers) numbers -= BitOperations.PopCount(ends);
+            else if (Bmi2.IsSupported) return at + 1 + BitOperations.TrailingZeroCount(Bmi2.ParallelBitDeposit(1u << (numbers - 1), ends));
+            else break;
         }
 
         for (; numbers > 0; at++) numbers -= 1 - (from[at] >> 7);

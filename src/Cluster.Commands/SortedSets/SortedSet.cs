@@ -63,6 +63,15 @@ public readonly struct SortedSet(Keyspace keys, Collection collection)
     /// <summary>Keeps -0, which Redis shows in the result of a union or intersection.</summary>
     internal static double SignedScoreOf(Entry entry) => BinaryPrimitives.ReadDoubleLittleEndian(entry.Value);
 
+    internal static bool MovesMember(CommandArguments command) =>
+        command.Count >= 3 && (command.Is(0, "ZADD"u8) || command.Is(0, "ZREM"u8) || command.Is(0, "ZINCRBY"u8));
+
+    /// <summary>What such a command gives its last member, regardless of its options. Null if it removes it.</summary>
+    internal static double? LikelyScore(CommandArguments command, double? old) =>
+        command.Is(0, "ZREM"u8) || !DoubleText.TryParse(command[command.Count - 2], out double score) ? null
+        : command.Is(0, "ZINCRBY"u8) ? score + (old ?? 0)
+        : score;
+
     /// <summary>Leaves the tree alone.</summary>
     internal static void PutScore(HashTable table, scoped ReadOnlySpan<byte> member, double score)
     {
@@ -130,25 +139,20 @@ public readonly struct SortedSet(Keyspace keys, Collection collection)
 
     private static double WithoutNegativeZero(double score) => score == 0 ? 0 : score;
 
-    private static ulong Sortable(double score)
+    internal static ulong Sortable(double score)
     {
         ulong bits = BitConverter.DoubleToUInt64Bits(WithoutNegativeZero(score));
         return bits < SignBit ? bits | SignBit : ~bits;
     }
 
-    /// <summary>Looks only at the last member of the command, and not at its options.</summary>
     private void ExpectChange(CommandArguments command)
     {
-        bool removes = command.Is(0, "ZREM"u8), increments = command.Is(0, "ZINCRBY"u8);
-        if (command.Count < 3 || !(removes || increments || command.Is(0, "ZADD"u8))) return;
+        if (!MovesMember(command)) return;
         var member = command[command.Count - 1];
-        bool exists = TryScore(member, out double old);
-        double score = 0;
-        bool puts = !removes && DoubleText.TryParse(command[command.Count - 2], out score);
-        if (increments) score += old;
-        if (puts && exists && score == old) return;
-        if (exists) keys.Expected.Add(KeyOf(old, member));
-        if (puts) keys.Expected.Add(KeyOf(score, member));
+        double? old = TryScore(member, out double found) ? found : null, score = LikelyScore(command, old);
+        if (score == old) return;
+        if (old is not null) keys.Expected.Add(KeyOf(old.Value, member));
+        if (score is not null) keys.Expected.Add(KeyOf(score.Value, member));
     }
 
     /// <summary>Valid until the next key is built.</summary>

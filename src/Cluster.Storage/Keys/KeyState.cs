@@ -107,6 +107,17 @@ internal sealed class KeyState(ShardStoreOptions options) : IRecordReplay, IDisp
             CacheFor(hash, to)?.Move(NumberInCache, hash, from, to);
     }
 
+    /// <summary>Lets the processor fetch the keys' entries in the directory, and perhaps their copies in the cache.</summary>
+    public void Prefetch(ReadOnlySpan<KeyHash> keys, bool withCopies)
+    {
+        var cached = withCopies && Cache is not null ? keys : default;
+        foreach (ref readonly var hash in cached)
+            Cache!.PrefetchIndex(NumberInCache, hash);
+        Directory.Prefetch(keys);
+        foreach (ref readonly var hash in cached)
+            Cache!.PrefetchCopy(NumberInCache, hash);
+    }
+
     public KeyLookup Find(in KeyHash hash)
     {
         if (Overlay.TryFind(hash, out var pending))

@@ -53,12 +53,5 @@ public sealed partial class ShardStore
     /// <summary>
     /// Announces lookups and reads of heads, so that the processor waits for their memory once and not key by key. Owner only.
     /// </summary>
-    public void Prefetch(ReadOnlySpan<KeyHash> heads)
-    {
-        foreach (ref readonly var hash in heads)
-            _state.Cache?.PrefetchIndex(_state.NumberInCache, hash);
-        _state.Directory.Prefetch(heads);
-        foreach (ref readonly var hash in heads)
-            _state.Cache?.PrefetchCopy(_state.NumberInCache, hash);
-    }
+    public void Prefetch(ReadOnlySpan<KeyHash> heads) => _state.Prefetch(heads, withCopies: true);
 }

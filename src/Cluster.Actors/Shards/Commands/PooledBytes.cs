@@ -54,10 +54,10 @@ internal sealed class PooledBytes : IBufferWriter<byte>
 
     public void Truncate(int length) => Length = Math.Min(Length, length);
 
-    public void Reset()
+    public void Reset(int keepBytesMax = KeepBytesMax)
     {
         Length = 0;
-        if (_bytes.Length > KeepBytesMax) GiveBack();
+        if (_bytes.Length > keepBytesMax) GiveBack();
     }
 
     private void GiveBack()

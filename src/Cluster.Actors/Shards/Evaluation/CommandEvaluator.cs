@@ -33,7 +33,7 @@ internal sealed partial class CommandEvaluator
 
     public ReplyLimiter Limiter { get; init; }
 
-    public CommandPrefetch Prefetch => field ??= new CommandPrefetch(_store);
+    public CommandPrefetch Prefetch => field ??= new CommandPrefetch(_store, Keyspace);
 
     /// <summary>The shards of the cluster. A script may use only the keys of its own.</summary>
     public int Shards { get => _staged.Shards; init => _staged.Shards = value; }

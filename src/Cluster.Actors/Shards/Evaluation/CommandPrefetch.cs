@@ -8,12 +8,14 @@ namespace Cluster.Actors.Shards;
 /// Lets the processor fetch what the next data commands will read: first all their heads, then their pages level by level. It thus waits
 /// for memory a few times for all commands, and not for each. A wrong guess costs only time. Owned by the shard's actor.
 /// </summary>
-internal sealed class CommandPrefetch(ShardStore store)
+internal sealed class CommandPrefetch(ShardStore store, Keyspace keys)
 {
     public const int CommandsMax = ShardStore.PrefetchMax;
 
     private readonly CommandBatch?[] _batches = new CommandBatch?[CommandsMax];
     private readonly Guess[] _guesses = new Guess[CommandsMax];
+    private readonly OrderPreview _order = new(keys);
+    private readonly List<(int Guess, PageKey Bucket)> _moves = [];
     private readonly KeyHash[] _heads = new KeyHash[CommandsMax];
     private readonly (HeadPreview Tree, bool ToFirst)[] _descents = new (HeadPreview, bool)[CommandsMax];
 
@@ -55,6 +57,7 @@ internal sealed class CommandPrefetch(ShardStore store)
     {
         store.Expected.Clear();
         if (count > 1 && FetchHeads(count) is var heads && store.MayHavePages) FetchEnds(FetchPages(count, withTrees: heads > 1));
+        if (_moves.Count > 0) FetchPlaces();
         _batches.AsSpan(0, count).Clear();
     }
 
@@ -101,7 +104,10 @@ internal sealed class CommandPrefetch(ShardStore store)
 
             if (!head.HasBuckets || guess.Key + 1 == arguments.Count) continue;
             var member = arguments[head.IsOrdered ? arguments.Count - 1 : guess.Key + 1];
-            if (member.Length <= CollectionCache.EntryBytesMax) Expect(head.BucketOf(member));
+            if (member.Length > CollectionCache.EntryBytesMax) continue;
+            var bucket = head.BucketOf(member);
+            Expect(bucket);
+            if (head.IsOrdered && _order.Concerns(arguments)) _moves.Add((i, bucket));
         }
 
         store.Expected.Begin();
@@ -128,6 +134,21 @@ internal sealed class CommandPrefetch(ShardStore store)
             store.Expected.Begin();
             descents = deeper;
         }
+    }
+
+    /// <summary>Fetches the old and new places of members in the order of a sorted set.</summary>
+    [SkipLocalsInit]
+    private void FetchPlaces()
+    {
+        Span<byte> room = stackalloc byte[OrderPreview.BucketBytes];
+        for (int i = 0; i < _moves.Count; i++)
+        {
+            var (at, bucket) = _moves[i];
+            _order.Add(_batches[at]!.CallArguments(_guesses[at].Command), store.PeekCached(store.HashOf(bucket.Span), bucket.Span, room));
+        }
+
+        _order.Prefetch(_moves.Count);
+        _moves.Clear();
     }
 
     private void ExpectRoot(in HeadPreview tree)

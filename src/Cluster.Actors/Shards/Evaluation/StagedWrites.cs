@@ -18,6 +18,9 @@ internal sealed class StagedWrites(ShardStore store)
 
     private const int KeptMax = 1024;
 
+    /// <summary>Enough for a run of changes in a large sorted set.</summary>
+    private const int KeptBytesMax = 64 << 10;
+
     private readonly PooledBytes _bytes = new();
     private readonly List<KeyOperation> _operations = [];
 
@@ -49,7 +52,7 @@ internal sealed class StagedWrites(ShardStore store)
         HasStringOrDelete = false;
         _operations.Clear();
         _capacities.Clear();
-        _bytes.Reset();
+        _bytes.Reset(KeptBytesMax);
         if (_operations.Capacity <= KeptMax) _hashes.Clear();
         else (_hashes, _operations.Capacity, _capacities.Capacity) = (new(), 0, 0);
     }

@@ -167,22 +167,24 @@ internal unsafe struct KeyPage
         return -1;
     }
 
-    /// <summary>Prefetches the entries that may match the key, and the next free entry.</summary>
+    /// <summary>Prefetches the entries that may match the key, or else the next free entry.</summary>
     public static void PrefetchFor(KeyPage* page, in KeyHash hash)
     {
         var count = page->_count;
         var wanted = Vector128.Create(Tag(hash));
         var mask = Vector128.Create((byte)0x7f);
-        for (var start = 0; start < count; start += Vector128<byte>.Count)
+        var looked = Math.Min(count, 63);
+        ulong matches = 0;
+        for (var start = 0; start < looked; start += Vector128<byte>.Count)
+            matches |= (ulong)Vector128.Equals(Vector128.Load(Tags(page) + start) & mask, wanted).ExtractMostSignificantBits() << start;
+        matches &= (1UL << looked) - 1;
+        do
         {
-            var matches = Vector128.Equals(Vector128.Load(Tags(page) + start) & mask, wanted).ExtractMostSignificantBits();
-            if (matches != 0)
-                Sse.Prefetch0(Entry(page, start + BitOperations.TrailingZeroCount(matches)));
+            var entry = (byte*)Entry(page, Math.Min(count, BitOperations.TrailingZeroCount(matches)));
+            Sse.Prefetch0(entry);
+            Sse.Prefetch0(entry + EntryBytes - 1);
         }
-
-        var next = (byte*)Entry(page, count);
-        Sse.Prefetch0(next);
-        Sse.Prefetch0(next + EntryBytes - 1);
+        while ((matches &= matches - 1) != 0);
     }
 
     /// <summary>The number of entries with an expiry time. Writer only.</summary>

@@ -6,7 +6,7 @@ namespace Cluster.Storage.Keys;
 /// </summary>
 public sealed class ExpectedPages
 {
-    private const int CountMax = 64;
+    private const int CountMax = 128;
     private const int Lead = 4;
 
     private readonly KeyHash[] _hashes = new KeyHash[CountMax];

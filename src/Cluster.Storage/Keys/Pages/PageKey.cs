@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
+using System.Runtime.Intrinsics;
 
 namespace Cluster.Storage.Keys;
 
@@ -29,9 +30,9 @@ public struct PageKey
     public PageKey(PageOwner owner, uint number)
     {
         Span<byte> bytes = this;
-        BinaryPrimitives.WriteUInt64LittleEndian(bytes, Prefix);
-        owner.Write(bytes[PrefixBytes..]);
-        BinaryPrimitives.WriteUInt32LittleEndian(bytes[(PrefixBytes + PageOwner.Bytes)..], number);
+        // The stores are as wide as the loads that follow. Otherwise those would wait until all earlier stores have reached the cache.
+        Vector128.Create(LittleEndian(Prefix), LittleEndian((ulong)owner.Lsn)).AsByte().CopyTo(bytes);
+        BinaryPrimitives.WriteUInt64LittleEndian(bytes[(PrefixBytes + sizeof(long))..], owner.Number | ((ulong)number << 32));
     }
 
     [UnscopedRef]
@@ -51,6 +52,8 @@ public struct PageKey
         var kind = numbers >> 32 == MarkerNumber ? KeyHash.MarkerBit : KeyHash.PageBit;
         return new KeyHash(low, ((lsn | (companion << 23) | ((low ^ (companion << 26)) & (0xffUL << 56))) & ~KeyHash.HiddenBits) | kind);
     }
+
+    private static ulong LittleEndian(ulong bits) => BitConverter.IsLittleEndian ? bits : BinaryPrimitives.ReverseEndianness(bits);
 
     private static ulong Mix(ulong bits)
     {

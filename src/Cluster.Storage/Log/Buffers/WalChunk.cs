@@ -1,3 +1,5 @@
+using System.Runtime.Intrinsics.X86;
+
 namespace Cluster.Storage.Log;
 
 /// <summary>
@@ -12,6 +14,8 @@ internal sealed unsafe class WalChunk
 {
     /// <summary>The spacing of seek entries within a chunk.</summary>
     private const int SeekStepBytes = 4 << 10;
+
+    private const int PrefetchBytes = 2 << 10;
 
     private readonly NativeBlock _block;
     private readonly ChunkSeekEntry[] _seek;
@@ -60,6 +64,16 @@ internal sealed unsafe class WalChunk
     public byte* Address => _block.Address;
 
     public Span<byte> Span(int offset, int length) => new(_block.Address + offset, length);
+
+    /// <summary>
+    /// Keeps the next free bytes in the processor's cache, after that many were used. Otherwise the first lock after each append would wait
+    /// for their memory. Owner only.
+    /// </summary>
+    public void PrefetchFree(int used)
+    {
+        for (var at = Math.Max(0, PrefetchBytes - used); Sse.IsSupported && at < PrefetchBytes; at += 64)
+            Sse.Prefetch1(Address + Used + at);
+    }
 
     /// <summary>Makes the complete record at [start, end) visible to readers. Owner only, in LSN order.</summary>
     public void Publish(Lsn lsn, int start, int end, ulong digestBefore)

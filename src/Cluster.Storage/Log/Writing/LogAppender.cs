@@ -169,6 +169,7 @@ internal sealed unsafe class LogAppender(
         }
 
         chunk.Used = start + length;
+        chunk.PrefetchFree(length);
         batch.End = chunk.Used;
         batch.Count++;
         batch.Digest = Digest;

@@ -146,6 +146,30 @@ public sealed class DeepCollectionTests : PartTestKit
         Assert.Equal(":400", Run(["llen", "list"])[0]);
     }
 
+    [Fact]
+    public void Prefetching_for_a_kept_sorted_set_accepts_any_arguments_and_changes_no_rank()
+    {
+        var random = new Random(1);
+        string[] members = [.. Enumerable.Range(0, 1500).Select(_ => NewElement())];
+        Run(["zadd", "z", .. members.Index().SelectMany(x => new[] { Text(x.Index), x.Item })]);
+        CommitAll();
+        for (int rank = 0; rank < members.Length; rank++)
+        {
+            var batch = CommandBatch.Rent();
+            string[] words = ["", "nan", "-inf", "7", "xx", members[random.Next(members.Length)]];
+            foreach (string name in random.GetItems<string>(["zadd", "zrem", "zincrby", "eval"], 40))
+                TestClient.AddCall(batch, [name, "z", .. random.GetItems(words, random.Next(4))]);
+            _evaluator.Prefetch.Fetch(batch, 0, batch.Count);
+            Assert.Equal($":{rank}", Run(["zrank", "z", members[rank]])[0]);
+            batch.Release();
+        }
+
+        var move = CommandBatch.Rent();
+        TestClient.AddCall(move, ["zrem", "z", "m"]);
+        Assert.True(new OrderPreview(_evaluator.Keyspace).Concerns(move.CallArguments(0)));
+        move.Release();
+    }
+
     private static string Text(int number) => number.ToString(CultureInfo.InvariantCulture);
 
     private CommandEvaluator NewEvaluator() => new(Store, Node.Services.Hybrid, WritePolicy.Quorum);

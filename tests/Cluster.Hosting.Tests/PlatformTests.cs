@@ -15,9 +15,9 @@ public class PlatformTests
 
     private static readonly string[] Headers =
     [
-        "errno", "fcntl", "limits", "signal", "stddef", "stdio", "stdlib", "time", "unistd",
+        "errno", "fcntl", "limits", "sched", "signal", "stddef", "stdio", "stdlib", "time", "unistd",
         "sys/epoll", "sys/eventfd", "sys/file", "sys/mman", "sys/resource", "sys/socket", "sys/stat", "sys/syscall", "sys/uio",
-        "linux/futex", "linux/mman",
+        "sys/prctl", "linux/futex", "linux/io_uring", "linux/mman",
     ];
 
     private static readonly Type[] Types =
@@ -41,6 +41,8 @@ public class PlatformTests
         ["Terminate"] = "SIGTERM",
         ["NoSignal"] = "MSG_NOSIGNAL",
         ["Collapse"] = "MADV_COLLAPSE",
+        ["SetUpCall"] = "SYS_io_uring_setup",
+        ["EnterCall"] = "SYS_io_uring_enter",
         ["TryAgain"] = "EAGAIN",
         ["WaitPrivate"] = "FUTEX_WAIT_PRIVATE",
         ["WakePrivate"] = "FUTEX_WAKE_PRIVATE",
@@ -102,7 +104,17 @@ public class PlatformTests
         $"offsetof(timespec, tv_nsec) == {Marshal.OffsetOf(Named("TimeSpec"), "Nanoseconds")}",
         "sizeof(rlimit) == 16 && offsetof(rlimit, rlim_cur) == 0",
         "sizeof(struct statx) == 256 && offsetof(struct statx, stx_dev_minor) == offsetof(struct statx, stx_dev_major) + 4",
+        .. Fields("RingParameters", "io_uring_params",
+            "cq_entries", "flags", "sq_off.tail", "sq_off.array", "cq_off.head", "cq_off.tail", "cq_off.cqes"),
+        .. Fields("RingSubmission", "io_uring_sqe", "opcode", "fd", "addr", "len", "msg_flags", "user_data"),
+        .. Fields("RingCompletion", "io_uring_cqe", "user_data", "res"),
     ];
+
+    /// <param name="names">Those in C, in the order of our fields.</param>
+    private static IEnumerable<string> Fields(string ours, string theirs, params string[] names) => Named(ours).GetFields()
+        .Select((field, i) => $"offsetof({theirs}, {names[i]}) == {Marshal.OffsetOf(Named(ours), field.Name)}"
+            + $" && sizeof((({theirs}*)0)->{names[i]}) == {Marshal.SizeOf(field.FieldType)}")
+        .Append($"sizeof({theirs}) == {Marshal.SizeOf(Named(ours))}");
 
     /// <summary>The widths of result and parameters, one digit each. Linux passes variadic integers and pointers like any others.</summary>
     private static string Signature(MethodInfo method)

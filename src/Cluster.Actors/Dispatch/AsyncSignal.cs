@@ -15,6 +15,9 @@ public sealed class AsyncSignal(WorkLoop? loop = null, bool isUrgent = false) : 
     private ManualResetValueTaskSourceCore<bool> _core = new() { RunContinuationsAsynchronously = loop is null };
     private int _state;
 
+    /// <summary>What is posted in the signal's place. It must execute the signal. Only the waiter sets it, between its waits.</summary>
+    public SocketTransfer? Transfer { get; set; }
+
     public void Set()
     {
         while (true)
@@ -30,7 +33,7 @@ public sealed class AsyncSignal(WorkLoop? loop = null, bool isUrgent = false) : 
                     if (Interlocked.CompareExchange(ref _state, Idle, Waiting) != Waiting) break;
                     if (loop is null) _core.SetResult(true);
                     else if (isUrgent) loop.PostUrgent(this);
-                    else loop.Post(this);
+                    else loop.Post((IThreadPoolWorkItem?)Transfer ?? this);
                     return;
             }
         }

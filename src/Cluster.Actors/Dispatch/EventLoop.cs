@@ -16,11 +16,13 @@ namespace Cluster.Actors.Dispatch;
 /// </remarks>
 public sealed class EventLoop : WorkLoop, IDisposable
 {
+    public const string ThreadName = "event-loop";
+
     /// <summary>Readers, actors and writers. What they post waits for the next poll.</summary>
     private const int GenerationsPerPass = 3;
 
     /// <summary>Only a slow script or a large value makes a shard's turn this long.</summary>
-    private const long StuckMillis = 50;
+    private static readonly TimeSpan StuckAfter = TimeSpan.FromMilliseconds(50);
 
     /// <summary>After 1 ms of turns in one pass, the further ones run on other cores.</summary>
     private static readonly long TurnTicksMax = Stopwatch.Frequency / 1000;
@@ -49,6 +51,7 @@ public sealed class EventLoop : WorkLoop, IDisposable
     private readonly Queue<(IThreadPoolWorkItem Work, Kind Kind)> _urgent = new();
     private readonly Queue<IThreadPoolWorkItem> _clients = new();
     private readonly Queue<IThreadPoolWorkItem> _deferred = new();
+    private TransferBatch? _transfers;
     private long _deferredAt;
     private long _turnTicks;
     private long _pieces;
@@ -68,6 +71,8 @@ public sealed class EventLoop : WorkLoop, IDisposable
         Turn,
         Deferred,
     }
+
+    public override bool HasOtherWork => _clients.Count > 0 || !_posted.IsEmpty;
 
     private bool HasReady => _urgent.Count + _clients.Count > 0;
 
@@ -103,7 +108,7 @@ public sealed class EventLoop : WorkLoop, IDisposable
     public void ReplaceIfStuck()
     {
         long piece = Volatile.Read(ref _running);
-        if (piece != 0 && Environment.TickCount64 - Volatile.Read(ref _runningSince) >= StuckMillis) TryStartThread(replaced: piece);
+        if (piece != 0 && Stopwatch.GetElapsedTime(Volatile.Read(ref _runningSince)) >= StuckAfter) TryStartThread(replaced: piece);
     }
 
     /// <summary>Any thread. The loop moves to a new thread, which frees what libraries keep for the old one.</summary>
@@ -126,7 +131,7 @@ public sealed class EventLoop : WorkLoop, IDisposable
     {
         try
         {
-            new Thread(() => Run(replaced)) { IsBackground = true, Name = "event-loop" }.UnsafeStart();
+            new Thread(() => Run(replaced)) { IsBackground = true, Name = ThreadName }.UnsafeStart();
             return true;
         }
         catch (OutOfMemoryException)
@@ -157,6 +162,7 @@ public sealed class EventLoop : WorkLoop, IDisposable
         _hasEnded = true;
         Interlocked.MemoryBarrier();
         PassToThreadPool();
+        _transfers?.Dispose();
         _epoll.Dispose();
     }
 
@@ -171,7 +177,7 @@ public sealed class EventLoop : WorkLoop, IDisposable
             if (generation == 0 && _deferred.Count > 0 && (!HasReady || Stopwatch.GetTimestamp() - _deferredAt > DeferTicksMax))
                 while (_deferred.TryDequeue(out var work)) _urgent.Enqueue((work, Kind.Urgent));
             while (_urgent.TryDequeue(out var item))
-                if (!(item.Kind == Kind.Turn ? TryRunTurn(item.Work) : TryRun(item.Work))) return false;
+                if (!(item.Kind == Kind.Turn ? TryRunTurn(item.Work) : TryRun(item.Work, Stopwatch.GetTimestamp()))) return false;
             if (_clients.Count > 0 && !TryRunClients()) return false;
         }
 
@@ -190,14 +196,31 @@ public sealed class EventLoop : WorkLoop, IDisposable
 
     private bool TryRunClients()
     {
-        long until = Stopwatch.GetTimestamp() + ClientTicksMax;
+        long now = Stopwatch.GetTimestamp(), until = now + ClientTicksMax;
         while (_clients.TryDequeue(out var work))
         {
-            if (!TryRun(work)) return false;
-            if (Stopwatch.GetTimestamp() > until) break;
+            if (work is SocketTransfer { Result: SocketTransfer.NotMade } first && _clients.Count > 0) TransferFrom(first);
+            if (!TryRun(work, now)) return false;
+            if ((now = Stopwatch.GetTimestamp()) > until) break;
+            // Writers have posted their sends.
+            if (_clients.Count == 0) TakePosted();
         }
 
         return true;
+    }
+
+    /// <summary>Makes the calls of that transfer and of those that are close behind it.</summary>
+    private void TransferFrom(SocketTransfer first)
+    {
+        (_transfers ??= new TransferBatch(triesRing: true)).Add(first);
+        int seen = 0;
+        foreach (var work in _clients)
+        {
+            if (_transfers.IsFull || ++seen > 2 * IoRing.CallsMax) break;
+            if (work is SocketTransfer { Result: SocketTransfer.NotMade } next) _transfers.Add(next);
+        }
+
+        _transfers.Run();
     }
 
     private bool TryRunTurn(IThreadPoolWorkItem turn)
@@ -209,15 +232,15 @@ public sealed class EventLoop : WorkLoop, IDisposable
         }
 
         long start = Stopwatch.GetTimestamp();
-        if (!TryRun(turn)) return false;
+        if (!TryRun(turn, start)) return false;
         _turnTicks += Stopwatch.GetTimestamp() - start;
         return true;
     }
 
-    private bool TryRun(IThreadPoolWorkItem work)
+    private bool TryRun(IThreadPoolWorkItem work, long now)
     {
         long piece = ++_pieces;
-        _runningSince = Environment.TickCount64;
+        _runningSince = now;
         Volatile.Write(ref _running, piece);
         Execute(work);
         return TryClaim(piece);

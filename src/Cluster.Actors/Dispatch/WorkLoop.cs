@@ -18,6 +18,9 @@ public abstract class WorkLoop
     /// <summary>The loop that the calling thread runs.</summary>
     public static WorkLoop? Current { get => _current; protected set => _current = value; }
 
+    /// <summary>A hint for the running work: that of other clients waits behind it.</summary>
+    public abstract bool HasOtherWork { get; }
+
     /// <summary>Continues in the thread pool if the caller is on a loop. Work that may take long does this first.</summary>
     public static ConfiguredTaskAwaitable LeaveAsync() => LeaveIf(Current is not null);
 

@@ -14,7 +14,7 @@ internal sealed partial class RespConnection
     private long _orderedUntil;
 
     /// <summary>A command is not answered yet, and not because the client is slow to read. Any thread.</summary>
-    public bool OwesReply => Volatile.Read(ref _head) < Volatile.Read(ref _tail) && !_sink.IsFlushing;
+    public bool OwesReply => _sink.IsInBatch || (Volatile.Read(ref _head) < Volatile.Read(ref _tail) && !_sink.IsFlushing);
 
     private bool IsHeadComplete => _head < Volatile.Read(ref _tail) && _ring[_head % RoundsMax]!.IsComplete;
 
@@ -65,7 +65,8 @@ internal sealed partial class RespConnection
             if (IsHeadComplete && !_sink.IsFull) continue;
             // In one packet with the reply, so that a client's cache has dropped a key when its write returns.
             if (Volatile.Read(ref _pushes) is { Bytes: > 0 } caused) await SendPushesAsync(caused, flushes: false).ConfigureAwait(false);
-            await _sink.FlushAsync().ConfigureAwait(false);
+            await _sink.BeginFlushAsync().ConfigureAwait(false);
+            await _sink.EndFlushAsync().ConfigureAwait(false);
             WakeReaderForRoom();
         }
 

@@ -10,9 +10,11 @@ internal sealed class ReplySink(PipeWriter output, RespMetrics metrics)
 {
     public const int SliceBytes = 256 << 10;
 
+    private readonly IBatchedOutput? _batched = output as IBatchedOutput;
     private volatile bool _isClosed;
     private volatile bool _isFlushing;
     private int _flushes;
+    private long _batchedBytes;
 
     public IBufferWriter<byte> Buffer => output;
 
@@ -23,6 +25,9 @@ internal sealed class ReplySink(PipeWriter output, RespMetrics metrics)
 
     /// <summary>The writer waits for the client to read.</summary>
     public bool IsFlushing => _isFlushing;
+
+    /// <summary>Replies wait for those of other clients. Any thread.</summary>
+    public bool IsInBatch => Volatile.Read(ref _batchedBytes) > 0;
 
     public int Flushes => Volatile.Read(ref _flushes);
 
@@ -50,6 +55,24 @@ internal sealed class ReplySink(PipeWriter output, RespMetrics metrics)
             output.Write(bytes.Span.Slice(at, Math.Min(SliceBytes, bytes.Length - at)));
             if (IsFull) await FlushAsync().ConfigureAwait(false);
         }
+    }
+
+    /// <summary>The first half of a flush that may share a system call with other clients. In one method, it would allocate.</summary>
+    public ValueTask BeginFlushAsync()
+    {
+        long bytes = output.UnflushedBytes;
+        if (Unconfirmed is not null || _isClosed || _batched is null || !_batched.TrySendInBatch(out var sent)) return default;
+        _batchedBytes = bytes;
+        return sent;
+    }
+
+    public ValueTask EndFlushAsync()
+    {
+        if (_batchedBytes == 0) return FlushAsync();
+        metrics.Sent(_batchedBytes - output.UnflushedBytes);
+        _batchedBytes = 0;
+        _flushes++;
+        return output.UnflushedBytes > 0 ? FlushAsync() : default;
     }
 
     public async ValueTask FlushAsync()

@@ -25,7 +25,7 @@ internal sealed class LoopConnection : DefaultConnectionContext, IDuplexPipe, IP
         (_socket, _loop) = (socket, loop);
         (socket.NoDelay, socket.Blocking) = (true, false);
         (LocalEndPoint, RemoteEndPoint) = (socket.LocalEndPoint, socket.RemoteEndPoint);
-        (_input, _output) = (new SocketInput(socket.SafeHandle, loop), new SocketOutput(socket.SafeHandle));
+        (_input, _output) = (new SocketInput(socket.SafeHandle, loop), new SocketOutput(socket.SafeHandle, loop));
         Transport = this;
         Features.Set<WorkLoop>(loop);
         _key = loop.Add(socket.SafeHandle, this);

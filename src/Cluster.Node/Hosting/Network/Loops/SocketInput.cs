@@ -7,7 +7,8 @@ using Cluster.Actors.Dispatch;
 namespace Cluster.Node.Hosting;
 
 /// <summary>
-/// The input of a <see cref="LoopConnection"/>. A read is one call of recv and may return no bytes. Its reader must consume all of them.
+/// The input of a <see cref="LoopConnection"/>. A read may return no bytes. Its reader must consume all that it returns.
+/// While the reads are short, the loop makes the call of one that has waited.
 /// Invariant: while the socket may hold input or its end, the signal is set or an edge is still to come.
 /// </summary>
 internal sealed class SocketInput(SafeSocketHandle socket, WorkLoop loop) : PipeReader, IValueTaskSource<ReadResult>
@@ -19,6 +20,8 @@ internal sealed class SocketInput(SafeSocketHandle socket, WorkLoop loop) : Pipe
     private int _length;
     private int _isCanceled;
     private volatile bool _isExceptional;
+
+    private SocketTransfer Transfer => field ??= new SocketTransfer(socket, sends: false, then: _readable);
 
     public void OnEvent(uint flags)
     {
@@ -38,9 +41,9 @@ internal sealed class SocketInput(SafeSocketHandle socket, WorkLoop loop) : Pipe
 
     public override void AdvanceTo(SequencePosition consumed, SequencePosition examined)
     {
-        if (_buffer is null) return;
-        if (consumed.GetInteger() != _length) throw new InvalidOperationException("the reader must consume all that it has read");
-        ArrayPool<byte>.Shared.Return(_buffer);
+        if (_length > 0 && consumed.GetInteger() != _length)
+            throw new InvalidOperationException("the reader must consume all that it has read");
+        if (_buffer is not null) ArrayPool<byte>.Shared.Return(_buffer);
         _buffer = null;
     }
 
@@ -66,17 +69,20 @@ internal sealed class SocketInput(SafeSocketHandle socket, WorkLoop loop) : Pipe
     private ReadResult Receive()
     {
         bool isCanceled = Volatile.Read(ref _isCanceled) == 1 && Interlocked.Exchange(ref _isCanceled, 0) == 1;
-        byte[] buffer = ArrayPool<byte>.Shared.Rent(BufferBytes);
-        _length = SocketCalls.Receive(socket, buffer);
-        if (_length > 0)
+        int last = Transfer.TakeResult();
+        var bytes = last > 0 ? Transfer.Bytes : default;
+        // A canceled read returns what had arrived by its cancellation.
+        if (last is SocketTransfer.NotMade or SocketTransfer.BytesMax || (isCanceled && last is not (0 or SocketCalls.Failed)))
         {
-            if (_length == buffer.Length || _isExceptional) _readable.Set();
-            return new ReadResult(new ReadOnlySequence<byte>(_buffer = buffer, 0, _length), isCanceled, isCompleted: false);
+            bytes.CopyTo(_buffer = ArrayPool<byte>.Shared.Rent(BufferBytes));
+            last = SocketCalls.Receive(socket, _buffer.AsSpan(bytes.Length..BufferBytes));
+            bytes = _buffer.AsMemory(0, bytes.Length + Math.Max(0, last));
         }
 
-        ArrayPool<byte>.Shared.Return(buffer);
-        if (_length == SocketCalls.WouldBlock) return new ReadResult(default, isCanceled, isCompleted: false);
-        _readable.Set();
-        return new ReadResult(default, isCanceled, isCompleted: true);
+        _length = bytes.Length;
+        _readable.Transfer = _length < SocketTransfer.BytesMax ? Transfer : null;
+        bool hasEnded = last is 0 or SocketCalls.Failed;
+        if (hasEnded || _length == BufferBytes || (last > 0 && _isExceptional)) _readable.Set();
+        return new ReadResult(new ReadOnlySequence<byte>(bytes), isCanceled, isCompleted: hasEnded && _length == 0);
     }
 }

@@ -1,7 +1,9 @@
 using System.Buffers;
 using System.IO.Pipelines;
 using System.Net.Sockets;
+using System.Threading.Tasks.Sources;
 using Cluster.Actors.Dispatch;
+using Cluster.Node.Resp;
 
 namespace Cluster.Node.Hosting;
 
@@ -9,11 +11,13 @@ namespace Cluster.Node.Hosting;
 /// The output of a <see cref="LoopConnection"/>. A flush sends on the caller's thread, and ends when the kernel has all bytes.
 /// One that has to wait for the client goes on in the thread pool.
 /// </summary>
-internal sealed class SocketOutput(SafeSocketHandle socket) : PipeWriter
+internal sealed class SocketOutput(SafeSocketHandle socket, WorkLoop loop)
+    : PipeWriter, IBatchedOutput, IValueTaskSource, IThreadPoolWorkItem
 {
     private const int SmallestBytes = 4096;
 
     private readonly AsyncSignal _writable = new();
+    private ManualResetValueTaskSourceCore<bool> _batched;
     private byte[] _buffer = [];
     private int _sent;
     private int _written;
@@ -23,6 +27,8 @@ internal sealed class SocketOutput(SafeSocketHandle socket) : PipeWriter
     public override bool CanGetUnflushedBytes => true;
 
     public override long UnflushedBytes => _written - _sent;
+
+    private SocketTransfer Transfer => field ??= new SocketTransfer(socket, sends: true, then: this);
 
     public void OnEvent(uint flags)
     {
@@ -41,6 +47,18 @@ internal sealed class SocketOutput(SafeSocketHandle socket) : PipeWriter
         return TrySend() ? new ValueTask<FlushResult>(new FlushResult(isCanceled: false, _isBroken)) : SendLaterAsync();
     }
 
+    public bool TrySendInBatch(out ValueTask sent)
+    {
+        sent = default;
+        if (_isBroken || UnflushedBytes is 0 or > SocketTransfer.BytesMax || WorkLoop.Current != loop || !loop.HasOtherWork) return false;
+        Transfer.Assign(_buffer.AsSpan(_sent.._written));
+        Release();
+        _batched.Reset();
+        sent = new ValueTask(this, _batched.Version);
+        loop.Post(Transfer);
+        return true;
+    }
+
     public override void CancelPendingFlush()
     {
         Volatile.Write(ref _isCanceled, 1);
@@ -52,6 +70,22 @@ internal sealed class SocketOutput(SafeSocketHandle socket) : PipeWriter
     {
         if (!TrySend()) Release();
     }
+
+    /// <summary>After a failure the bytes are unflushed too, so that their flush reports it.</summary>
+    void IThreadPoolWorkItem.Execute()
+    {
+        int sent = Transfer.TakeResult();
+        _isBroken = sent == SocketCalls.Failed;
+        if (sent < Transfer.Bytes.Length) this.Write(Transfer.Bytes.Span[Math.Max(0, sent)..]);
+        _batched.SetResult(true);
+    }
+
+    void IValueTaskSource.GetResult(short token) => _batched.GetResult(token);
+
+    ValueTaskSourceStatus IValueTaskSource.GetStatus(short token) => _batched.GetStatus(token);
+
+    void IValueTaskSource.OnCompleted(Action<object?> continuation, object? state, short token, ValueTaskSourceOnCompletedFlags flags) =>
+        _batched.OnCompleted(continuation, state, token, flags);
 
     private async ValueTask<FlushResult> SendLaterAsync()
     {

@@ -1,10 +1,10 @@
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
 
-namespace Cluster.Node.Hosting;
+namespace Cluster.Actors.Dispatch;
 
 /// <summary>Linux's recv and send for a socket that never blocks. The layers of <see cref="Socket"/> add a twentieth to a read.</summary>
-internal static unsafe partial class SocketCalls
+public static unsafe partial class SocketCalls
 {
     public const int WouldBlock = -1;
 
@@ -39,7 +39,7 @@ internal static unsafe partial class SocketCalls
         return count >= 0 ? count : error == TryAgain ? WouldBlock : Failed;
     }
 
-    private static bool TryAddReference(SafeSocketHandle socket)
+    internal static bool TryAddReference(SafeSocketHandle socket)
     {
         bool isAdded = false;
         try

@@ -38,6 +38,7 @@ internal static class NodeVerb
         var running = host.RunAsync(signals.Asked);
         await Task.WhenAny(running, host.Ready).ConfigureAwait(false);
         using var idleMemory = IdleMemory.Start();
+        using var affinity = loaded.Settings.LoopAffinity ? LoopAffinity.Start() : null;
         return await running.ConfigureAwait(false);
     }
 }

@@ -107,6 +107,8 @@ public sealed record ClusterSettings
 
     public required bool AllowInsecure { get; init; }
 
+    public required bool LoopAffinity { get; init; }
+
     public required Endpoint Resp { get; init; }
 
     public required SharedSecrets RespPassword { get; init; }

@@ -140,6 +140,7 @@ public static class SettingsLoader
             Tls = Tls(reader),
             EnableSsl = reader.Switch(EnableSslKey) | reader.Text("cluster.tls.certificate").Length > 0,
             AllowInsecure = reader.Switch("cluster.allow-insecure"),
+            LoopAffinity = reader.Switch("cluster.loop-affinity"),
             Resp = new Endpoint(reader.Text("cluster.resp.host"), reader.Port("cluster.resp.port")),
             RespPassword = ClientSettings.Passwords(reader),
             AclFile = PathOf(reader.Text(ClientSettings.AclFileKey)),

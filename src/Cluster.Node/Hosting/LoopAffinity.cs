@@ -1,0 +1,108 @@
+using System.Diagnostics;
+using System.Globalization;
+using System.Runtime.InteropServices;
+using Cluster.Actors.Dispatch;
+using Cluster.Storage.Files;
+
+namespace Cluster.Node.Hosting;
+
+/// <summary>
+/// On a machine with two cores, holds a busy event loop on the core that completes the disk's requests. Linux wakes the writers there, so
+/// a sync needs no wake-up across cores, and the other core is left to clients and merges (docs/decisions/0002-threads-of-a-write.md).
+/// Whatever the kernel refuses or hides here costs only speed. Not for embedded nodes.
+/// </summary>
+internal sealed partial class LoopAffinity : IDisposable
+{
+    private const ulong BothCores = 0b11;
+
+    private static readonly TimeSpan BusyInterval = TimeSpan.FromMilliseconds(250), IdleInterval = TimeSpan.FromSeconds(1);
+
+    private readonly TaskCompletionSource _stopped = new();
+    private readonly AffinityPolicy _policy = new();
+    private Sample _last;
+
+    /// <summary>0 while no thread is held.</summary>
+    private int _heldThread;
+
+    private LoopAffinity() => new Thread(Run) { IsBackground = true, Name = "loop-affinity" }.Start();
+
+    /// <summary>Totals. <paramref name="Thread"/> is 0 if there is no sample.</summary>
+    private readonly record struct Sample(int Thread, TimeSpan Ran, TimeSpan Waited, (uint First, uint Second) Completions);
+
+    /// <summary>Returns null on other machines.</summary>
+    public static LoopAffinity? Start() => CoresOfProcess() == BothCores ? new LoopAffinity() : null;
+
+    public void Dispose() => _stopped.TrySetResult();
+
+    /// <summary>The mask of the core with nine tenths of the completions, or 0. A disk with a queue for each core has none.</summary>
+    internal static ulong CoreOfDisk(uint first, uint second) => first / 9 > second ? 1UL : second / 9 > first ? 2UL : 0;
+
+    private static ulong CoresOfProcess() => sched_getaffinity(Environment.ProcessId, sizeof(ulong), out ulong cores) == 0 ? cores : 0;
+
+    private static string[] Words(string? line) => line?.Split(' ', StringSplitOptions.RemoveEmptyEntries) ?? [];
+
+    private static long Number(string text) => long.Parse(text, CultureInfo.InvariantCulture);
+
+    private static bool IsLoop(string task) => Directory.Exists(task) && File.ReadAllText(task + "/comm") == EventLoop.ThreadName + "\n";
+
+    private static string TaskOf(int thread) => FormattableString.Invariant($"/proc/self/task/{thread}");
+
+    private void Run()
+    {
+        var (at, total, busyAt) = (Stopwatch.GetTimestamp(), DiskCounters.Syncs, (long?)null);
+        while (!_stopped.Task.Wait(busyAt is null ? IdleInterval : BusyInterval))
+        {
+            var (elapsed, syncs) = (Stopwatch.GetElapsedTime(at), DiskCounters.Syncs - total);
+            (at, total) = (Stopwatch.GetTimestamp(), total + syncs);
+            if (syncs >= AffinityPolicy.SyncsPerSecondMin * elapsed.TotalSeconds) busyAt = at;
+            else if (Stopwatch.GetElapsedTime(busyAt ?? at) > AffinityPolicy.Patience) busyAt = null;
+            var now = busyAt is not null && CoresOfProcess() == BothCores ? Measure() : default;
+            bool isComparable = now.Thread != 0 && now.Thread == _last.Thread;
+            if (isComparable) _policy.Observe(elapsed, syncs, now.Ran - _last.Ran, now.Waited - _last.Waited);
+            if (!isComparable || !_policy.Holds) Release();
+            else if (_heldThread == 0) Hold(now);
+            _last = now;
+        }
+
+        Release();
+    }
+
+    private void Hold(in Sample now)
+    {
+        ulong core = CoreOfDisk(now.Completions.First - _last.Completions.First, now.Completions.Second - _last.Completions.Second);
+        if (core != 0 && sched_setaffinity(now.Thread, sizeof(ulong), core) == 0) _heldThread = now.Thread;
+    }
+
+    /// <summary>The number of a thread that has ended may be another process's by now.</summary>
+    private void Release()
+    {
+        if (_heldThread != 0 && Directory.Exists(TaskOf(_heldThread))) _ = sched_setaffinity(_heldThread, sizeof(ulong), CoresOfProcess());
+        _heldThread = 0;
+    }
+
+    private Sample Measure()
+    {
+        try
+        {
+            string? task = IsLoop(TaskOf(_last.Thread))
+                ? TaskOf(_last.Thread)
+                : Directory.GetDirectories("/proc/self/task").LastOrDefault(IsLoop);
+            string? disk = File.ReadLines("/proc/softirqs").FirstOrDefault(line => line.Contains("BLOCK:", StringComparison.Ordinal));
+            if (task is null || Words(disk) is not [_, var first, var second, ..]) return default;
+            if (Words(File.ReadAllText(task + "/schedstat")) is not [var ran, var waited, ..]) return default;
+            return new Sample(
+                (int)Number(Path.GetFileName(task)), new TimeSpan(Number(ran) / TimeSpan.NanosecondsPerTick),
+                new TimeSpan(Number(waited) / TimeSpan.NanosecondsPerTick), ((uint)Number(first), (uint)Number(second)));
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or FormatException)
+        {
+            return default; // The thread has ended, or a sandbox has other files. The loop is released.
+        }
+    }
+
+    [LibraryImport("libc")]
+    private static partial int sched_getaffinity(int thread, nint bytes, out ulong cores);
+
+    [LibraryImport("libc")]
+    private static partial int sched_setaffinity(int thread, nint bytes, in ulong cores);
+}

@@ -74,8 +74,6 @@ public sealed class ShardLog
     /// <summary>Last record of the newest sealed segment; none if there is no such segment. Any thread.</summary>
     internal Lsn SealedThrough => _writer.SealedThrough;
 
-    internal IStorageLane Lane => _writer.Lane;
-
     /// <summary>Oldest first. Any thread.</summary>
     internal Segment[] Segments => _segments.Current;
 
@@ -324,7 +322,11 @@ public sealed class ShardLog
             _options.Environment.Files.Delete(Path.Combine(_options.Folder, new SegmentName(oldest.First, oldest.Last).HintName));
             _options.Environment.Files.Delete(oldest.Path);
             _options.Environment.Files.SyncFolder(_options.Folder);
+            // On a full disk the writes wait for that space anyway.
+            var closesLater = Stall is null && Shortage is null && oldest.TryAcquire();
             _segments.Remove(oldest);
+            if (closesLater)
+                _options.Environment.Scheduler.AssignHousekeeping().Schedule(new SegmentCloser(oldest));
             _options.Environment.CrashPoints.Reached("release.unlinked");
         }
     })));

@@ -328,11 +328,19 @@ public sealed partial class ShardStore : IDisposable
     {
         if (!_closing.Begins(done))
             return;
-        _hints?.Stop();
-        if (_merge is { } merge)
-            merge.Stop(() => Log.Close(_closing.End));
+        _merge?.Stop();
+        if (_hints is { } hints)
+            hints.Stop(CloseAfterMerge);
         else
-            Log.Close(_closing.End);
+            CloseAfterMerge();
+
+        void CloseAfterMerge()
+        {
+            if (_merge is { } merge)
+                merge.Stop(() => Log.Close(_closing.End));
+            else
+                Log.Close(_closing.End);
+        }
     }
 
     /// <summary>Frees the unmanaged memory. Call it after <see cref="Close"/>, or alone to model a crash. Later lookups throw.</summary>

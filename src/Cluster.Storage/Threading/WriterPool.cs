@@ -1,13 +1,14 @@
 namespace Cluster.Storage.Log;
 
 /// <summary>
-/// The writer threads of a node. Participants are assigned round-robin. One more thread, started on first use, runs background work.
+/// The writer threads of a node. Participants are assigned round-robin. Two more threads, started on first use, run background work.
 /// </summary>
 public sealed class WriterPool : IStorageScheduler, IDisposable
 {
     private readonly WriterLane[] _lanes;
     private readonly Lock _gate = new();
     private WriterLane? _background;
+    private WriterLane? _housekeeping;
     private int _next = -1;
 
     public WriterPool(int threads = 2)
@@ -26,11 +27,18 @@ public sealed class WriterPool : IStorageScheduler, IDisposable
             return _background ??= new WriterLane("storage-background", isUrgent: false);
     }
 
+    public IStorageLane AssignHousekeeping()
+    {
+        lock (_gate)
+            return _housekeeping ??= new WriterLane("storage-housekeeping", isUrgent: false);
+    }
+
     /// <summary>Stops the threads after their current rounds. Close the logs first.</summary>
     public void Dispose()
     {
         _background?.Dispose();
         foreach (var lane in _lanes)
             lane.Dispose();
+        _housekeeping?.Dispose();
     }
 }

@@ -11,13 +11,14 @@ internal sealed class DiskThreads : IStorageScheduler, IBlockingWorkers
     private readonly NodeProcess _process;
     private readonly Lane[] _lanes;
     private readonly Lane _background;
+    private readonly Lane _housekeeping;
     private int _assigned;
 
     public DiskThreads(SimulatedWorld world, NodeProcess process)
     {
         (_world, _process) = (world, process);
         _lanes = [new Lane(this), new Lane(this)];
-        _background = new Lane(this);
+        (_background, _housekeeping) = (new Lane(this), new Lane(this));
     }
 
     private SimulatedDisk Disk => _process.Node.Disk;
@@ -25,6 +26,8 @@ internal sealed class DiskThreads : IStorageScheduler, IBlockingWorkers
     public IStorageLane Assign() => _lanes[_assigned++ % _lanes.Length];
 
     public IStorageLane AssignBackground() => _background;
+
+    public IStorageLane AssignHousekeeping() => _housekeeping;
 
     public bool TryRun(IBlockingWork work)
     {

@@ -14,9 +14,14 @@ public sealed class ManualScheduler(ManualTimeProvider time) : IStorageScheduler
     /// <summary>True if a participant is waiting for a round or is between write and sync.</summary>
     public bool HasWork => _waiting.Count > 0 || _written.Count > 0;
 
+    /// <summary>If set, housekeeping runs only in the rounds of that scheduler.</summary>
+    public ManualScheduler? Housekeeping { get; set; }
+
     public IStorageLane Assign() => this;
 
     public IStorageLane AssignBackground() => this;
+
+    public IStorageLane AssignHousekeeping() => Housekeeping ?? this;
 
     public void Schedule(IStorageParticipant participant)
     {

@@ -3,9 +3,9 @@ using Cluster.Storage.Log;
 namespace Cluster.Storage.Keys.Hints;
 
 /// <summary>
-/// Writes the missing hints of sealed, fully committed segments, oldest first. Works in small steps with pauses, so that it does not delay
-/// commits. Runs on the log's lane, so that it stops before the log closes. A hint that fails (no space, a read error) is left until the
-/// next open. The owner calls Offer and Stop; everything else runs on the lane.
+/// Writes the missing hints of sealed, fully committed segments, oldest first. Works in small steps with pauses on the housekeeping
+/// lane, so that no commit waits for it. A hint that fails (no space, a read error) is left until the next open. The store closes its log
+/// after <see cref="Stop"/> completes. The owner calls Offer and Stop; everything else runs on the lane.
 /// </summary>
 internal sealed class HintBuilder : IStorageParticipant
 {
@@ -17,7 +17,11 @@ internal sealed class HintBuilder : IStorageParticipant
     private readonly ShardStoreOptions _options;
     private readonly ShardLog _log;
     private readonly KeyDirectory _directory;
-    private readonly IStorageLane _lane;
+
+    /// <summary>Null until a segment has been sealed, so that a small node needs no thread for it.</summary>
+    private IStorageLane? _lane;
+
+    private Action? _whenEnded;
     private long _commit;
     private long _done;
     private long _seenCommit;
@@ -34,7 +38,6 @@ internal sealed class HintBuilder : IStorageParticipant
         _log = log;
         _directory = directory;
         _done = done.Value;
-        _lane = log.Lane;
     }
 
     /// <summary>Every segment up to this LSN has a hint or was skipped. Any thread.</summary>
@@ -45,14 +48,23 @@ internal sealed class HintBuilder : IStorageParticipant
     {
         if (_log.SealedThrough.Value <= Volatile.Read(ref _done))
             return;
+        _lane ??= _options.Log.Environment.Scheduler.AssignHousekeeping();
         Volatile.Write(ref _commit, commit.Value);
         Wake();
     }
 
-    /// <summary>Cancels the work in progress. The owner calls it before closing the log.</summary>
-    public void Stop()
+    /// <summary>Cancels the work in progress. <paramref name="ended"/> runs once it no longer touches the shard's folder.</summary>
+    public void Stop(Action? ended = null)
     {
         Volatile.Write(ref _stopped, true);
+        if (_lane is null)
+        {
+            ended?.Invoke();
+            return;
+        }
+
+        if (ended is not null)
+            Volatile.Write(ref _whenEnded, ended);
         _lane.Schedule(this);
     }
 
@@ -63,10 +75,11 @@ internal sealed class HintBuilder : IStorageParticipant
             if (Volatile.Read(ref _stopped) || !Work())
             {
                 Rest();
+                Interlocked.Exchange(ref _whenEnded, null)?.Invoke();
                 return;
             }
 
-            _lane.ScheduleAfter(this, Pause);
+            _lane!.ScheduleAfter(this, Pause);
         }
         catch (Exception error) when (error is StorageException)
         {
@@ -83,7 +96,7 @@ internal sealed class HintBuilder : IStorageParticipant
     private void Wake()
     {
         if (!Volatile.Read(ref _stopped) && Interlocked.CompareExchange(ref _idle, 0, 1) == 1)
-            _lane.Schedule(this);
+            _lane!.Schedule(this);
     }
 
     private void Rest()
@@ -105,12 +118,14 @@ internal sealed class HintBuilder : IStorageParticipant
         _job ??= Next();
         if (_job is null)
             return false;
-        if (!_job.Piece())
-        {
-            Volatile.Write(ref _done, _job.Segment.Last.Value);
-            _job = null;
-        }
-
+        if (_job.Piece())
+            return true;
+        var segment = _job.Segment;
+        _job = null;
+        Volatile.Write(ref _done, segment.Last.Value);
+        // A release has deleted the hint too early. The next open deletes one that both miss.
+        if (!_log.Segments.Contains(segment))
+            _options.Log.Environment.Files.Delete(Path.Combine(_options.Log.Folder, new SegmentName(segment.First, segment.Last).HintName));
         return true;
     }
 

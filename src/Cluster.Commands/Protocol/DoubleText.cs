@@ -86,6 +86,9 @@ public static class DoubleText
     {
         Span<byte> text = stackalloc byte[LengthMax];
         value.TryFormat(text, out int length, "R", CultureInfo.InvariantCulture);
+        // The next lower number is closer to a power of two than the next higher. For two of them .NET's digits read back as that one.
+        if (double.IsPow2(value) && double.Parse(text[..length], Styles, CultureInfo.InvariantCulture) != value)
+            value.TryFormat(text, out length, "G17", CultureInfo.InvariantCulture);
         text = text[..length];
         scale = 0;
         if (text.IndexOf((byte)'E') is >= 0 and var mark)

@@ -27,18 +27,28 @@ public sealed class WriterPool : IStorageScheduler, IDisposable
             return _background ??= new WriterLane("storage-background", isUrgent: false);
     }
 
+    /// <summary>It is called while shards serve. At the process's limit of threads, a lane that exists takes the work.</summary>
     public IStorageLane AssignHousekeeping()
     {
         lock (_gate)
-            return _housekeeping ??= new WriterLane("storage-housekeeping", isUrgent: false);
+        {
+            try
+            {
+                return _housekeeping ??= new WriterLane("storage-housekeeping", isUrgent: false);
+            }
+            catch (OutOfMemoryException)
+            {
+                return _background ?? _lanes[0];
+            }
+        }
     }
 
     /// <summary>Stops the threads after their current rounds. Close the logs first.</summary>
     public void Dispose()
     {
+        _housekeeping?.Dispose();
         _background?.Dispose();
         foreach (var lane in _lanes)
             lane.Dispose();
-        _housekeeping?.Dispose();
     }
 }

@@ -126,6 +126,9 @@ public sealed class ShardLog
     /// <summary>Bytes appended since the log was opened, written or not. Owner only.</summary>
     public long AppendedBytes => _appender.LaidOutBytes;
 
+    /// <summary>The part of <see cref="AppendedBytes"/> that is in files. Any thread.</summary>
+    internal long WrittenBytes => _writer.FlushedBytes;
+
     /// <summary>Owner only.</summary>
     public long UnflushedBytes => _appender.LaidOutBytes - _writer.FlushedBytes;
 

@@ -38,8 +38,8 @@ public sealed partial class ShardStore : IDisposable
         Log = log;
         _state = state;
         _files = new ValueFiles(log, state.DataFiles);
-        _hints = options.Hints ? new HintBuilder(options, log, state.Directory, state.HintedThrough) : null;
         _merge = options.Merge.Enabled ? new MergeWorker(options, log, state) : null;
+        _hints = options.Hints ? new HintBuilder(options, log, state.Directory, _merge, state.HintedThrough) : null;
     }
 
     /// <summary>Recovers or creates the shard. Blocks on the disk, so never call it on a dispatcher.</summary>

@@ -1,3 +1,4 @@
+using Cluster.Storage.Keys.Merge;
 using Cluster.Storage.Log;
 
 namespace Cluster.Storage.Keys.Hints;
@@ -17,6 +18,7 @@ internal sealed class HintBuilder : IStorageParticipant
     private readonly ShardStoreOptions _options;
     private readonly ShardLog _log;
     private readonly KeyDirectory _directory;
+    private readonly MergeWorker? _merge;
 
     /// <summary>Null until a segment has been sealed, so that a small node needs no thread for it.</summary>
     private IStorageLane? _lane;
@@ -32,11 +34,12 @@ internal sealed class HintBuilder : IStorageParticipant
 
     /// <param name="directory">Provides the key count.</param>
     /// <param name="done">The segments up to this LSN were restored from their hints.</param>
-    public HintBuilder(ShardStoreOptions options, ShardLog log, KeyDirectory directory, Lsn done)
+    public HintBuilder(ShardStoreOptions options, ShardLog log, KeyDirectory directory, MergeWorker? merge, Lsn done)
     {
         _options = options;
         _log = log;
         _directory = directory;
+        _merge = merge;
         _done = done.Value;
     }
 
@@ -72,14 +75,15 @@ internal sealed class HintBuilder : IStorageParticipant
     {
         try
         {
-            if (Volatile.Read(ref _stopped) || !Work())
+            var waits = _job is null && _merge is { IsLogShortLived: true };
+            if (Volatile.Read(ref _stopped) || !(waits || Work()))
             {
                 Rest();
                 Interlocked.Exchange(ref _whenEnded, null)?.Invoke();
                 return;
             }
 
-            _lane!.ScheduleAfter(this, Pause);
+            _lane!.ScheduleAfter(this, waits ? MergePolicy.Fresh : Pause);
         }
         catch (Exception error) when (error is StorageException)
         {

@@ -18,11 +18,18 @@ internal sealed class MergePolicy(MergeOptions options, ShardLog log, KeyState s
     /// <summary>A merge waits only while this many portions fit on the disk. Otherwise its garbage could stop writes.</summary>
     private const int AmplePortions = 8;
 
+    /// <summary>A merge in a small shard waits for the log of this many seconds.</summary>
+    private const int GatheredSeconds = 10;
+
+    /// <summary>Bounds the log that an opening reads without hints, in sizes of a data file.</summary>
+    private const int ShortLivedFilesMax = 3;
+
     /// <summary>How long the computed pressure is cached.</summary>
     public static readonly TimeSpan Fresh = TimeSpan.FromMilliseconds(200);
 
+    private readonly WriteRate _rate = new(time);
     private long _measuredAt;
-    private Lsn _measuredCommit;
+    private long _shortLivedUntil = long.MinValue;
     private double _pressure;
 
     /// <summary>A merge of normal size does not fit on the disk. The smallest one is planned, which frees space for the next.</summary>
@@ -31,8 +38,11 @@ internal sealed class MergePolicy(MergeOptions options, ShardLog log, KeyState s
     /// <summary>A merge of the log that begins at or below this LSN takes all data files (<see cref="MergeJob.NeedsOlder"/>).</summary>
     public Lsn TakesAllFilesThrough { get; set; }
 
-    /// <summary>A merge of the log is due, but waits for more of it or for a pause of the writes.</summary>
+    /// <summary>A merge waits for more of the log or for a pause of the writes.</summary>
     public bool IsPostponed { get; private set; }
+
+    /// <summary>The whole log is short, and merges replace it within seconds. Hints for it would be wasted. Any thread.</summary>
+    public bool IsLogShortLived => time.GetTimestamp() < Volatile.Read(ref _shortLivedUntil);
 
     private FileUsage Usage => state.Directory.Usage!;
 
@@ -80,14 +90,26 @@ internal sealed class MergePolicy(MergeOptions options, ShardLog log, KeyState s
         _measuredAt = time.GetTimestamp();
         var logRatio = Ratio(logDead, logBytes);
         var dataRatio = Ratio(dataDead + tombstones, dataBytes);
-        var commit = state.CommitLsn;
-        var portion = Portion(segments.AsSpan(first + candidates));
-        var slack = commit == _measuredCommit ? 0 : portion;
-        _measuredCommit = commit;
+        var keptBytes = BytesOf(segments.AsSpan(first + candidates));
+        var rate = _rate.Measure(log.WrittenBytes);
+        var gathered = logBytes - logDead + dataBytes - dataDead < options.FileBytes ? Portion(GatheredSeconds * rate) : 0;
+        var portion = Math.Max(Portion(keptBytes / LogShare), gathered);
+        if (BytesOf(segments) > ShortLivedFilesMax * options.FileBytes)
+            Volatile.Write(ref _shortLivedUntil, long.MinValue);
+        else if (logRatio > options.Ratio && gathered >= options.FileBytes)
+            Volatile.Write(ref _shortLivedUntil, _measuredAt + (GatheredSeconds / 2 * time.TimestampFrequency));
+        var slack = _rate.IsPaused ? 0 : portion;
         _pressure = Math.Max(Ratio(logDead, logBytes + slack), Ratio(logDead + dataDead, logBytes + dataBytes + slack));
         IsPostponed = logRatio > options.Ratio && logBytes < slack;
         if (logRatio > options.Ratio && !IsPostponed)
             return OfLog(live, segments.AsSpan(first, candidates), Math.Max(portion, logBytes / LogShare));
+        // More of their values are about to die, and the next merge of the log takes them along.
+        if (IsLogShortLived && slack > 0 && dataBytes < options.FileBytes)
+        {
+            IsPostponed = true;
+            return null;
+        }
+
         foreach (var file in live)
         {
             if (file.Info.Bytes >= options.MinBytes / SmallShare && DeadBytes(file) > options.Ratio * file.Info.Bytes)
@@ -116,14 +138,20 @@ internal sealed class MergePolicy(MergeOptions options, ShardLog log, KeyState s
     /// <summary>
     /// Beside a long kept log, one segment of garbage is no reason to take a core from clients. While they write, a merge of the log waits
     /// for this many bytes, and counts as many as live in its pressure. Each merge also rewrites the sessions and the small data files.
+    /// A small shard under heavy writes would thus copy all its values for each segment, just before they are overwritten.
     /// </summary>
-    private long Portion(ReadOnlySpan<Segment> kept)
+    private long Portion(long wanted)
+    {
+        var portion = Math.Min(wanted, options.FileBytes);
+        return log.Shortage is null && space?.HasSpaceFor(AmplePortions * portion) != false ? portion : 0;
+    }
+
+    private static long BytesOf(ReadOnlySpan<Segment> segments)
     {
         long bytes = 0;
-        foreach (var segment in kept)
+        foreach (var segment in segments)
             bytes += segment.WrittenBytes;
-        var portion = Math.Min(bytes / LogShare, options.FileBytes);
-        return log.Shortage is null && space?.HasSpaceFor(AmplePortions * portion) != false ? portion : 0;
+        return bytes;
     }
 
     private double Ratio(double dead, long bytes) => bytes < Math.Max(1, options.MinBytes) ? 0 : dead / bytes;

@@ -82,6 +82,9 @@ internal sealed class MergeWorker : IStorageParticipant
         Unlinking,
     }
 
+    /// <inheritdoc cref="MergePolicy.IsLogShortLived"/>
+    public bool IsLogShortLived => _policy.IsLogShortLived;
+
     private ICrashPoints CrashPoints => _options.Log.Environment.CrashPoints;
 
     /// <summary>Reports the commit LSN. Costs two memory reads unless another segment has become a candidate. Owner only.</summary>

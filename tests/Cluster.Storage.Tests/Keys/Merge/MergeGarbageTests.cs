@@ -130,6 +130,35 @@ public class MergeGarbageTests
         Assert.Equal(merges, bench.Store.MergeStatus.Merges > 0);
     }
 
+    [Fact]
+    public void A_small_shard_under_heavy_writes_merges_many_segments_at_once_and_its_log_stays_bounded()
+    {
+        using var bench = UnderHeavyWrites(out var largestLog);
+        var status = bench.Store.MergeStatus;
+        Assert.InRange(status.Merges, 3, bench.Store.Log.AppendedBytes / (HeavyFileBytes / 2));
+        Assert.InRange(largestLog, HeavyFileBytes, 3 * HeavyFileBytes);
+
+        MergeBench.Settle(bench, new Lsn(long.MaxValue));
+        Assert.InRange(bench.Store.MergeStatus.LogBytes, 0, 3 * 6000);
+        Assert.Equal(40, Reopened(bench).Store.Count);
+    }
+
+    [Fact]
+    public void A_log_that_merges_replace_within_seconds_gets_its_hints_only_when_it_is_retained()
+    {
+        using var bench = UnderHeavyWrites(out _);
+        Assert.Equal(0, Files(".hint"));
+
+        bench.Store.ReleaseBelow(bench.Store.FirstLsn);
+        bench.Bench.Time.Advance(TimeSpan.FromSeconds(5));
+        MergeBench.Settle(bench, bench.Store.FirstLsn);
+        Assert.NotEqual(0, Files(".seg"));
+        Assert.Equal(Files(".seg"), Files(".hint"));
+
+        int Files(string ending) =>
+            bench.Bench.Files.ListFiles(LogBench.Folder).Count(name => name.EndsWith(ending, StringComparison.Ordinal));
+    }
+
     /// <summary>Otherwise a full disk would stay full: with writes rejected, nothing else triggers a release.</summary>
     [Fact]
     public void An_idle_shard_releases_merged_segments_once_they_are_unpinned()
@@ -327,6 +356,27 @@ public class MergeGarbageTests
     private static HintBench Opened(bool slow = false) =>
         new HintBench(new LogBench(3) { SegmentBytes = 6000 })
             .Open(merge: slow ? MergeBench.Eager with { BytesPerSecond = 1, Ratio = 0.85 } : MergeBench.Eager);
+
+    private const int HeavyFileBytes = 120_000;
+
+    /// <summary>Forty keys have been overwritten for twenty seconds, with about six segments in each.</summary>
+    private static HintBench UnderHeavyWrites(out long largestLog)
+    {
+        var bench = new HintBench(new LogBench(3) { SegmentBytes = 6000 })
+            .Open(merge: new MergeOptions { MinBytes = 6000, FileBytes = HeavyFileBytes });
+        bench.Store.ReleaseBelow(new Lsn(long.MaxValue));
+        largestLog = 0;
+        for (var i = 0; i < 3000; i++)
+        {
+            Put(bench, i % 40);
+            Commit(bench);
+            bench.Bench.Time.Advance(TimeSpan.FromMilliseconds(7));
+            bench.Store.ReclaimMemory();
+            largestLog = Math.Max(largestLog, bench.Store.MergeStatus.LogBytes);
+        }
+
+        return bench;
+    }
 
     /// <summary>Something stays alive in every segment.</summary>
     private const int Filled = 36 + 60;

@@ -7,7 +7,10 @@ namespace Cluster.Storage.Keys;
 internal sealed class PendingIndex(PendingQueue entries)
 {
     // An emptied index keeps this many chunks of buckets.
-    private const int ChunksKept = 8;
+    private const int ChunksKept = 10;
+
+    // Each other entry in a chain is a cache miss.
+    private const int BucketsPerKey = 4;
 
     private readonly long[]?[] _spine = NewSpine();
     private long _buckets = LinearAddress.FirstChunk;
@@ -43,7 +46,8 @@ internal sealed class PendingIndex(PendingQueue entries)
 
         entry.NextInBucket = 0;
         link = added;
-        if (++_keys > _buckets)
+        _keys++;
+        while (_keys * BucketsPerKey > _buckets)
             Split();
         return 0;
     }

@@ -11,6 +11,9 @@ public sealed class Tree
 {
     private const int LeafBytesMax = 500;
 
+    /// <summary>As for a hash table. With pages, a push reads four keys and writes two.</summary>
+    private const int InlineListBytesMax = 1024;
+
     private readonly Keyspace _keys;
     private readonly PageSet _pages;
     private readonly Page _inline = new();
@@ -273,7 +276,7 @@ public sealed class Tree
         var encoded = Entry.Encode(_keys, _pages, key, value);
         if (replaces) Found.FreeValue();
         EditLeaf(replaces ? Found.End - _offset : 0, encoded, replaces ? 0 : 1);
-        if (_leaf.Length <= LeafBytesMax) return;
+        if (_leaf.Length <= (_height == 0 && key.IsEmpty ? InlineListBytesMax : LeafBytesMax)) return;
         CountPath();
         if (LeafCount > 1) SplitLeaf();
     }

@@ -33,6 +33,9 @@ internal sealed partial class RespConnection(RespServices services, ClientSessio
     /// </summary>
     private const int ReadAheadBytesMax = RespLimits.CommandBytesMax;
 
+    /// <summary>After a client has sent without waiting for its replies, this many rounds are not combined with others (C29).</summary>
+    private const int RoundsAfterOverlap = 1024;
+
     private readonly RespParser _parser = new();
     private readonly ReceiveBuffer _received = new();
     private readonly CommandRouter _commands = new(services, session);
@@ -46,6 +49,7 @@ internal sealed partial class RespConnection(RespServices services, ClientSessio
     private long _tail;
     private long _head;
     private long _reusedAt;
+    private long _combinesFrom;
     private long _replyBytesEach;
     private long _inputBytes;
     private int _chain = ReplyAllowance.NewChain();
@@ -117,6 +121,7 @@ internal sealed partial class RespConnection(RespServices services, ClientSessio
             bool lacksRoom;
             lock (_submitting)
             {
+                if (_received.Length > 0 && _tail != Volatile.Read(ref _head)) _combinesFrom = _tail + RoundsAfterOverlap;
                 lacksRoom = _received.Length > 0 && !HasRoom();
                 if (!lacksRoom && _received.Length > 0 && TakeRound()) continue;
             }
@@ -236,8 +241,10 @@ internal sealed partial class RespConnection(RespServices services, ClientSessio
         }
 
         round.CostInFlight = _window.Submit(round.Cost);
+        // Invalidations know a client that caches keys by its own session.
+        bool isAlone = _tail == Volatile.Read(ref _head) && _tail >= _combinesFrom && _received.Length == 0 && session.HasNeverTracked;
         Volatile.Write(ref _tail, _tail + 1);
-        round.Submit(_commands.Backend?.Router, services.Metrics, _chain);
+        _waitsForAnswers |= round.Submit(_commands.Backend?.Router, services.Metrics, _chain, isAlone);
         return true;
     }
 

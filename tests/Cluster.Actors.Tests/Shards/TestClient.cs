@@ -45,7 +45,8 @@ internal sealed class TestClient(ShardRouter router) : IBatchOwner
             _waiting.Add(batch.OwnerTag, done);
         }
 
-        if (router.QueueOf(shard).Submit(batch)) return done.Task.WaitAsync(Patience);
+        // Only a call on an event loop can be combined.
+        if (router.Combiners.TrySubmit(shard, batch) || router.QueueOf(shard).Submit(batch)) return done.Task.WaitAsync(Patience);
         batch.Release();
         return Task.FromResult<string[]>(["TRYAGAIN the shard takes no commands"]);
     }

@@ -254,6 +254,7 @@ internal sealed class BatchExecutor(
             return;
         }
 
+        held.Batch.Progress.HasFetched = true;
         bool isAllowed = held.Attempts++ < FetchAttemptsMax && _held.FetchBytes + wanted.Bytes <= FetchBytesMax;
         if (isAllowed && wanted.TryStart(held, context.Workers, context.Mailbox))
         {

@@ -18,6 +18,9 @@ public sealed class ShardQueue(int shard, int batchesMax, long bytesMax, TimePro
     private long _bytes;
     private int _wakePending;
 
+    /// <summary>The reply when <see cref="Submit"/> returns false.</summary>
+    public static ReadOnlySpan<byte> FullError => "TRYAGAIN the shard cannot accept more commands right now"u8;
+
     public int Shard { get; } = shard;
 
     /// <summary>An actor serves the queue; without one puts are rejected.</summary>

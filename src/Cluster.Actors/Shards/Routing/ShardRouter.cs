@@ -17,9 +17,12 @@ public sealed class ShardRouter
         _queues = new ShardQueue[shards];
         _administration = new ShardQueue(ShardId.Meta, batchesMax: 256, bytesMax: 1 << 20, time);
         for (int i = 0; i < shards; i++) _queues[i] = new ShardQueue(i, settings.QueueBatchesMax, settings.QueueBytesMax, time);
+        Combiners = new WriteCombiners(this, time);
     }
 
     public int Shards => _queues.Length;
+
+    public WriteCombiners Combiners { get; }
 
     /// <summary>Carries what clients and shards publish.</summary>
     public Broker Broker { get; } = new();

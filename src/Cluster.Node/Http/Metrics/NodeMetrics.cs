@@ -48,8 +48,10 @@ internal static class NodeMetrics
         to.Counter("cluster_clients_evicted_total",
             "Clients disconnected for stalling or for using too much memory.").Sample(metrics.EvictedClients);
         to.Gauge("cluster_resp_memory_bytes", "Commands and replies that are held for clients.").Sample(resp.Guard.Bytes);
-        to.Counter("cluster_resp_refused_batches_total",
-            "Batches rejected because the shard's queue was full or the shard was not running.").Sample(metrics.RefusedBatches);
+        var combiners = resp.Backend?.Router.Combiners.Counters;
+        to.Counter("cluster_resp_combined_writes_total", "Writes that shared a batch with other clients.").Sample(combiners?.Combined ?? 0);
+        to.Counter("cluster_resp_refused_batches_total", "Batches rejected because the shard's queue was full or it was not running.")
+            .Sample(metrics.RefusedBatches + (combiners?.Refused ?? 0));
         to.Counter("cluster_resp_received_bytes_total", "Bytes from clients.").Sample(metrics.BytesIn);
         to.Counter("cluster_resp_sent_bytes_total", "Bytes to clients.").Sample(metrics.BytesOut);
     }

@@ -1,4 +1,5 @@
 using System.Text;
+using Cluster.Actors.Shards;
 
 namespace Cluster.Node.Resp;
 
@@ -26,6 +27,8 @@ internal sealed class CommandSpec(
 
     /// <summary>Its cost can grow with the data. Redis does not call SET fast, but only because it may free a large value.</summary>
     public bool MayBeSlow { get; } = (traits & CommandTraits.Fast) == 0 && name is not ("set" or "setex" or "psetex");
+
+    public bool MayBeCombined { get; } = WriteCombiners.Suits(name);
 
     public bool IsIn(AclCategory category) => (AclCategories.Of(this) & category) != 0;
 

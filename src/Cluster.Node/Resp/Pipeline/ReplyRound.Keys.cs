@@ -57,7 +57,7 @@ internal sealed partial class ReplyRound
                 batch.Owner = this;
                 batch.AddScan(cursor.Value, KeysPerScan, listing.Pattern is [(byte)'*'] ? default : listing.Pattern);
                 _pending = 1;
-                if (!_router!.QueueOf(shard).Submit(batch)) Refuse(batch, QueueFull);
+                if (!_router!.QueueOf(shard).Submit(batch)) Refuse(batch, ShardQueue.FullError);
                 while (!IsComplete) await lane.Completed.WaitAsync().ConfigureAwait(false);
                 cursor = found.Add(batch, cursor.Value, emptyNameOnly: listing.Pattern.Length == 0);
                 Free(batch);

@@ -98,7 +98,7 @@ internal sealed partial class ReplyRound
             Free(batch);
             _pending = 1;
             if (attempt == ResumesMax) Refuse(rest, "TRYAGAIN too many large replies are in progress at the shard's node"u8);
-            else if (!_router!.QueueOf(_shards[part.Batch]).Submit(rest)) Refuse(rest, QueueFull);
+            else if (!_router!.QueueOf(_shards[part.Batch]).Submit(rest)) Refuse(rest, ShardQueue.FullError);
             while (!IsComplete) await lane.Completed.WaitAsync().ConfigureAwait(false);
             batch.AdoptReplies(rest);
             rest.Release();

@@ -50,8 +50,6 @@ internal sealed partial class ReplyRound(ConnectionLane lane) : IBatchOwner
     /// <summary>Reply bytes that the batches of a round share among them.</summary>
     private const int AllowanceBytes = 8 << 20;
 
-    private static ReadOnlySpan<byte> QueueFull => "TRYAGAIN the shard cannot accept more commands right now"u8;
-
     private readonly List<Plan> _plans = [];
     private readonly List<Part> _parts = [];
     private readonly List<CommandBatch> _batches = [];
@@ -157,8 +155,11 @@ internal sealed partial class ReplyRound(ConnectionLane lane) : IBatchOwner
     private void EndParts(PlanKind kind) => _plans.Add(new Plan(kind, _partsFrom, _parts.Count - _partsFrom));
 
     /// <summary>Hands the batches to their shards. The round may be complete before this returns.</summary>
-    public void Submit(ShardRouter? router, RespMetrics metrics, int chain)
+    /// <param name="isAlone">Nothing else of the connection is in flight, and it can wait for this round.</param>
+    /// <returns>Whether its write was combined with those of other connections. The next round must then wait for it.</returns>
+    public bool Submit(ShardRouter? router, RespMetrics metrics, int chain, bool isAlone = false)
     {
+        bool mayCombine = isAlone && _batches.Count == 1 && _executed is [{ Spec.MayBeCombined: true }], isCombined = false;
         metrics.RoundTaken(_plans.Count);
         _clockStart = System.Diagnostics.Stopwatch.GetTimestamp();
         _failedWrites = metrics.FailedWrites;
@@ -171,12 +172,14 @@ internal sealed partial class ReplyRound(ConnectionLane lane) : IBatchOwner
         {
             var batch = _batches[i];
             if (!batch.IsExplicit && !batch.IsAdministrative) batch.Allowance = allowance;
+            if (isCombined = mayCombine && router!.Combiners.TrySubmit(_shards[i], batch)) continue;
             if (router is not null && router.QueueOf(_shards[i]).Submit(batch)) continue;
             metrics.BatchRefused();
-            Refuse(batch, QueueFull);
+            Refuse(batch, ShardQueue.FullError);
         }
 
         CountDown();
+        return isCombined;
     }
 
     public void Completed(CommandBatch batch)

@@ -1,0 +1,67 @@
+namespace Cluster.Actors.Shards;
+
+/// <summary>
+/// Sends the commands of several connections as one batch, and hands out its replies. To a shard it is a connection that sends a pipeline
+/// and waits for all replies: it is its own lane, and has its own session. One holder at a time.
+/// </summary>
+internal sealed class CombinedBatch(WriteCombiner combiner, long createdAt) : IBatchOwner
+{
+    private readonly ConnectionSession _session = new();
+    private readonly List<CommandBatch> _parts = [];
+
+    public long CreatedAt => createdAt;
+
+    public int Count => _parts.Count;
+
+    public void Add(CommandBatch part) => _parts.Add(part);
+
+    /// <summary>A single part is submitted as it is, in the session of its own connection.</summary>
+    public void Submit(ShardQueue queue, CombinerCounters counters)
+    {
+        int parts = _parts.Count;
+        var batch = parts == 1 ? TakeOnlyPart() : Combine();
+        if (queue.Submit(batch))
+        {
+            if (parts > 1) counters.CountCombined(parts);
+            return;
+        }
+
+        counters.CountRefused(parts);
+        batch.Reject(ShardQueue.FullError);
+    }
+
+    public void Completed(CommandBatch batch)
+    {
+        if (batch.Progress.HasFetched) combiner.Suspend();
+        bool isServed = true;
+        for (int i = 0; i < _parts.Count; i++)
+        {
+            isServed &= !batch.IsRefused(i) || batch.ReplyBytes(i).StartsWith("ERR "u8);
+            _parts[i].Shard = batch.Shard;
+            _parts[i].CopyReply(0, batch, i);
+            _parts[i].Complete();
+        }
+
+        _parts.Clear();
+        batch.Release();
+        // Otherwise a shard may still have work of this session.
+        if (isServed) combiner.Reuse(this);
+    }
+
+    private CommandBatch TakeOnlyPart()
+    {
+        var part = _parts[0];
+        _parts.Clear();
+        combiner.Reuse(this);
+        return part;
+    }
+
+    /// <summary>It has no allowance, so none of its commands is deferred.</summary>
+    private CommandBatch Combine()
+    {
+        var batch = CommandBatch.Rent();
+        (batch.Owner, batch.Session, batch.Policy) = (this, _session, _parts[0].Policy);
+        foreach (var part in _parts) batch.Add(part[0].Kind, part.Key(0), part.Value(0), part[0].Flags);
+        return batch;
+    }
+}

@@ -1,0 +1,37 @@
+using Cluster.Actors.Dispatch;
+using Cluster.Actors.Shards.Core;
+
+namespace Cluster.Actors.Shards;
+
+/// <summary>The <see cref="WriteCombiner"/>s of a node, and the writes that they may take. Thread-safe.</summary>
+public sealed class WriteCombiners(ShardRouter router, TimeProvider time)
+{
+    private const int ArgumentBytesMax = 2048;
+
+    /// <summary>
+    /// Two for each shard. A SET would end a run of data commands, and its record has no page for the long replies before it (C20).
+    /// </summary>
+    private readonly WriteCombiner?[] _combiners = new WriteCombiner?[2 * router.Shards];
+
+    public CombinerCounters Counters { get; } = new();
+
+    /// <summary>Whether the command is a write that neither waits nor returns stored bytes, so its reply is short.</summary>
+    public static bool Suits(string command) => command is "set" or "setex" or "psetex" or "setnx"
+        or "hset" or "hmset" or "hsetnx" or "hdel" or "hincrby" or "lpush" or "rpush" or "lpushx" or "rpushx"
+        or "sadd" or "srem" or "zadd" or "zincrby" or "zrem" or "xadd" or "xack";
+
+    /// <summary>On false the caller submits the batch itself.</summary>
+    /// <param name="batch">
+    /// One command that <see cref="Suits"/>. Its connection has no other batch in flight, and submits none until this one completes.
+    /// </param>
+    public bool TrySubmit(int shard, CommandBatch batch)
+    {
+        if (WorkLoop.Current is not { } loop || batch.Policy != WritePolicy.Quorum) return false;
+        if (batch is not { Count: 1, IsExplicit: false, ArgumentBytes: <= ArgumentBytesMax }) return false;
+        bool isCall = batch[0].Kind == CommandKind.Call;
+        if (!isCall && (batch[0].Kind != CommandKind.Set || (batch[0].Flags & CommandFlags.ReturnOld) != 0)) return false;
+        ref var combiner = ref _combiners[2 * shard + (isCall ? 1 : 0)];
+        if (combiner is null) Interlocked.CompareExchange(ref combiner, new WriteCombiner(router.QueueOf(shard), Counters, time), null);
+        return combiner.TryAdd(batch, loop);
+    }
+}

@@ -56,6 +56,36 @@ public sealed class CombinedWriteTests : ShardTestKit
     }
 
     [Fact]
+    public async Task A_command_that_waits_for_the_disk_does_not_hold_the_writes_of_other_clients()
+    {
+        using var shards = new TestShards(Sys, nodes: 1, bufferBytes: 64 << 10);
+        shards.StartAll();
+        var node = shards.Nodes[0];
+        await node.Client().SetUntilAcknowledged(0, "first", "1");
+        // The cache takes no head of this size.
+        string cold = new('k', 1000);
+        await node.Client().Call(0, "sadd", cold, new string('m', 3500));
+        for (int i = 0; i < 60; i++) await node.Client().SetUntilAcknowledged(0, "filler", new string('f', 8 << 10));
+        var disk = new TaskCompletionSource();
+        node.Files.ReadsWaitFor = disk.Task;
+
+        var writes = new Task<string>[3];
+        var all = Together(node.Router, 3, (client, i) => writes[i] = client.Call(0, "sadd", i == 1 ? cold : "hot", $"{i}"));
+        try
+        {
+            await Task.WhenAll(writes[0], writes[2]);
+            Assert.False(writes[1].IsCompleted);
+        }
+        finally
+        {
+            disk.SetResult();
+        }
+
+        Assert.Equal([1, 1, 1], (await all).Select(NumberOf));
+        Assert.Equal(3, node.Router.Combiners.Counters.Combined);
+    }
+
+    [Fact]
     public async Task A_queue_without_a_shard_refuses_each_write_definitely()
     {
         var router = new ShardRouter(1, new ShardSettings(), _time);
@@ -79,12 +109,14 @@ public sealed class CombinedWriteTests : ShardTestKit
     }
 
     [Fact]
-    public void Writes_stay_apart_for_a_while_after_a_wait_for_the_disk()
+    public void Writes_stay_apart_for_a_while_after_a_batch_was_taken_apart()
     {
         var router = ServedRouter();
         var combined = Assert.Single(TwoWrites(router));
-        combined.Progress.HasFetched = true;
+        combined.DeferFrom(1);
         combined.Reject("ERR"u8);
+        Assert.True(router.QueueOf(0).TryTake(out var deferred));
+        Assert.IsType<TestClient>(deferred.Owner);
         Assert.Equal(2, TwoWrites(router).Count);
         _time.Advance(WriteCombiner.Suspension);
         Assert.Single(TwoWrites(router));

@@ -23,6 +23,8 @@ internal sealed class FaultyFiles : IFileLayer
     /// <summary>Selects the files whose syncs fail.</summary>
     public Func<string, bool>? FailingSyncs { get; set; }
 
+    public Task ReadsWaitFor { get; set; } = Task.CompletedTask;
+
     public int FailedSyncs => Volatile.Read(ref _failedSyncs);
 
     public long ReadBytes => Interlocked.Read(ref _readBytes);
@@ -55,6 +57,7 @@ internal sealed class FaultyFiles : IFileLayer
 
         public int Read(long offset, Span<byte> destination)
         {
+            layer.ReadsWaitFor.Wait();
             Interlocked.Add(ref layer._readBytes, destination.Length);
             return real.Read(offset, destination);
         }

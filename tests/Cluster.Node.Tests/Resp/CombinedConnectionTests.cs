@@ -45,6 +45,7 @@ public sealed class CombinedConnectionTests : IDisposable
     [InlineData("PING", "LPUSH k v", 2)]
     [InlineData("PING", "SET k v GET", 0)]
     [InlineData("PING", "LPOP k", 0)]
+    [InlineData("PING", "SREM k v", 0)]
     [InlineData("PING", "SET k v\r\nGET k", 0)]
     [InlineData("CLUSTER POLICY local", "SET k v", 0)]
     [InlineData("HELLO 3\r\nCLIENT TRACKING ON NOLOOP", "SET k v", 0)]

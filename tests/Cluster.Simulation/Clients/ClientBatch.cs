@@ -27,6 +27,7 @@ internal sealed class ClientBatch(SimulatedWorld world, Connection connection, i
     private const int ForwardsMax = 100;
 
     private int _forwards;
+    private bool _isCombined;
 
     public bool IsComplete { get; private set; }
 
@@ -35,6 +36,8 @@ internal sealed class ClientBatch(SimulatedWorld world, Connection connection, i
     public Action<CommandBatch?> Done { get; set; } = done;
 
     public object Lane { get; set; } = connection;
+
+    public SimulatedCombiner? Combiner { get; init; }
 
     public void Send()
     {
@@ -47,7 +50,9 @@ internal sealed class ClientBatch(SimulatedWorld world, Connection connection, i
 
     public override void Run()
     {
-        if (!connection.Process.MayRun(this) || connection.Process.Router.QueueOf(shard).Submit(batch))
+        if (!connection.Process.MayRun(this) || (_isCombined = Combiner?.TryAdd(batch) == true))
+            return;
+        if (connection.Process.Router.QueueOf(shard).Submit(batch))
             return;
         batch.RefuseUnanswered("TRYAGAIN the shard's queue is full"u8);
         batch.Complete();
@@ -66,6 +71,9 @@ internal sealed class ClientBatch(SimulatedWorld world, Connection connection, i
 
         if (batch.Progress.Order > 0 && replica.Current is not ShardInbound { Message: ForwardReply })
             replica.Checker.Replies(batch);
+        // Only a part that was submitted by itself has a stamp.
+        world.Coverage.CombinedWrites += _isCombined && !batch.HasStamp ? 1 : 0;
+        world.Coverage.CombinedWritesDeferred += _isCombined && batch.HasStamp ? 1 : 0;
         IsComplete = true;
         while (connection.Pipeline.TryPeek(out var first) && first.IsComplete)
             connection.Pipeline.Dequeue().Return();

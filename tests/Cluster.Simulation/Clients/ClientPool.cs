@@ -26,6 +26,7 @@ internal sealed class ClientPool
     private readonly HistoryKey[] _fillerKeys;
     private readonly HistoryKey[] _bulkKeys;
     private readonly List<Operation> _operations = [];
+    private readonly Dictionary<(NodeProcess, int Shard), SimulatedCombiner> _combiners = [];
     private readonly long[] _servedAt;
     private readonly long _busyThinkMicros;
     private long _busyUntil;
@@ -253,6 +254,8 @@ internal sealed class ClientPool
             return;
         if (_random.Chance(0.3))
             SendBlocking(process, _keys[_random.Below(_world.DataShards) * KeysPerShard + (int)KeyWorkload.Queue]);
+        if (_random.Chance(0.1))
+            SendCombined(process, _random.Below(_world.DataShards));
         if (_random.Chance(0.015))
             SendBulk(process, _random.Pick(_bulkKeys));
         var operation = NewOperation(_random.Pick(_fillerKeys), OperationKind.Set);
@@ -284,6 +287,29 @@ internal sealed class ClientPool
             Complete(operation, OutcomeOf(operation, replies, 0), replies, 0);
             _world.Coverage.WaitersServed += operation.Result != 0 && call.Tries > 1 ? 1 : 0;
         }).Send();
+    }
+
+    /// <summary>Several new connections push to one collection at the same moment (C29).</summary>
+    private void SendCombined(NodeProcess process, int shard)
+    {
+        var key = _keys[shard * KeysPerShard + (int)KeyWorkload.Queue];
+        if (!process.Node.IsCurrent || key.IsFull)
+            return;
+        if (!_combiners.TryGetValue((process, shard), out var combiner))
+            combiner = _combiners[(process, shard)] = new SimulatedCombiner(_world, process, shard);
+        for (long left = _random.Between(2, 3); left > 0; left--)
+        {
+            var (connection, batch) = (new Connection(_world, process), CommandBatch.Rent());
+            var operation = NewOperation(key, OperationKind.Push);
+            key.Add(operation);
+            (batch.Session, batch.Policy) = (connection.Session, WritePolicy.Quorum);
+            ValueCodec.Add(batch, operation);
+            _world.Trace(process.Node, $"client sends with others: {operation}");
+            new ClientBatch(_world, connection, shard, batch, replies => Complete(operation, OutcomeOf(operation, replies, 0), replies, 0))
+            {
+                Combiner = combiner,
+            }.Send();
+        }
     }
 
     private void SendBulk(NodeProcess process, HistoryKey key)

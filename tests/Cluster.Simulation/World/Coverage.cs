@@ -22,7 +22,7 @@ internal sealed class Coverage
     public long ArgumentsSentAhead, ForwardsWithoutArguments, RecordsByReference, Parts, PartsKept, AppendsRejected;
 
     // Collections.
-    public long Pages, CollectionsSwept, LongReplies, LongCommands, WaitersServed;
+    public long Pages, CollectionsSwept, LongReplies, LongCommands, WaitersServed, CombinedWrites, CombinedWritesDeferred;
 
     // Faults.
     public long Faults, MessagesLost, MessagesDuplicated, Partitions, OneWayPartitions, Splits;

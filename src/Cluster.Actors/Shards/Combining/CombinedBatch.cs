@@ -6,7 +6,7 @@ namespace Cluster.Actors.Shards;
 /// </summary>
 internal sealed class CombinedBatch(WriteCombiner combiner, long createdAt) : IBatchOwner
 {
-    private readonly ConnectionSession _session = new();
+    private readonly ConnectionSession _session = new() { Random = combiner.Random };
     private readonly List<CommandBatch> _parts = [];
 
     public long CreatedAt => createdAt;
@@ -16,26 +16,25 @@ internal sealed class CombinedBatch(WriteCombiner combiner, long createdAt) : IB
     public void Add(CommandBatch part) => _parts.Add(part);
 
     /// <summary>A single part is submitted as it is, in the session of its own connection.</summary>
-    public void Submit(ShardQueue queue, CombinerCounters counters)
+    public void Submit()
     {
         int parts = _parts.Count;
-        var batch = parts == 1 ? TakeOnlyPart() : Combine();
-        if (queue.Submit(batch))
-        {
-            if (parts > 1) counters.CountCombined(parts);
-            return;
-        }
-
-        counters.CountRefused(parts);
-        batch.Reject(ShardQueue.FullError);
+        combiner.Submit(parts == 1 ? TakeOnlyPart() : Combine(), parts);
     }
 
+    /// <summary>A deferred command has had no effect. Its part is submitted by itself.</summary>
     public void Completed(CommandBatch batch)
     {
-        if (batch.Progress.HasFetched) combiner.Suspend();
+        if (batch.HasDeferred) combiner.Suspend();
         bool isServed = true;
         for (int i = 0; i < _parts.Count; i++)
         {
+            if (batch.IsDeferred(i))
+            {
+                combiner.Submit(_parts[i], writes: 1);
+                continue;
+            }
+
             isServed &= !batch.IsRefused(i) || batch.ReplyBytes(i).StartsWith("ERR "u8);
             _parts[i].Shard = batch.Shard;
             _parts[i].CopyReply(0, batch, i);
@@ -56,7 +55,7 @@ internal sealed class CombinedBatch(WriteCombiner combiner, long createdAt) : IB
         return part;
     }
 
-    /// <summary>It has no allowance, so none of its commands is deferred.</summary>
+    /// <summary>It has no allowance, because its replies are short.</summary>
     private CommandBatch Combine()
     {
         var batch = CommandBatch.Rent();

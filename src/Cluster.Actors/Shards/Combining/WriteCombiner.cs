@@ -21,6 +21,9 @@ internal sealed class WriteCombiner(ShardQueue queue, CombinerCounters counters,
     private CombinedBatch? _filling;
     private long? _suspendedAt;
 
+    /// <inheritdoc cref="ConnectionSession.Random"/>
+    public Random? Random { get; init; }
+
     /// <summary>On true the batch will be completed like a submitted one.</summary>
     public bool TryAdd(CommandBatch batch, WorkLoop loop)
     {
@@ -36,11 +39,24 @@ internal sealed class WriteCombiner(ShardQueue queue, CombinerCounters counters,
         }
 
         if (parts == 1) loop.PostUrgent(this);
-        else if (parts == PartsMax) combined.Submit(queue, counters);
+        else if (parts == PartsMax) combined.Submit();
         return true;
     }
 
-    /// <summary>The commands of a batch wait for the disk one after another. Those of separate batches overlap (C6).</summary>
+    public void Submit(CommandBatch batch, int writes)
+    {
+        if (!queue.Submit(batch))
+        {
+            counters.CountRefused(writes);
+            batch.Reject(ShardQueue.FullError);
+        }
+        else if (writes > 1)
+        {
+            counters.CountCombined(writes);
+        }
+    }
+
+    /// <summary>A batch was taken apart, which has cost its later commands a commit's time. The next ones would likely be too.</summary>
     public void Suspend()
     {
         lock (_gate) _suspendedAt = time.GetTimestamp();
@@ -55,7 +71,7 @@ internal sealed class WriteCombiner(ShardQueue queue, CombinerCounters counters,
     {
         CombinedBatch? combined;
         lock (_gate) (combined, _filling) = (_filling, null);
-        combined?.Submit(queue, counters);
+        combined?.Submit();
     }
 
     private CombinedBatch TakeSpare()

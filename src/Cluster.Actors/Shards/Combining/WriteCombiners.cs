@@ -15,10 +15,12 @@ public sealed class WriteCombiners(ShardRouter router, TimeProvider time)
 
     public CombinerCounters Counters { get; } = new();
 
-    /// <summary>Whether the command is a write that neither waits nor returns stored bytes, so its reply is short.</summary>
-    public static bool Suits(string command) => command is "set" or "setex" or "psetex" or "setnx"
-        or "hset" or "hmset" or "hsetnx" or "hdel" or "hincrby" or "lpush" or "rpush" or "lpushx" or "rpushx"
-        or "sadd" or "srem" or "zadd" or "zincrby" or "zrem" or "xadd" or "xack";
+    /// <summary>
+    /// Whether the command is a write that does not wait and has a short reply. It must not delete a collection, because a shared record
+    /// would hide from a change feed that the key came and went.
+    /// </summary>
+    public static bool Suits(string command) => command is "set" or "setex" or "psetex" or "setnx" or "hset" or "hmset" or "hsetnx"
+        or "hincrby" or "lpush" or "rpush" or "lpushx" or "rpushx" or "sadd" or "zadd" or "zincrby" or "xadd" or "xack";
 
     /// <summary>On false the caller submits the batch itself.</summary>
     /// <param name="batch">

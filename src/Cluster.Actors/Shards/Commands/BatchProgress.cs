@@ -11,7 +11,4 @@ internal struct BatchProgress
 
     /// <summary>The batch needed a disk read, so later batches of its connection may complete first.</summary>
     public bool IsLate;
-
-    /// <summary>One of its commands was held for a value on disk, and the later ones with it.</summary>
-    public bool HasFetched;
 }

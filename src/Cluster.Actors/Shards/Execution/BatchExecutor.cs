@@ -246,6 +246,15 @@ internal sealed class BatchExecutor(
         if (evaluator.NeedsTurn) return;
         var wanted = evaluator.TakeWanted();
         _held.SetFetch(held, null);
+        if (held.Batch is { Owner: CombinedBatch, MayBeAppended: false })
+        {
+            // C29: its other clients must not wait for this command, or fail with it.
+            wanted?.Release();
+            held.Batch.DeferFrom(held.Next);
+            FinishHeld(held);
+            return;
+        }
+
         if (wanted is null || (evaluator.MayUseWorker && held.Attempts >= DataFetchesMax))
         {
             wanted?.Release();
@@ -254,7 +263,6 @@ internal sealed class BatchExecutor(
             return;
         }
 
-        held.Batch.Progress.HasFetched = true;
         bool isAllowed = held.Attempts++ < FetchAttemptsMax && _held.FetchBytes + wanted.Bytes <= FetchBytesMax;
         if (isAllowed && wanted.TryStart(held, context.Workers, context.Mailbox))
         {
@@ -304,6 +312,11 @@ internal sealed class BatchExecutor(
     {
         if (held == _alone) AbandonLongCommand();
         held.Batch.RefuseUnanswered(held.Next, error);
+        FinishHeld(held);
+    }
+
+    private void FinishHeld(HeldBatch held)
+    {
         _held.RemoveFirst(held);
         evaluator.Cold.Clear();
         Finish(held.Batch, held.Cold ?? evaluator.Cold, held.Dependency);

@@ -136,7 +136,8 @@ internal sealed class TestShardNode : IDisposable
             return;
         }
 
-        _local.Store.Dispose();
+        // The task may have been the removal of the replica.
+        if (!_local.IsVacant) _local.Store.Dispose();
     }
 
     public bool HasFile(string name) => File.Exists(Path.Combine(_folder, "shards", "0", name));

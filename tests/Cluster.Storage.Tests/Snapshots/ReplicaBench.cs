@@ -108,7 +108,9 @@ internal sealed class ReplicaBench(LogBench bench) : IDisposable
     /// <summary>Runs background work.</summary>
     public void Idle()
     {
-        for (var i = 0; i < 50; i++)
+        // A postponed merge needs two measurements to see that the writes have paused.
+        var idle = 3 * MergePolicy.Fresh + TimeSpan.FromMilliseconds(100);
+        for (var i = 0; i < idle.TotalMilliseconds; i += 2)
         {
             Bench.Time.Advance(TimeSpan.FromMilliseconds(2));
             Bench.Scheduler.RunAll();

@@ -113,6 +113,7 @@ internal sealed class KeyState(ShardStoreOptions options) : IRecordReplay, IDisp
         var cached = withCopies && Cache is not null ? keys : default;
         foreach (ref readonly var hash in cached)
             Cache!.PrefetchIndex(NumberInCache, hash);
+        Overlay.Prefetch(keys);
         Directory.Prefetch(keys);
         foreach (ref readonly var hash in cached)
             Cache!.PrefetchCopy(NumberInCache, hash);

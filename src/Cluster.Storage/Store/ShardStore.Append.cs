@@ -226,6 +226,7 @@ public sealed partial class ShardStore
         ReadOnlySpan<KeyHash> hashes)
     {
         var recordBytes = record.Length;
+        _state.Overlay.Prefetch(hashes);
         for (var i = 0; i < operations.Length; i++)
         {
             ref readonly var operation = ref operations[i];

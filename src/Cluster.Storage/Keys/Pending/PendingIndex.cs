@@ -1,3 +1,6 @@
+using System.Runtime.CompilerServices;
+using System.Runtime.Intrinsics.X86;
+
 namespace Cluster.Storage.Keys;
 
 /// <summary>
@@ -29,6 +32,13 @@ internal sealed class PendingIndex(PendingQueue entries)
         }
 
         return 0;
+    }
+
+    /// <summary>A hint to the processor. It never faults, so the bucket need not be pinned.</summary>
+    public unsafe void Prefetch(in KeyHash hash)
+    {
+        if (Sse.IsSupported)
+            Sse.Prefetch0(Unsafe.AsPointer(ref Head(LinearAddress.Bucket(hash.Low, _buckets))));
     }
 
     /// <summary>Makes this the key's newest entry. Returns the previous one, or 0 if the key is new.</summary>

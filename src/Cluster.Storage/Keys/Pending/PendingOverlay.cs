@@ -78,6 +78,13 @@ public sealed class PendingOverlay
         PageChanges++;
     }
 
+    /// <summary>Overlaps the cache misses of keys that are about to be found, added or committed.</summary>
+    public void Prefetch(ReadOnlySpan<KeyHash> hashes)
+    {
+        foreach (ref readonly var hash in hashes)
+            _index.Prefetch(hash);
+    }
+
     /// <summary>The pending state of a key; false if nothing pending concerns it.</summary>
     public bool TryFind(in KeyHash hash, out KeyLookup lookup)
     {
@@ -204,7 +211,11 @@ public sealed class PendingOverlay
         for (; count < Math.Min(hashes.Length, _entries.Count) && _entries[_entries.First + count].Lsn <= commit; count++)
             hashes[count] = _entries[_entries.First + count].Hash;
         if (count > 1)
+        {
+            Prefetch(hashes[..count]);
             directory.Prefetch(hashes[..count]);
+        }
+
         return _entries.First + count;
     }
 

@@ -36,6 +36,7 @@ public sealed class EventLoop : WorkLoop, IDisposable
     private readonly Epoll _epoll = new();
     private readonly ConcurrentDictionary<long, IPolledSocket> _sockets = new();
     private readonly ConcurrentQueue<(IThreadPoolWorkItem Work, Kind Kind)> _posted = new();
+    private readonly OverflowThread _overflow = new();
     private long _lastKey = Epoll.WakeKey;
     private int _isAsleep;
     private int _mustRenew;
@@ -227,7 +228,7 @@ public sealed class EventLoop : WorkLoop, IDisposable
     {
         if (_turnTicks > TurnTicksMax)
         {
-            ThreadPool.UnsafeQueueUserWorkItem(turn, preferLocal: false);
+            if (!_overflow.TryRun(turn)) ThreadPool.UnsafeQueueUserWorkItem(turn, preferLocal: false);
             return true;
         }
 

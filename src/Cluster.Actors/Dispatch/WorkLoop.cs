@@ -34,7 +34,7 @@ public abstract class WorkLoop
     /// <summary>Any thread. For work that passes the clients, such as a frame from another node.</summary>
     public abstract void PostUrgent(IThreadPoolWorkItem work);
 
-    /// <summary>Like <see cref="PostUrgent"/>, for work that may take milliseconds. A busy loop leaves it to the thread pool.</summary>
+    /// <summary>Like <see cref="PostUrgent"/>, for work that may take milliseconds. A busy loop leaves it to another thread.</summary>
     public abstract void PostTurn(IThreadPoolWorkItem turn);
 
     /// <summary>Any thread. The work runs once the loop has nothing else to do, or after 2 ms.</summary>

@@ -9,6 +9,7 @@ namespace Cluster.Node.Hosting;
 /// <summary>
 /// On a machine with two cores, holds a busy event loop on the core that completes the disk's requests. Linux wakes the writers there, so
 /// a sync needs no wake-up across cores, and the other core is left to clients and merges (docs/decisions/0002-threads-of-a-write.md).
+/// The loop's <see cref="OverflowThread"/> is held on that other core, so that no writer interrupts it.
 /// Whatever the kernel refuses or hides here costs only speed. Not for embedded nodes.
 /// </summary>
 internal sealed partial class LoopAffinity : IDisposable
@@ -22,12 +23,14 @@ internal sealed partial class LoopAffinity : IDisposable
     private Sample _last;
 
     /// <summary>0 while no thread is held.</summary>
-    private int _heldThread;
+    private int _heldThread, _heldOverflow;
+
+    private ulong _coreOfLoop;
 
     private LoopAffinity() => new Thread(Run) { IsBackground = true, Name = "loop-affinity" }.Start();
 
     /// <summary>Totals. <paramref name="Thread"/> is 0 if there is no sample.</summary>
-    private readonly record struct Sample(int Thread, TimeSpan Ran, TimeSpan Waited, (uint First, uint Second) Completions);
+    private readonly record struct Sample(int Thread, int Overflow, TimeSpan Ran, TimeSpan Waited, (uint First, uint Second) Completions);
 
     /// <summary>Returns null on other machines.</summary>
     public static LoopAffinity? Start() => CoresOfProcess() == BothCores ? new LoopAffinity() : null;
@@ -43,7 +46,19 @@ internal sealed partial class LoopAffinity : IDisposable
 
     private static long Number(string text) => long.Parse(text, CultureInfo.InvariantCulture);
 
-    private static bool IsLoop(string task) => Directory.Exists(task) && File.ReadAllText(task + "/comm") == EventLoop.ThreadName + "\n";
+    private static bool IsNamed(string task, string name) => Directory.Exists(task) && File.ReadAllText(task + "/comm") == name + "\n";
+
+    /// <summary>The known thread if it still has that name, or else the newest that has it, or 0.</summary>
+    private static int Find(string name, int known) => IsNamed(TaskOf(known), name)
+        ? known
+        : (int)Number(Path.GetFileName(Directory.GetDirectories("/proc/self/task").LastOrDefault(task => IsNamed(task, name))) ?? "0");
+
+    /// <summary>The number of a thread that has ended may be another process's by now.</summary>
+    private static void Release(ref int thread)
+    {
+        if (thread != 0 && Directory.Exists(TaskOf(thread))) _ = sched_setaffinity(thread, sizeof(ulong), CoresOfProcess());
+        thread = 0;
+    }
 
     private static string TaskOf(int thread) => FormattableString.Invariant($"/proc/self/task/{thread}");
 
@@ -60,7 +75,7 @@ internal sealed partial class LoopAffinity : IDisposable
             bool isComparable = now.Thread != 0 && now.Thread == _last.Thread;
             if (isComparable) _policy.Observe(elapsed, syncs, now.Ran - _last.Ran, now.Waited - _last.Waited);
             if (!isComparable || !_policy.Holds) Release();
-            else if (_heldThread == 0) Hold(now);
+            else Hold(now);
             _last = now;
         }
 
@@ -69,29 +84,33 @@ internal sealed partial class LoopAffinity : IDisposable
 
     private void Hold(in Sample now)
     {
-        ulong core = CoreOfDisk(now.Completions.First - _last.Completions.First, now.Completions.Second - _last.Completions.Second);
-        if (core != 0 && sched_setaffinity(now.Thread, sizeof(ulong), core) == 0) _heldThread = now.Thread;
+        if (_heldThread == 0)
+        {
+            _coreOfLoop = CoreOfDisk(now.Completions.First - _last.Completions.First, now.Completions.Second - _last.Completions.Second);
+            if (_coreOfLoop == 0 || sched_setaffinity(now.Thread, sizeof(ulong), _coreOfLoop) != 0) return;
+            _heldThread = now.Thread;
+        }
+
+        if (now.Overflow == 0 || now.Overflow == _heldOverflow) return;
+        if (sched_setaffinity(now.Overflow, sizeof(ulong), BothCores & ~_coreOfLoop) == 0) _heldOverflow = now.Overflow;
     }
 
-    /// <summary>The number of a thread that has ended may be another process's by now.</summary>
     private void Release()
     {
-        if (_heldThread != 0 && Directory.Exists(TaskOf(_heldThread))) _ = sched_setaffinity(_heldThread, sizeof(ulong), CoresOfProcess());
-        _heldThread = 0;
+        Release(ref _heldThread);
+        Release(ref _heldOverflow);
     }
 
     private Sample Measure()
     {
         try
         {
-            string? task = IsLoop(TaskOf(_last.Thread))
-                ? TaskOf(_last.Thread)
-                : Directory.GetDirectories("/proc/self/task").LastOrDefault(IsLoop);
+            int loop = Find(EventLoop.ThreadName, _last.Thread);
             string? disk = File.ReadLines("/proc/softirqs").FirstOrDefault(line => line.Contains("BLOCK:", StringComparison.Ordinal));
-            if (task is null || Words(disk) is not [_, var first, var second, ..]) return default;
-            if (Words(File.ReadAllText(task + "/schedstat")) is not [var ran, var waited, ..]) return default;
+            if (loop == 0 || Words(disk) is not [_, var first, var second, ..]) return default;
+            if (Words(File.ReadAllText(TaskOf(loop) + "/schedstat")) is not [var ran, var waited, ..]) return default;
             return new Sample(
-                (int)Number(Path.GetFileName(task)), new TimeSpan(Number(ran) / TimeSpan.NanosecondsPerTick),
+                loop, Find(OverflowThread.ThreadName, _last.Overflow), new TimeSpan(Number(ran) / TimeSpan.NanosecondsPerTick),
                 new TimeSpan(Number(waited) / TimeSpan.NanosecondsPerTick), ((uint)Number(first), (uint)Number(second)));
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or FormatException)

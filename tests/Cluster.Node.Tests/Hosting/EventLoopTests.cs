@@ -38,7 +38,7 @@ public sealed class EventLoopTests : IDisposable
     }
 
     [Fact]
-    public async Task A_pass_that_has_spent_its_time_on_turns_leaves_further_ones_to_the_thread_pool()
+    public async Task A_pass_that_has_spent_its_time_on_turns_leaves_further_ones_to_other_threads()
     {
         var (first, second) = (NewResult<WorkLoop?>(), NewResult<WorkLoop?>());
         _loop.Post(new Work(() =>
@@ -51,6 +51,36 @@ public sealed class EventLoopTests : IDisposable
             _loop.PostTurn(new Work(() => second.SetResult(WorkLoop.Current)));
         }));
         Assert.Equal([_loop, null], await Task.WhenAll(first.Task, second.Task).WaitAsync(Patience));
+    }
+
+    [Fact]
+    public async Task A_turn_that_overflows_does_not_wait_for_another_that_did()
+    {
+        var (first, second) = (NewResult<string?>(), NewResult<bool>());
+        _loop.Post(new Work(() =>
+        {
+            _loop.PostTurn(new Work(() => Spin(milliseconds: 2)));
+            _loop.PostTurn(new Work(() => first.SetResult(second.Task.Wait(Patience) ? Thread.CurrentThread.Name : null)));
+            _loop.PostTurn(new Work(() => second.SetResult(Thread.CurrentThread.IsThreadPoolThread)));
+        }));
+        Assert.Equal(OverflowThread.ThreadName, await first.Task.WaitAsync(Patience));
+        Assert.True(await second.Task);
+    }
+
+    [Fact]
+    public async Task An_overflow_thread_repeats_only_its_own_turn_and_once_for_each_acceptance()
+    {
+        var (accepted, done) = (new List<bool>(), NewResult<bool>());
+        Work? turn = null;
+        turn = new Work(() =>
+        {
+            if (accepted.Count > 0) done.SetResult(true);
+            else accepted.AddRange(new[] { new Work(() => { }), turn!, turn! }.Select(OverflowThread.TryRepeat));
+        });
+        Assert.True(new OverflowThread().TryRun(turn));
+        Assert.False(OverflowThread.TryRepeat(turn));
+        await done.Task.WaitAsync(Patience);
+        Assert.Equal([false, true, false], accepted);
     }
 
     [Fact]

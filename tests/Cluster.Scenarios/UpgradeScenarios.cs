@@ -82,7 +82,7 @@ public class UpgradeScenarios(SharedCluster shared, ITestOutputHelper output)
             string line = Assert.Single(last.Process.Errors, line => line.StartsWith("cluster: ", StringComparison.Ordinal));
             output.WriteLine(line);
             Assert.Contains(
-                "supports feature levels 1 to 1, but the cluster is at level 5, which cannot be lowered: start this node with a build",
+                "supports feature levels 1 to 1, but the cluster is at level 6, which cannot be lowered: start this node with a build",
                 line);
             await load.MoreAsync(50);
             await load.StopAsync();
@@ -156,7 +156,7 @@ public class UpgradeScenarios(SharedCluster shared, ITestOutputHelper output)
         output.WriteLine($"raised within {clock.ElapsedMilliseconds} ms");
         foreach (var node in cluster.All)
             await Poll.UntilAsync(
-                $"{node.Name} is at the new level", async () => (await node.TopologyAsync()).Level == 5 ? null : "not yet");
+                $"{node.Name} is at the new level", async () => (await node.TopologyAsync()).Level == 6 ? null : "not yet");
     }
 
     /// <summary>

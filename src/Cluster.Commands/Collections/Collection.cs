@@ -9,7 +9,9 @@ public sealed class Collection
 {
     public const int TreesMax = 5;
 
-    internal const byte Version = 1;
+    /// <summary>A head has the second version while its first tree has an end buffer.</summary>
+    internal const byte Version = 1, BufferVersion = 2;
+
     internal const int HeaderBytes = 2;
     internal const int PagesPart = 1, TablePart = 2, FirstTreePart = 4;
 
@@ -86,7 +88,7 @@ public sealed class Collection
 
     internal void Load(ReadOnlySpan<byte> head, long expiresAt)
     {
-        if (head[0] != Version) throw new InvalidDataException($"a collection has the unknown version {head[0]}");
+        if (head[0] is not (Version or BufferVersion)) throw new InvalidDataException($"a collection has the unknown version {head[0]}");
         (Existed, ExpiresAt) = (true, expiresAt);
         int parts = head[1], at = HeaderBytes;
         if ((parts & PagesPart) != 0) Pages.Load(head, ref at);
@@ -108,7 +110,7 @@ public sealed class Collection
         }
 
         var head = _keys.Scratch;
-        head.Assign([Version, (byte)Parts]);
+        head.Assign([_trees[0] is { HasBuffer: true } ? BufferVersion : Version, (byte)Parts]);
         if (Pages.HasAny) Pages.Save(head);
         if (Table.Count > 0) Table.Save(head);
         foreach (var tree in _trees)

@@ -21,7 +21,7 @@ public readonly struct HeadPreview
 
     public HeadPreview(ReadOnlySpan<byte> head)
     {
-        if (head.Length < PageRange.HeadBytes || head[0] != Collection.Version || (head[1] & Collection.PagesPart) == 0) return;
+        if (head.Length < PageRange.HeadBytes || head[0] > Collection.BufferVersion || (head[1] & Collection.PagesPart) == 0) return;
         var range = PageRange.OfHead(head);
         bool hasTable = (head[1] & Collection.TablePart) != 0, hasTree = (head[1] & Collection.FirstTreePart) != 0;
         // The number of allocated pages comes first. A table goes on with two numbers, and a tree with one.
@@ -30,8 +30,9 @@ public readonly struct HeadPreview
         var rest = head[at..];
         (_owner, IsOrdered) = (range.Owner, hasTree);
         if (hasTable && rest.Length >= sizeof(ulong)) (_buckets, _seed) = (range.Buckets, BinaryPrimitives.ReadUInt64LittleEndian(rest));
-        if (!hasTable && hasTree && rest is [> 0, _, _, _, _, ..])
-            (Height, Root) = (rest[0], BinaryPrimitives.ReadUInt32LittleEndian(rest[1..]));
+        if (hasTable || !hasTree || rest.Length <= sizeof(uint)) return;
+        (Height, Root) = (rest[0] & ~Tree.BufferFlag, BinaryPrimitives.ReadUInt32LittleEndian(rest[1..]));
+        HasEndBuffer = (rest[0] & Tree.BufferFlag) != 0;
     }
 
     private uint Root { get; init; }
@@ -40,6 +41,9 @@ public readonly struct HeadPreview
     public bool HasBuckets => _buckets > 0;
 
     public bool IsOrdered { get; }
+
+    /// <summary>A push probably needs no page.</summary>
+    public bool HasEndBuffer { get; }
 
     /// <summary>The levels of branches of a list or stream, or else 0.</summary>
     public int Height { get; private init; }

@@ -7,12 +7,9 @@ namespace Cluster.Commands;
 /// Use it either by key, in the order of the keys' bytes, or with <see cref="InsertAt"/> as a list without keys.
 /// A tree of one leaf lies in the head. Small leaves are merged; a branch stays until it is empty.
 /// </summary>
-public sealed class Tree
+public sealed partial class Tree
 {
     private const int LeafBytesMax = 500;
-
-    /// <summary>As for a hash table. With pages, a push reads four keys and writes two.</summary>
-    private const int InlineListBytesMax = 1024;
 
     private readonly Keyspace _keys;
     private readonly PageSet _pages;
@@ -24,6 +21,9 @@ public sealed class Tree
     private Branch? _sibling;
     private uint _root;
     private int _height;
+
+    /// <summary>The entries outside the end buffer. Private members count ranks among these.</summary>
+    private long _inLeaves;
 
     // The place that the last search found.
     private Page _leaf = null!;
@@ -37,20 +37,21 @@ public sealed class Tree
 
     internal Tree(Keyspace keys, PageSet pages) => (_keys, _pages) = (keys, pages);
 
-    public long Count { get; private set; }
+    public long Count => _inLeaves + _buffered;
 
     /// <summary>It has so many leaves that few of them are in the processor's cache.</summary>
     internal bool IsDeep => _height > 1;
 
     private Branch Parent => _path[_height - 1];
 
-    private int LeafCount => (int)(_height == 0 ? Count : Parent.CountOf(Parent.Index));
+    private int LeafCount => (int)(_height == 0 ? _inLeaves : Parent.CountOf(Parent.Index));
 
     private Entry Found => new(_pages, _leaf.Span, _offset);
 
     /// <summary>The number of entries whose keys are lower than this one.</summary>
     public long RankOf(scoped ReadOnlySpan<byte> key, out bool found)
     {
+        if (TrySeekBuffered(key, out found)) return _inLeaves + _index;
         found = SeekKey(key);
         CountPath();
         return _rank;
@@ -58,7 +59,7 @@ public sealed class Tree
 
     public bool TryFind(scoped ReadOnlySpan<byte> key, out Entry entry)
     {
-        bool found = SeekKey(key);
+        if (!TrySeekBuffered(key, out bool found)) found = SeekKey(key);
         entry = found ? Found : default;
         return found;
     }
@@ -66,7 +67,7 @@ public sealed class Tree
     /// <param name="rank">From 0 to below <see cref="Count"/>.</param>
     public Entry At(long rank)
     {
-        SeekRank(rank, Count - 1);
+        Locate(rank);
         return Found;
     }
 
@@ -78,6 +79,7 @@ public sealed class Tree
     /// <summary>Returns true if the key is new.</summary>
     public bool Set(scoped ReadOnlySpan<byte> key, scoped ReadOnlySpan<byte> value)
     {
+        Spill();
         bool found = SeekKey(key);
         Write(key, value, replaces: found);
         return !found;
@@ -86,6 +88,7 @@ public sealed class Tree
     /// <summary>Returns false if there is no such key.</summary>
     public bool Remove(scoped ReadOnlySpan<byte> key)
     {
+        if (TrySeekBuffered(key, out bool found)) return found && RemoveBuffered(_inLeaves + _index, 1) == 1;
         if (!SeekKey(key)) return false;
         RemoveFound(1);
         return true;
@@ -94,6 +97,8 @@ public sealed class Tree
     /// <param name="rank">From 0 to <see cref="Count"/>.</param>
     public void InsertAt(long rank, scoped ReadOnlySpan<byte> value)
     {
+        if ((rank == 0 || rank == Count) && TryBuffer(default, value, isFirst: rank == 0)) return;
+        Spill();
         SeekRank(rank, Count);
         Write(default, value, replaces: false);
     }
@@ -101,6 +106,7 @@ public sealed class Tree
     /// <summary>Replaces the value of an entry.</summary>
     public void SetAt(long rank, scoped ReadOnlySpan<byte> value)
     {
+        Spill();
         SeekRank(rank, Count - 1);
         Write(Found.Key, value, replaces: true);
     }
@@ -108,9 +114,10 @@ public sealed class Tree
     /// <summary>The range must lie within the tree.</summary>
     public void RemoveRange(long rank, long count)
     {
+        count -= RemoveBuffered(rank, count);
         while (count > 0)
         {
-            SeekRank(rank, Count - count);
+            SeekRank(rank - LeavesRank, _inLeaves - count);
             if (count > 1) CountPath();
             int entries = count == 1 ? 1 : (int)Math.Min(count, LeafCount - _index);
             RemoveFound(entries);
@@ -139,31 +146,37 @@ public sealed class Tree
 
     internal void Load(ReadOnlySpan<byte> head, ref int at)
     {
-        Count = Varint.Read(head, ref at);
-        _height = head[at++];
+        _inLeaves = Varint.Read(head, ref at);
+        bool hasBuffer = (head[at] & BufferFlag) != 0;
+        _height = head[at++] & ~BufferFlag;
         int length = _height == 0 ? (int)Varint.Read(head, ref at) : sizeof(uint);
         if (_height == 0) _inline.Assign(head.Slice(at, length));
         else _root = BinaryPrimitives.ReadUInt32LittleEndian(head[at..]);
         at += length;
+        if (hasBuffer) LoadBuffer(head, ref at);
     }
 
     internal void Save(ByteBuffer head)
     {
-        head.AppendVarint(Count);
-        head.Append((byte)_height);
+        head.AppendVarint(_inLeaves);
+        head.Append((byte)(_height | (HasBuffer ? BufferFlag : 0)));
         if (_height > 0)
         {
             BinaryPrimitives.WriteUInt32LittleEndian(head.Reserve(sizeof(uint)), _root);
-            return;
+        }
+        else
+        {
+            head.AppendVarint(_inline.Length);
+            head.Append(_inline.Span);
         }
 
-        head.AppendVarint(_inline.Length);
-        head.Append(_inline.Span);
+        if (HasBuffer) SaveBuffer(head);
     }
 
     internal void Reset()
     {
-        (Count, _height) = (0, 0);
+        (_inLeaves, _buffered, _height) = (0, 0, 0);
+        _buffer.Clear();
         _inline.Reset();
         ForgetPages();
     }
@@ -211,11 +224,11 @@ public sealed class Tree
 
     private Branch CountBranch(int depth)
     {
-        _path[depth].ReadCounts(depth == 0 ? Count : _path[depth - 1].CountOf(_path[depth - 1].Index));
+        _path[depth].ReadCounts(depth == 0 ? _inLeaves : _path[depth - 1].CountOf(_path[depth - 1].Index));
         return _path[depth];
     }
 
-    /// <summary>Before or after an edit, but not within one: the counts must agree with <see cref="Count"/>.</summary>
+    /// <summary>Before or after an edit, but not within one: the counts must agree with <see cref="_inLeaves"/>.</summary>
     private void CountPath()
     {
         if (_isCounted) return;
@@ -270,22 +283,25 @@ public sealed class Tree
         if (!isImplied) CountPath();
     }
 
+    private ReadOnlySpan<byte> Encode(scoped ReadOnlySpan<byte> key, scoped ReadOnlySpan<byte> value) => Count < uint.MaxValue
+        ? Entry.Encode(_keys, _pages, key, value)
+        : throw new CommandLimitException("ERR the collection is too large");
+
     private void Write(scoped ReadOnlySpan<byte> key, scoped ReadOnlySpan<byte> value, bool replaces)
     {
-        if (Count == uint.MaxValue) throw new CommandLimitException("ERR the collection is too large");
-        var encoded = Entry.Encode(_keys, _pages, key, value);
+        var encoded = Encode(key, value);
         if (replaces) Found.FreeValue();
         EditLeaf(replaces ? Found.End - _offset : 0, encoded, replaces ? 0 : 1);
-        if (_leaf.Length <= (_height == 0 && key.IsEmpty ? InlineListBytesMax : LeafBytesMax)) return;
+        if (_leaf.Length <= LeafBytesMax) return;
         CountPath();
-        if (LeafCount > 1) SplitLeaf();
+        if (LeafCount > 1) SplitLeaf(SplitPoint(LeafCount));
     }
 
     private void EditLeaf(int removed, scoped ReadOnlySpan<byte> inserted, int elements)
     {
         _leaf.Splice(_offset, removed, inserted);
         _pages.Changed(_height == 0 ? null : _leaf);
-        Count += elements;
+        _inLeaves += elements;
         for (int depth = 0; depth < _height && elements != 0; depth++)
         {
             if (_isCounted) _path[depth].Add(elements);
@@ -294,11 +310,11 @@ public sealed class Tree
     }
 
     /// <summary>At either end of the tree the new part is split off alone, so that appending leaves full nodes behind.</summary>
-    private int SplitPoint(int parts) => _rank == 0 ? 1 : _rank == Count - 1 ? parts - 1 : parts / 2;
+    private int SplitPoint(int parts) => _rank == 0 ? 1 : _rank == _inLeaves - 1 ? parts - 1 : parts / 2;
 
-    private void SplitLeaf()
+    private void SplitLeaf(int kept)
     {
-        int entries = LeafCount, kept = SplitPoint(entries);
+        int entries = LeafCount;
         if (_height == 0)
         {
             _leaf = _pages.Allocate();
@@ -333,11 +349,12 @@ public sealed class Tree
         var root = _path.Count > _height ? _path[^1] : new Branch(_keys, _pages);
         _path.Remove(root);
         _path.Insert(0, root);
-        root.Create(child, Count);
+        root.Create(child, _inLeaves);
         (_root, _height) = (root.Number, _height + 1);
     }
 
-    private void RemoveFound(int entries)
+    /// <summary>Before entries are removed at the found place. Returns their bytes.</summary>
+    private int FreeValues(int entries)
     {
         int end = _offset;
         for (int i = 0; i < entries; i++)
@@ -347,11 +364,16 @@ public sealed class Tree
             end = entry.End;
         }
 
-        EditLeaf(end - _offset, default, -entries);
+        return end - _offset;
+    }
+
+    private void RemoveFound(int entries)
+    {
+        EditLeaf(FreeValues(entries), default, -entries);
         if (_height == 0 || _leaf.Length >= LeafBytesMax / 4) return;
         CountPath();
         // A leaf at either end is about to be emptied or filled, as in a queue.
-        bool isAtEnd = _rank == 0 || _rank == Count;
+        bool isAtEnd = _rank == 0 || _rank == _inLeaves;
         if (_leaf.Length == 0) RemoveLeaf();
         else if (Parent.Children > 1 && !isAtEnd) MergeLeaf();
         Shrink();
@@ -390,7 +412,7 @@ public sealed class Tree
                 return;
             }
 
-            LoadBranch(0, _root).ReadCounts(Count);
+            LoadBranch(0, _root).ReadCounts(_inLeaves);
         }
     }
 
@@ -427,7 +449,7 @@ public sealed class Tree
             int offset = _step > 0 ? Current.End : _index < 0 ? _leaf.Length : Entry.Skip(_leaf, 0, _index);
             if (offset == _leaf.Length)
             {
-                _tree.SeekRank(Rank, _tree.Count - 1);
+                _tree.Locate(Rank);
                 _leaf = _tree._leaf.Span;
                 (offset, _index) = (_tree._offset, _tree._index);
             }

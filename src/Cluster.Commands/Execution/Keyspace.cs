@@ -44,6 +44,9 @@ public sealed class Keyspace
 
     public IShardCommands Commands { get; }
 
+    /// <summary>Whether every node can read a head with an end buffer (C30).</summary>
+    public Func<bool> AllowsEndBuffers { get; set; } = static () => true;
+
     public ScriptHost Scripts { get => field ??= new ScriptHost(); set; }
 
     /// <summary>The shard's actor reads it while a worker runs the command.</summary>

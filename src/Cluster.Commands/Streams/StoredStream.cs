@@ -121,7 +121,7 @@ internal struct StoredStream
     /// <summary>The ID must be above <see cref="LastId"/>.</summary>
     public void Add(StreamId id, ReadOnlySpan<byte> items)
     {
-        Entries.Set(KeyOf(id).Span, items);
+        Entries.Append(KeyOf(id).Span, items);
         LastId = id;
         EntriesAdded++;
         Save();

@@ -77,6 +77,9 @@ internal sealed class HostedShards : NodeShards
             storage.State.Find(shard) is { Incarnation: <= 0 } && !storage.Environment.Files.FolderExists(FolderOf(shard)))];
     }
 
+    /// <summary>The level of the newest topology that this node has adopted. Thread-safe.</summary>
+    public required Func<int> FeatureLevel { get; init; }
+
     public override ShardDirectory Directory { get; }
 
     public override ShardRouter Router { get; }
@@ -108,6 +111,7 @@ internal sealed class HostedShards : NodeShards
             Clocks = _clocks,
             Time = _time,
             SlotPolicies = SlotPolicies,
+            AllowsEndBuffers = () => FeatureLevel() >= FeatureLevels.EndBuffers,
             Regions = NodeRegions.Of(topology.Nodes),
         };
         return ShardActor.Props(services, LocalShardOf(shard, topology.BirthOf(shard))).WithDispatcher(ShardExecutor.DispatcherId);

@@ -256,7 +256,10 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
                 TestRestore.Start(archive, root, _storage.Folder, () => _node!.LeadsMeta, _logs.CreateLogger("test-restore")));
         }
 
-        var shards = new HostedShards(_storage, _settings, topology.Lineage, topology.ShardCount, _clocks, _time);
+        var shards = new HostedShards(_storage, _settings, topology.Lineage, topology.ShardCount, _clocks, _time)
+        {
+            FeatureLevel = () => _node!.Topology?.Content.Level ?? topology.Level,
+        };
         _clockKeeper!.Attach(shards.WakeAll);
         return shards;
     }

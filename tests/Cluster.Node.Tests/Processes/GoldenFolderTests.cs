@@ -75,12 +75,12 @@ public sealed class GoldenFolderTests : IDisposable
         Assert.Equal("NEW", await client.CallAsync("GET order"));
     }
 
-    [Fact]
-    public async Task Collections_scripts_and_functions_of_version_1_read_as_they_were_written()
+    [Theory, InlineData("collection-v1"), InlineData("collection-v2")]
+    public async Task Collections_scripts_and_functions_read_as_they_were_written(string fixture)
     {
-        using var node = NodeProcess.StartNode(Extract("collection-v1", "node"));
+        using var node = NodeProcess.StartNode(Extract(fixture, "node"));
         using var client = await LineClient.ConnectAsync((await node.ReadyAsync()).Resp);
-        foreach (string line in File.ReadLines(Repository.Path("tests", "fixtures", "collection-v1", "replies.txt")))
+        foreach (string line in File.ReadLines(Repository.Path("tests", "fixtures", fixture, "replies.txt")))
         {
             string command = line.Split(" => ")[0];
             Assert.Equal(line, $"{command} => {await client.CallAsync(command)}");

@@ -68,7 +68,13 @@ internal sealed partial class CommandEvaluator
     public LongCommand BeginLong(CommandBatch batch, int index, IShardMailbox mailbox)
     {
         Invariant.Check(_store.LastPendingLsn.IsNone, "C19: a worker sees every appended key");
-        var own = new CommandEvaluator(_store, _clock, _defaultPolicy) { Shards = Shards, Events = Events, _policy = _policy };
+        var own = new CommandEvaluator(_store, _clock, _defaultPolicy)
+        {
+            Shards = Shards,
+            Events = Events,
+            AllowsEndBuffers = AllowsEndBuffers,
+            _policy = _policy,
+        };
         own.Keyspace.Scripts = Keyspace.Scripts;
         own.Open(KeyView.Frozen, batch, _clock.Now);
         return new LongCommand(own, batch, index, _store.KeysVersion, mailbox);

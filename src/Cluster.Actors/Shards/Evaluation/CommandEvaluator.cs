@@ -41,6 +41,9 @@ internal sealed partial class CommandEvaluator
     /// <inheritdoc cref="ShardSettings.ActorStepsMax"/>
     public long StepsMax { get => _staged.StepsMax; init => _staged.StepsMax = value; }
 
+    /// <inheritdoc cref="Keyspace.AllowsEndBuffers"/>
+    public Func<bool> AllowsEndBuffers { get => Keyspace.AllowsEndBuffers; init => Keyspace.AllowsEndBuffers = value; }
+
     /// <summary>Cluster time. It stands still within a staged evaluation.</summary>
     private long Now => _staged.IsOpen ? _staged.ClusterTime : _clock.Now;
 

@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using System.Text;
 using Cluster.Storage;
 using Cluster.Storage.Keys;
 
@@ -53,6 +54,9 @@ internal sealed class CommandPrefetch(ShardStore store, Keyspace keys)
         return at < arguments.Count && arguments[at].Length <= CollectionCache.EntryBytesMax ? at : 0;
     }
 
+    private static bool IsPush(ReadOnlySpan<byte> name) =>
+        Ascii.EqualsIgnoreCase(name, "xadd"u8) || (name is [_, .. var rest] && Ascii.EqualsIgnoreCase(rest, "push"u8));
+
     private void Fetch(int count)
     {
         store.Expected.Clear();
@@ -96,7 +100,7 @@ internal sealed class CommandPrefetch(ShardStore store, Keyspace keys)
             if (guess.Key == 0 || (guess.Head == read && !head.HasBuckets)) continue;
             var arguments = _batches[i]!.CallArguments(guess.Command);
             if (guess.Head != read) head = new HeadPreview(store.PeekCached(_heads[read = guess.Head], arguments[guess.Key], room));
-            if (head.Height > 0 && withTrees)
+            if (head.Height > 0 && withTrees && !(head.HasEndBuffer && IsPush(arguments[0])))
             {
                 _descents[descents++] = (head, arguments[0] is [(byte)'l' or (byte)'L', ..]);
                 ExpectRoot(head);

@@ -44,6 +44,9 @@ public sealed record ShardServices
     /// <summary>Compares this node's clock with those of its peers. Null if there are no peers.</summary>
     public NodeClocks? Clocks { get; init; }
 
+    /// <summary>Whether the cluster's feature level allows end buffers in lists and streams. Thread-safe.</summary>
+    public Func<bool> AllowsEndBuffers { get; init; } = static () => true;
+
     /// <summary>Seeds of election timeouts. Thread-safe.</summary>
     public Func<ulong> NextSeed { get; init; } = static () => unchecked((ulong)Random.Shared.NextInt64(long.MinValue, long.MaxValue));
 

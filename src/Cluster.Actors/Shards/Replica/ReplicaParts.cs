@@ -18,6 +18,7 @@ internal sealed class ReplicaParts
             Events = Events,
             Shards = services.Router.Shards,
             StepsMax = services.Settings.ActorStepsMax,
+            AllowsEndBuffers = services.AllowsEndBuffers,
         };
         var largeRecords = new LargeRecords(services.Settings.LargeBatchBytes);
 

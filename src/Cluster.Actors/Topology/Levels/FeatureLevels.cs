@@ -21,4 +21,7 @@ public static class FeatureLevels
 
     /// <summary>Keys may have tags and pages, and batches may hold data commands.</summary>
     public const int Collections = 5;
+
+    /// <summary>The head of a list or stream may hold its newest entries beside its pages.</summary>
+    public const int EndBuffers = 6;
 }

@@ -49,6 +49,9 @@ public sealed class Keyspace
 
     public ScriptHost Scripts { get => field ??= new ScriptHost(); set; }
 
+    /// <summary>The reply of a command that a script calls.</summary>
+    internal ReplyBuffer ScriptReply => field ??= new ReplyBuffer(this);
+
     /// <summary>The shard's actor reads it while a worker runs the command.</summary>
     public ScriptKind RunningScript { get => _runningScript; internal set => _runningScript = value; }
 

@@ -38,7 +38,7 @@ internal sealed class RedisLibrary
 
     public void BeginRun(Keyspace keys)
     {
-        if (keys != _keys) (_keys, _reply) = (keys, new ReplyBuffer(keys));
+        (_keys, _reply) = (keys, keys.ScriptReply);
         Protocol = 2;
     }
 
@@ -47,6 +47,8 @@ internal sealed class RedisLibrary
         _arguments.Clear();
         _reply.Reset();
         Logged.Clear();
+        // The runtime has a finalizer, so what it refers to survives a collection. That must not be a closed replica.
+        (_keys, _reply) = (null!, null!);
     }
 
     /// <summary>Raises the table of an error reply, as the functions of `redis` do.</summary>

@@ -118,7 +118,7 @@ public sealed class LocalShard(LocalShardOptions options) : ILogListener
     {
         if (_mailbox is not null || !IsQuiet) return false;
         _mailbox = mailbox;
-        if (_failure is { } failure) mailbox.Post(new FlushFailed(failure));
+        Interlocked.MemoryBarrier(); // The host sees a concurrent failure, or its mailbox does.
         return true;
     }
 
@@ -172,7 +172,12 @@ public sealed class LocalShard(LocalShardOptions options) : ILogListener
         BeginOperation();
         try
         {
-            Store.TruncateAfter(keep, error => EndOperation(new TruncationFinished(error)));
+            Store.TruncateAfter(keep, error =>
+            {
+                // The host may have stopped, and the next one must know.
+                if (error is not null) _failure ??= error;
+                EndOperation(new TruncationFinished(error));
+            });
         }
         catch
         {
@@ -211,7 +216,7 @@ public sealed class LocalShard(LocalShardOptions options) : ILogListener
 
     void ILogListener.FlushFailed(Exception cause)
     {
-        _failure = cause;
+        Interlocked.Exchange(ref _failure, cause);
         _mailbox?.Post(new FlushFailed(cause));
     }
 

@@ -290,6 +290,15 @@ internal sealed class ShardHost
     private void TryStartReplica()
     {
         if (!_local.TryAttach(_mailbox)) return;
+        if (_local.Failure is { } failure)
+        {
+            // After a failed truncation the keys and the log disagree, so no replica may vote or acknowledge on this store.
+            _local.Detach(_mailbox);
+            _journal.Error(failure, "storage has failed; this replica will be reopened");
+            Reopen(new Reopening.AsItIs());
+            return;
+        }
+
         (_phase, _startedAt, _gaveUp) = (Phase.Running, _clock.Now, false);
         _replica = new ShardReplica(_services, _local, _proxy, Meta, _mailbox, _journal);
         var store = _local.Store;

@@ -20,7 +20,10 @@ public class HostedShardsTests
         var settings = SettingsLoader.Load([], [], folder.Path).Settings;
         using var storage = NodeStorage.Open(settings, NullLoggerFactory.Instance);
         var topology = TopologyContent.Initial(Guid.NewGuid(), 2, 1, [new NodeEntry(storage.State.NodeId, "n", "", "", "", "")]);
-        using var shards = new HostedShards(storage, settings, topology.Lineage, 2, new NodeClocks(new HybridClock(time), 1), time);
+        using var shards = new HostedShards(storage, settings, topology.Lineage, 2, new NodeClocks(new HybridClock(time), 1), time)
+        {
+            FeatureLevel = () => topology.Level,
+        };
         var peers = new NodePeers(time, new LinkDirectory());
 
         Assert.Same(MemoryOf(0), MemoryOf(1));

@@ -1,5 +1,6 @@
 using Cluster.Storage.Checksums;
 using Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Merge;
 using Cluster.Storage.Log;
 using Cluster.Storage.Snapshots;
 using Cluster.Storage.Tests.Log;

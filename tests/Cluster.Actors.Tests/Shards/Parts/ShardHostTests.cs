@@ -1,6 +1,7 @@
 using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
 using Cluster.Storage;
+using Cluster.Storage.Log;
 using Xunit;
 
 namespace Cluster.Actors.Tests.Shards;
@@ -8,7 +9,7 @@ namespace Cluster.Actors.Tests.Shards;
 public sealed class ShardHostTests : IDisposable
 {
     private readonly ManualNode _node = new();
-    private readonly ShardHost _host;
+    private ShardHost _host;
 
     public ShardHostTests()
     {
@@ -56,6 +57,23 @@ public sealed class ShardHostTests : IDisposable
             Assert.Equal(ShardState.Fenced, StateAfter(seconds - 0.25));
             Assert.Equal(ShardState.CatchingUp, StateAfter(0.5));
         }
+    }
+
+    [Fact]
+    public void A_store_that_failed_between_two_hosts_is_reopened_before_a_replica_runs()
+    {
+        _host.Stop();
+        ((ILogListener)_node.Local).FlushFailed(new IOException("disk"));
+        _host = new ShardHost(_node.Services, _node.Local, _node, _node);
+        _host.Start();
+        while (_node.Mailbox.TryDequeue(out object? message))
+        {
+            _host.Receive(message);
+            Assert.Null(_host.Core);
+        }
+
+        Assert.Equal(ShardState.Fenced, _node.Cell.State);
+        Assert.Equal(ShardState.CatchingUp, StateAfter(1.25));
     }
 
     public void Dispose() => _node.Dispose();

@@ -118,13 +118,15 @@ internal sealed class ReplicaChecker(SimulatedWorld world, ShardGroup shard, Sim
                 Log.MoveTo(Log[effect.Lsn]);
                 break;
             case EffectKind.AppendRecords:
+                _votes.TakesRecordsOf(effect.PullAnswer.Term);
                 Appends(effect.PullAnswer);
                 break;
             case EffectKind.AppendConfiguration when Core.IsLeading && Core.Term == effect.Term:
                 ChangesConfiguration();
                 break;
             case EffectKind.InstallSnapshot:
-                Installs(effect.Snapshot!.Term, effect.Snapshot.Lsn);
+                _votes.TakesRecordsOf(effect.Snapshot!.Term);
+                Installs(effect.Snapshot.Term, effect.Snapshot.Lsn);
                 break;
             case EffectKind.Diverged:
                 Fail($"diverges from its leader at {effect.Lsn}");

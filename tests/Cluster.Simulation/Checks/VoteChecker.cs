@@ -36,6 +36,13 @@ internal sealed class VoteChecker(SimulatedWorld world, ShardGroup shard, Simula
         _term = term;
     }
 
+    /// <summary>A restart must not find a log that is newer than the saved term.</summary>
+    public void TakesRecordsOf(Term term)
+    {
+        if (term > _durable.Term)
+            Fail($"takes records of term {term} while only term {_durable.Term} is durable");
+    }
+
     public void Sends(Guid to, IShardMessage message)
     {
         (Term Term, Guid? Vote) shown = message switch

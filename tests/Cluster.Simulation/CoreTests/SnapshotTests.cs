@@ -40,6 +40,16 @@ public sealed class SnapshotTests
     }
 
     [Fact]
+    public void A_snapshot_waits_until_the_new_term_is_durable()
+    {
+        TestReplica replica = Behind();
+        replica.HoldSaves = true;
+        replica.Do(core => core.Receive(Leader, TestMessages.Notice(4), replica.Now));
+        Assert.Equal(SnapshotVerdict.NotNow, Offer(replica, At(60, 4)));
+        Assert.Equal(SnapshotVerdict.Installs, Offer(replica.Release(), At(60, 4)));
+    }
+
+    [Fact]
     public void A_snapshot_at_or_below_the_own_commit_is_not_installed()
     {
         TestReplica replica = Behind();

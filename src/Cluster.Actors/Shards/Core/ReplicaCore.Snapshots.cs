@@ -19,7 +19,7 @@ public enum SnapshotVerdict : byte
     /// <summary>The local log holds the snapshot's last record, so pulling is enough.</summary>
     NotNeeded = 2,
 
-    /// <summary>The replica is leading, stopped, truncating, appending or installing. Offer it again later.</summary>
+    /// <summary>The replica is leading, stopped, truncating, appending, installing or saving its state. Offer it again later.</summary>
     NotNow = 3,
 
     /// <summary>Its term is newer than this replica's, so it did not come from the current leader.</summary>
@@ -43,6 +43,7 @@ public enum ResyncState : byte
 // records nor records after a matching one are discarded.
 // Invariant F2: a replica that needs a snapshot still votes and acknowledges, because its log is intact. During the installation it does
 // neither and only echoes the leader's stamps.
+// Invariant F3: term and incarnation are durable before an installation. The new log may end in that term, and has no mark of doubt.
 // A crash leaves the old data or the snapshot. Term, vote and incarnation are stored elsewhere and survive.
 public sealed partial class ReplicaCore
 {
@@ -57,7 +58,7 @@ public sealed partial class ReplicaCore
     /// <summary>Offers a snapshot that is complete, durable and verified.</summary>
     public SnapshotVerdict SnapshotReceived(SnapshotMetadata snapshot, long now)
     {
-        if (_stopped || _role == ReplicaRole.Leader || InFlux || _appending)
+        if (_stopped || _role == ReplicaRole.Leader || InFlux || _appending || !PromisesDurable)
             return SnapshotVerdict.NotNow;
         if (snapshot.Term > _term)
             return SnapshotVerdict.OtherTerm;

@@ -4,7 +4,7 @@ namespace Cluster.Actors.Dispatch;
 /// Runs the turns of one shard for which its <see cref="EventLoop"/> has no time. In the thread pool a busy shard would change its thread
 /// and core with most turns, and lose the processor's cache. It has no queue, so no shard waits for another's turn.
 /// </summary>
-/// <remarks>I1 A turn that was accepted runs. Only an idle thread accepts one, and only an idle thread ends.</remarks>
+/// <remarks>Invariant: a turn that was accepted runs. Only an idle thread accepts one, and only an idle thread ends.</remarks>
 public sealed class OverflowThread
 {
     public const string ThreadName = "shard-overflow";

@@ -1,6 +1,6 @@
 namespace Cluster.Commands;
 
-// C30: the newest entries at one end of a list or stream lie in the head, so that most pushes read and write no page.
+// The newest entries at one end of a list or stream lie in the head, so that most pushes read and write no page (C30).
 // Invariants:
 // I1 The sequence is the buffer followed by the leaves, or the leaves followed by the buffer. The branches count only the leaves.
 // I2 Entries with keys are buffered only at the last end.

@@ -24,7 +24,7 @@ public sealed class CombinedWriteTests : ShardTestKit
 
         Assert.StartsWith("WRONGTYPE", replies[1]);
         Assert.Equal([1, 2, 3], new[] { replies[0], replies[2], replies[3] }.Select(NumberOf));
-        Assert.Equal(before.Next, node.Store.LastLsn);
+        Assert.Equal(1, KeyRecords.CountAfter(node.Store, before));
     }
 
     [Fact]

@@ -1,3 +1,4 @@
+using Cluster.TestSupport.Storage;
 using Xunit;
 
 namespace Cluster.Node.Tests.Resp;
@@ -16,9 +17,9 @@ public sealed class AtomicityTests : NodeClients
         string session = (await RunAsync(Main, "CLUSTER SESSION NEW"))[0];
         await Main.CallAsync("MSET", "a", "1", "b", "2");
 
-        long before = Shards.StoreOf(0).LastLsn.Value;
+        var before = Shards.StoreOf(0).LastLsn;
         Assert.Equal(":2", await Main.CallAsync("DEL", "a", "missing", "b", "a"));
-        Assert.Equal(before + 1, Shards.StoreOf(0).LastLsn.Value);
+        Assert.Equal(1, KeyRecords.CountAfter(Shards.StoreOf(0), before));
 
         for (int attempt = 0; attempt < 2; attempt++)
         {

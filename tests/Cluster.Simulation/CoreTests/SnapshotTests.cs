@@ -50,10 +50,11 @@ public sealed class SnapshotTests
     }
 
     [Fact]
-    public void A_snapshot_at_or_below_the_own_commit_is_not_installed()
+    public void A_snapshot_at_or_below_the_own_commit_is_not_installed_and_the_replica_pulls_again()
     {
         TestReplica replica = Behind();
         Assert.Equal(SnapshotVerdict.Stale, Offer(replica, At(4, 1)));
+        Assert.Single(replica.Sent<Pull>());
         Assert.Equal(SnapshotVerdict.Stale, Offer(replica, At(3, 1)));
         Assert.Empty(replica.Of(EffectKind.InstallSnapshot));
         Assert.Equal(new Lsn(5), replica.Core.Last);

@@ -43,7 +43,7 @@ public enum ResyncState : byte
 // records nor records after a matching one are discarded.
 // Invariant F2: a replica that needs a snapshot still votes and acknowledges, because its log is intact. During the installation it does
 // neither and only echoes the leader's stamps.
-// Invariant F3: term and incarnation are durable before an installation. The new log may end in that term, and has no mark of doubt.
+// Invariant F3: the term is durable before an installation, because the new log may end in that term.
 // A crash leaves the old data or the snapshot. Term, vote and incarnation are stored elsewhere and survive.
 public sealed partial class ReplicaCore
 {
@@ -62,14 +62,15 @@ public sealed partial class ReplicaCore
             return SnapshotVerdict.NotNow;
         if (snapshot.Term > _term)
             return SnapshotVerdict.OtherTerm;
-        if (snapshot.Lsn <= _commit && _settings.Planted != PlantedBug.StaleSnapshotInstalled)
-            return SnapshotVerdict.Stale;
-        if (snapshot.Lsn <= _last && _terms.TermAt(snapshot.Lsn) == snapshot.Term && _settings.Planted != PlantedBug.StaleSnapshotInstalled)
+        bool isStale = snapshot.Lsn <= _commit;
+        bool isHeld = isStale || (snapshot.Lsn <= _last && _terms.TermAt(snapshot.Lsn) == snapshot.Term);
+        if (isHeld && _settings.Planted != PlantedBug.StaleSnapshotInstalled)
         {
+            // The owner ends its fetch. Only the reply to a pull begins another.
             _needsResync = false;
             TryPull(now);
             Finish();
-            return SnapshotVerdict.NotNeeded;
+            return isStale ? SnapshotVerdict.Stale : SnapshotVerdict.NotNeeded;
         }
 
         _installing = snapshot;

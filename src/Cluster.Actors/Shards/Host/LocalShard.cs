@@ -58,6 +58,9 @@ public sealed class LocalShard(LocalShardOptions options) : ILogListener
     /// <summary>A host failed while it used the store, so memory may hold half a change. The store must be reopened before use.</summary>
     internal bool IsSuspect { get; private set; }
 
+    /// <summary>The store may have lost acknowledged records, and the replica has had no new incarnation since.</summary>
+    internal bool IsInDoubt { get; private set; }
+
     /// <summary>The pause between attempts to get a snapshot. It outlives the replicas that make them.</summary>
     internal BackOff ResyncBackOff { get; } = new();
 
@@ -158,6 +161,7 @@ public sealed class LocalShard(LocalShardOptions options) : ILogListener
     /// <summary>Once a new incarnation is durable, earlier losses no longer matter. A crash before this costs another one.</summary>
     internal void ClearDoubt(IShardJournal journal)
     {
+        IsInDoubt = false;
         BeginOperation();
         Store.Log.ClearDoubt(error =>
         {
@@ -289,6 +293,7 @@ public sealed class LocalShard(LocalShardOptions options) : ILogListener
             },
             Merge = options.Merge,
         }));
+        IsInDoubt = _store.Recovery.MayHaveLostAcknowledged;
         _divergence = DivergenceMark.Read(options.Environment.Files, options.Folder);
         _createEmpty = false;
         if (!isNew) steps.Complete();

@@ -152,7 +152,7 @@ internal sealed class ReplicaParts
             }.Validated(),
             Seed = services.NextSeed(),
             Now = now,
-            Counts = !store.Recovery.MayHaveLostAcknowledged,
+            Counts = !local.IsInDoubt,
             AwaitsTime = services.Clocks is { IsAgreed: false },
             Diverged = local.Divergence is not null,
         }));

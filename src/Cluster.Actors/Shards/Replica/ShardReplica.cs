@@ -43,7 +43,7 @@ internal sealed class ShardReplica
         _leadership = _context.Leadership;
         _parts = new ReplicaParts(_context, services, local, proxy, now => _effects!.Announce(now), now => _effects!.ExecuteAll(now));
         _effects = new EffectExecutor(_context, _parts, local, proxy, meta, services.EffectObserver);
-        _inDoubt = local.Store.Recovery.MayHaveLostAcknowledged && Core.Incarnation < 0;
+        _inDoubt = local.IsInDoubt && Core.Incarnation < 0;
         _parts.Divergence.RestoreMark();
         _parts.Resync.Start(_context.Clock.Now);
         meta?.Attach(local.Store, Core);

@@ -2,6 +2,7 @@ using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
 using Cluster.Storage;
 using Cluster.Storage.Log;
+using Cluster.Storage.Repair;
 using Xunit;
 
 namespace Cluster.Actors.Tests.Shards;
@@ -76,7 +77,42 @@ public sealed class ShardHostTests : IDisposable
         Assert.Equal(ShardState.CatchingUp, StateAfter(1.25));
     }
 
+    [Fact]
+    public void The_next_host_keeps_the_incarnation_that_ended_a_doubt()
+    {
+        _node.Local.Store.AppendNoOp(new Term(1), 1);
+        _node.Local.SaveState(new ReplicaState(new Term(1), null, 1));
+        _host.Stop();
+        _node.Mailbox.Clear();
+        _ = _node.Local.ReopenAsync(new Repair());
+        StartNextHost();
+        Assert.Equal(-1, _host.Core!.Incarnation);
+
+        _host.Receive(new ShardInbound(ManualNode.Second, new LeaderNotice { Term = new Term(1), SentAt = 1 }));
+        RunAll();
+        var pull = _node.LastSent<Pull>();
+        var answer = new PullAnswer
+        {
+            Number = pull.Number, Term = pull.Term, After = pull.After, Last = pull.After, SentAt = 2,
+            Outcome = PullOutcome.NotRegistered, Incarnation = 2,
+        };
+        _host.Receive(new ShardInbound(ManualNode.Second, new PullAnswerMessage(answer, bytes: null)));
+        RunAll();
+        Assert.Equal(2, _host.Core!.Incarnation);
+
+        _host.Stop();
+        StartNextHost();
+        Assert.Equal(2, _host.Core!.Incarnation);
+    }
+
     public void Dispose() => _node.Dispose();
+
+    private void StartNextHost()
+    {
+        _host = new ShardHost(_node.Services, _node.Local, _node, _node);
+        _host.Start();
+        RunAll();
+    }
 
     private ShardState StateAfter(double seconds)
     {
@@ -94,5 +130,15 @@ public sealed class ShardHostTests : IDisposable
             _node.RunDiskWork();
         }
         while (_node.Mailbox.Count > 0);
+    }
+
+    /// <summary>A rebuilt state file marks the replica as in doubt.</summary>
+    private sealed record Repair : Reopening
+    {
+        public override void Prepare(LocalShard shard)
+        {
+            shard.Options.Environment.Files.Delete(Path.Combine(shard.Options.Folder, "shard.state"));
+            LogRepair.Run(shard.Options.Environment, shard.Options.Folder, acceptLoss: false);
+        }
     }
 }

@@ -17,8 +17,8 @@ internal sealed class AffinityPolicy
 
     public bool Holds { get; private set; }
 
-    /// <param name="ran">The loop's processor time within <paramref name="elapsed"/>.</param>
-    /// <param name="waited">How long it was ready but had no core. The writers alone make that a quarter of its own time.</param>
+    /// <param name="ran">The processor time of the loop and its overflow thread within <paramref name="elapsed"/>.</param>
+    /// <param name="waited">How long the loop was ready but had no core. The writers alone make that a quarter of its own time.</param>
     public void Observe(TimeSpan elapsed, long syncs, TimeSpan ran, TimeSpan waited)
     {
         bool isWriting = syncs >= SyncsPerSecondMin * elapsed.TotalSeconds && ran >= 0.4 * elapsed;

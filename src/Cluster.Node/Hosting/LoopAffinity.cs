@@ -30,7 +30,8 @@ internal sealed partial class LoopAffinity : IDisposable
     private LoopAffinity() => new Thread(Run) { IsBackground = true, Name = "loop-affinity" }.Start();
 
     /// <summary>Totals. <paramref name="Thread"/> is 0 if there is no sample.</summary>
-    private readonly record struct Sample(int Thread, int Overflow, TimeSpan Ran, TimeSpan Waited, (uint First, uint Second) Completions);
+    private readonly record struct Sample(
+        int Thread, int Overflow, TimeSpan Ran, TimeSpan Waited, TimeSpan OverflowRan, (uint First, uint Second) Completions);
 
     /// <summary>Returns null on other machines.</summary>
     public static LoopAffinity? Start() => CoresOfProcess() == BothCores ? new LoopAffinity() : null;
@@ -62,6 +63,11 @@ internal sealed partial class LoopAffinity : IDisposable
 
     private static string TaskOf(int thread) => FormattableString.Invariant($"/proc/self/task/{thread}");
 
+    private static (TimeSpan Ran, TimeSpan Waited) TimesOf(int thread) =>
+        thread != 0 && Words(File.ReadAllText(TaskOf(thread) + "/schedstat")) is [var ran, var waited, ..]
+            ? (new(Number(ran) / TimeSpan.NanosecondsPerTick), new(Number(waited) / TimeSpan.NanosecondsPerTick))
+            : default;
+
     private void Run()
     {
         var (at, total, busyAt) = (Stopwatch.GetTimestamp(), DiskCounters.Syncs, (long?)null);
@@ -73,7 +79,8 @@ internal sealed partial class LoopAffinity : IDisposable
             else if (Stopwatch.GetElapsedTime(busyAt ?? at) > AffinityPolicy.Patience) busyAt = null;
             var now = busyAt is not null && CoresOfProcess() == BothCores ? Measure() : default;
             bool isComparable = now.Thread != 0 && now.Thread == _last.Thread;
-            if (isComparable) _policy.Observe(elapsed, syncs, now.Ran - _last.Ran, now.Waited - _last.Waited);
+            var overflowRan = now.Overflow == _last.Overflow ? now.OverflowRan - _last.OverflowRan : TimeSpan.Zero;
+            if (isComparable) _policy.Observe(elapsed, syncs, now.Ran - _last.Ran + overflowRan, now.Waited - _last.Waited);
             if (!isComparable || !_policy.Holds) Release();
             else Hold(now);
             _last = now;
@@ -108,10 +115,9 @@ internal sealed partial class LoopAffinity : IDisposable
             int loop = Find(EventLoop.ThreadName, _last.Thread);
             string? disk = File.ReadLines("/proc/softirqs").FirstOrDefault(line => line.Contains("BLOCK:", StringComparison.Ordinal));
             if (loop == 0 || Words(disk) is not [_, var first, var second, ..]) return default;
-            if (Words(File.ReadAllText(TaskOf(loop) + "/schedstat")) is not [var ran, var waited, ..]) return default;
-            return new Sample(
-                loop, Find(OverflowThread.ThreadName, _last.Overflow), new TimeSpan(Number(ran) / TimeSpan.NanosecondsPerTick),
-                new TimeSpan(Number(waited) / TimeSpan.NanosecondsPerTick), ((uint)Number(first), (uint)Number(second)));
+            int overflow = Find(OverflowThread.ThreadName, _last.Overflow);
+            var (ran, waited) = TimesOf(loop);
+            return new Sample(loop, overflow, ran, waited, TimesOf(overflow).Ran, ((uint)Number(first), (uint)Number(second)));
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or FormatException)
         {

@@ -367,7 +367,7 @@ public sealed class ShardLog
             new LogCommand(CommandTime.AtOnce, AfterAllAppended(), refusal => Finish(refusal, done, mayWait: false, _writer.SyncAll)));
 
     /// <summary>
-    /// Clears <see cref="LogRecoveryResult.MayHaveLostAcknowledged"/> durably, once a new incarnation was given. Any thread.
+    /// Clears <see cref="LogRecoveryResult.MayHaveLostAcknowledged"/> durably, once that loss no longer matters. Any thread.
     /// </summary>
     public void ClearDoubt(Action<Exception?> done) =>
         _writer.Enqueue(new LogCommand(CommandTime.AtOnce, AfterAllAppended(),

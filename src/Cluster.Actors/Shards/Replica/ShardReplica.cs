@@ -44,6 +44,8 @@ internal sealed class ShardReplica
         _parts = new ReplicaParts(_context, services, local, proxy, now => _effects!.Announce(now), now => _effects!.ExecuteAll(now));
         _effects = new EffectExecutor(_context, _parts, local, proxy, meta, services.EffectObserver);
         _inDoubt = local.IsInDoubt && Core.Incarnation < 0;
+        // A sole voter goes on with the log that it has. The mark would take its vote at a later start, when the shard has grown.
+        if (local.IsInDoubt && Core.Incarnation > 0) local.ClearDoubt(journal);
         _parts.Divergence.RestoreMark();
         _parts.Resync.Start(_context.Clock.Now);
         meta?.Attach(local.Store, Core);

@@ -86,8 +86,7 @@ internal sealed class HostedShards : NodeShards
 
     public override ArchiveContext? Archive { get; }
 
-    public override ShardStore? StoreOf(int shard) =>
-        _local.TryGetValue(shard, out var local) && local is { IsOpening: false, Failure: null } ? local.Store : null;
+    public override ShardStore? StoreOf(int shard) => _local.TryGetValue(shard, out var local) ? local.HealthyStore : null;
 
     /// <summary>Replicas of this node whose files are still being read.</summary>
     public int Opening => _local.Values.Count(static shard => shard.IsOpening);

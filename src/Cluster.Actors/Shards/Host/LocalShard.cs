@@ -33,6 +33,9 @@ public sealed class LocalShard(LocalShardOptions options) : ILogListener
     /// <summary>Valid once <see cref="OpenAsync"/> has completed.</summary>
     public ShardStore Store => _store ?? throw new InvalidOperationException($"shard {options.Shard} is not open");
 
+    /// <summary>Null unless it is open and has not failed. Any thread.</summary>
+    public ShardStore? HealthyStore => IsOpening || Failure is not null ? null : _store;
+
     public Configuration Initial => options.Initial;
 
     /// <summary>The log's failure, if any. The shard is unusable until it is reopened.</summary>

@@ -40,7 +40,6 @@ internal sealed partial class BlockedClients(int shard, ShardServices services, 
     private long _pausedUntil;
     private long _checkAt;
     private bool _isChecking;
-    private bool _hasPostedWake;
     private bool _hasWithdrawn;
 
     /// <summary>Not null while this node leads.</summary>
@@ -91,9 +90,6 @@ internal sealed partial class BlockedClients(int shard, ShardServices services, 
     {
         switch (message)
         {
-            case Shards.Wake:
-                _hasPostedWake = false;
-                return false;
             case ShardInbound { Message: WaitersWoken woken }:
                 if (woken.Ids.Length == 0) _checkAt = 0;
                 Wake(woken.Ids);
@@ -126,9 +122,7 @@ internal sealed partial class BlockedClients(int shard, ShardServices services, 
     {
         if (_calls.Count > 0) SettleCalls(_clock.Now);
         SettleLines();
-        if (_hasPostedWake || _calls.Count == 0 || !HasWork) return;
-        _hasPostedWake = true;
-        mailbox.Post(Shards.Wake.Instance);
+        if (_calls.Count > 0 && HasWork) mailbox.Post(Shards.Wake.Instance);
     }
 
     /// <summary>The actor stops. No try is in flight any more.</summary>

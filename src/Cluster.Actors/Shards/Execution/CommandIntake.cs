@@ -13,8 +13,8 @@ internal sealed class CommandIntake(
     /// <summary>After this many batches, other messages get their turn.</summary>
     private const int BatchesPerWakeMax = 256;
 
-    /// <summary>Under a millisecond of data commands. The disk and the clients then work on those while the shard goes on.</summary>
-    private const int StepsPerWakeMax = 2 * Keyspace.StepsPerCheckpoint;
+    /// <summary>About 1 and 5 ms of data commands. The disk and the clients then work on those while the shard goes on.</summary>
+    private const int StepsPerWakeMin = 2 * Keyspace.StepsPerCheckpoint, StepsPerWakeMax = 12 * Keyspace.StepsPerCheckpoint;
 
     private readonly Leadership _leadership = context.Leadership;
     private readonly ForwardSender _forwards = proxy.Sender;
@@ -46,7 +46,7 @@ internal sealed class CommandIntake(
             bool isLocal = reads.Serves(batch);
             if (!isLocal || !reads.TryRead(batch)) Admit(batch);
             // Local reads cannot be held, so they wait in the queue.
-            if (executor.IsTurnSpent ? isLocal : executor.TurnSteps >= StepsPerWakeMax) break;
+            if (executor.IsTurnSpent ? isLocal : executor.TurnSteps >= StepsPerWake(taken + 1, queue.Count)) break;
         }
 
         MoveLargeWrites(now);
@@ -145,6 +145,9 @@ internal sealed class CommandIntake(
         _large.TakeAll(_arrived);
         while (_arrived.TryDequeue(out var batch)) _forwards.Enqueue(batch);
     }
+
+    /// <summary>Up to a quarter of a long queue shares a sync. The rest keeps the shard busy until those clients send again.</summary>
+    private static int StepsPerWake(int taken, int queued) => queued >= 3 * taken ? StepsPerWakeMax : StepsPerWakeMin;
 
     private void Admit(CommandBatch batch)
     {

@@ -31,7 +31,7 @@ internal sealed class ShardHost
 
     private readonly ShardServices _services;
     private readonly LocalShard _local;
-    private readonly IShardMailbox _mailbox;
+    private readonly CoalescingMailbox _mailbox;
     private readonly IShardJournal _journal;
     private readonly ShardProxy _proxy;
     private readonly ShardCell _cell;
@@ -51,8 +51,8 @@ internal sealed class ShardHost
 
     public ShardHost(ShardServices services, LocalShard local, IShardMailbox mailbox, IShardJournal journal)
     {
-        (_services, _local, _mailbox, _journal) = (services, local, mailbox, journal);
-        _proxy = new ShardProxy(services, local, mailbox);
+        (_services, _local, _mailbox, _journal) = (services, local, new CoalescingMailbox(mailbox), journal);
+        _proxy = new ShardProxy(services, local, _mailbox);
         _proxy.Sender.SetReplicas([.. local.Initial.Voters.Select(voter => voter.Node)]);
         _cell = services.Directory[local.Shard];
         _clock = new MonotonicClock(services.Time);
@@ -132,6 +132,9 @@ internal sealed class ShardHost
     {
         switch (message)
         {
+            case Wake:
+                _mailbox.WakeTaken();
+                break;
             case ShardTick when _replica is not null && _ticks!.IsLate(_clock.Now):
                 // After a pause, the messages that arrived meanwhile must be handled before any peer is timed out.
                 _mailbox.Post(LateTick.Instance);

@@ -7,7 +7,7 @@ using Xunit;
 
 namespace Cluster.Actors.Tests.Shards;
 
-public sealed class ShardHostTests : IDisposable
+public sealed class ShardHostTests : IDisposable, IBatchOwner
 {
     private readonly ManualNode _node = new();
     private ShardHost _host;
@@ -27,6 +27,7 @@ public sealed class ShardHostTests : IDisposable
         _host.Tick();
         _node.RunDiskWork();
         Assert.True(_node.Local.IsVacant);
+        Assert.Null(_node.Local.HealthyStore);
         _host.Receive(notice);
         RunAll();
         _host.Receive(notice);
@@ -105,7 +106,54 @@ public sealed class ShardHostTests : IDisposable
         Assert.Equal(2, _host.Core!.Incarnation);
     }
 
+    [Fact]
+    public void A_sole_voter_that_served_after_a_repair_keeps_its_vote_when_the_shard_has_grown()
+    {
+        _node.Local.SaveState(new ReplicaState(new Term(1), null, 1));
+        RestartWith(new Configuration(Lsn.None, [new(ManualNode.Self, 1)], []), new Repair());
+        Assert.Equal(1, _host.Core!.Incarnation);
+
+        RestartWith(_node.Local.Initial, new Reopening.AsItIs());
+        Assert.Equal((3, 1), (_host.Core!.Configuration.Voters.Length, _host.Core.Incarnation));
+    }
+
+    [Fact]
+    public void A_queue_that_never_empties_has_one_wake_in_the_mailbox()
+    {
+        var queue = _node.Services.QueueOf(0)!;
+        for (int turn = 0; turn < 3; turn++)
+        {
+            while (queue.Count < 300)
+            {
+                var batch = CommandBatch.Rent();
+                batch.Add(CommandKind.Set, "k"u8, "v"u8);
+                batch.Owner = this;
+                Assert.True(queue.Submit(batch));
+            }
+
+            Assert.Single(_node.Mailbox.OfType<Wake>());
+            for (int left = _node.Mailbox.Count; left > 0; left--) _host.Receive(_node.Mailbox.Dequeue());
+            Assert.InRange(queue.Count, 1, 299);
+        }
+
+        RunAll();
+        Assert.Equal(0, queue.Count);
+    }
+
+    void IBatchOwner.Completed(CommandBatch batch) => batch.Release();
+
     public void Dispose() => _node.Dispose();
+
+    private void RestartWith(Configuration configuration, Reopening reopening)
+    {
+        _host.Stop();
+        byte[] payload = new byte[ConfigurationCodec.Size(configuration)];
+        ConfigurationCodec.Write(configuration, payload);
+        _node.Local.Store.AppendConfiguration(_node.Local.LoadState().Term, 1, payload);
+        _ = _node.Local.ReopenAsync(reopening);
+        _node.Mailbox.Clear();
+        StartNextHost();
+    }
 
     private void StartNextHost()
     {

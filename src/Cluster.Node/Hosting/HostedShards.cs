@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Collections.Immutable;
 using Akka.Actor;
 using Cluster.Actors;
 using Cluster.Actors.Archive;
@@ -113,7 +112,7 @@ internal sealed class HostedShards : NodeShards
             AllowsEndBuffers = () => FeatureLevel() >= FeatureLevels.EndBuffers,
             Regions = NodeRegions.Of(topology.Nodes),
         };
-        return ShardActor.Props(services, LocalShardOf(shard, topology.BirthOf(shard))).WithDispatcher(ShardExecutor.DispatcherId);
+        return ShardActor.Props(services, LocalShardOf(shard, topology)).WithDispatcher(ShardExecutor.DispatcherId);
     }
 
     /// <summary>Flushes and closes the replicas. Call only after the last ActorSystem has ended.</summary>
@@ -130,10 +129,10 @@ internal sealed class HostedShards : NodeShards
     private string FolderOf(int shard) => Path.Combine(_storage.Folder, ShardFolders.NameOf(shard));
 
     /// <summary>Called by one guardian at a time.</summary>
-    /// <param name="voters">The initial voters of the shard's log.</param>
-    private LocalShard LocalShardOf(int shard, ImmutableArray<Guid> voters)
+    private LocalShard LocalShardOf(int shard, TopologyContent topology)
     {
         if (_local.TryGetValue(shard, out var known)) return known;
+        var voters = topology.BirthOf(shard);
         var local = new LocalShard(new LocalShardOptions
         {
             Shard = shard,
@@ -145,6 +144,7 @@ internal sealed class HostedShards : NodeShards
             Initial = new VoterConfiguration(Lsn.None, [.. voters.Select(voter => new Member(voter, FirstIncarnation))], []),
             InitialIncarnation = voters.Contains(_storage.State.NodeId) ? FirstIncarnation : 0,
             StartsVacant = _storage.State.Find(shard) is null ? !voters.Contains(_storage.State.NodeId) : _vacated.Contains(shard),
+            IsPlacedElsewhere = topology.PlacementOf(shard).Any(node => node != _storage.State.NodeId),
             SegmentBytes = _settings.SegmentBytes,
             Fsync = _settings.Fsync,
             Merge = _settings.Merge,

@@ -57,7 +57,7 @@ public sealed partial class ReplicaCore
         _incarnation = start.State.Incarnation;
         _startedAt = start.Now;
         _configurations = new ConfigurationHistory(start.Configurations);
-        if (!start.Counts && !IsSoleVoter)
+        if (!start.Counts && (!IsSoleVoter || start.IsPlacedElsewhere))
             _incarnation = -Math.Abs(_incarnation);
         _random = new Randomness(start.Seed);
         _term = start.State.Term;

@@ -47,6 +47,9 @@ public sealed record ReplicaStart
     /// </summary>
     public bool Counts { get; init; } = true;
 
+    /// <summary>The topology names another node for the shard. An incomplete log then cannot prove that this is the only voter.</summary>
+    public bool IsPlacedElsewhere { get; init; }
+
     /// <summary>The replica is marked as diverged (<see cref="EffectKind.Diverged"/>) and starts stopped.</summary>
     public bool Diverged { get; init; }
 

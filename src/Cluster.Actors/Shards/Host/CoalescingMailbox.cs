@@ -3,7 +3,7 @@ namespace Cluster.Actors.Shards;
 /// <summary>
 /// Keeps at most one <see cref="Wake"/> in a host's mailbox. Each is a turn of commands, and a busy shard and its clients both post the
 /// next. They would otherwise pile up in front of the syncs and acknowledgements that release the replies.
-/// Invariant: after each post of a wake, the host begins to handle one.
+/// Invariant: after each post of a wake, the host begins to handle one. An earlier host may have left a second, which does no harm.
 /// </summary>
 internal sealed class CoalescingMailbox(IShardMailbox mailbox) : IShardMailbox
 {

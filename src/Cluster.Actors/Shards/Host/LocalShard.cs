@@ -61,7 +61,7 @@ public sealed class LocalShard(LocalShardOptions options) : ILogListener
     /// <summary>A host failed while it used the store, so memory may hold half a change. The store must be reopened before use.</summary>
     internal bool IsSuspect { get; private set; }
 
-    /// <summary>The store may have lost acknowledged records, and the replica has had no new incarnation since.</summary>
+    /// <summary>The store may have lost acknowledged records, and <see cref="ClearDoubt"/> has not been called since.</summary>
     internal bool IsInDoubt { get; private set; }
 
     /// <summary>The pause between attempts to get a snapshot. It outlives the replicas that make them.</summary>
@@ -161,7 +161,7 @@ public sealed class LocalShard(LocalShardOptions options) : ILogListener
         options.StateFile.Save(Shard, saved, error => EndOperation(new StateSaved(state, error)));
     }
 
-    /// <summary>Once a new incarnation is durable, earlier losses no longer matter. A crash before this costs another one.</summary>
+    /// <summary>Earlier losses no longer matter once a new incarnation is durable, or a sole voter goes on.</summary>
     internal void ClearDoubt(IShardJournal journal)
     {
         IsInDoubt = false;
@@ -170,7 +170,7 @@ public sealed class LocalShard(LocalShardOptions options) : ILogListener
         {
             EndOperation();
             if (error is null) return;
-            journal.Warning($"cannot clear the mark of possibly lost records; the next start takes another incarnation: {error.Message}");
+            journal.Warning($"cannot clear the mark of possibly lost records; it is in doubt again at the next start: {error.Message}");
         });
     }
 

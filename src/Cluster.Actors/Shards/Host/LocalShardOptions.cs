@@ -31,6 +31,9 @@ public sealed record LocalShardOptions
     /// <summary>This node has no data of the shard and has lost none: see <see cref="LocalShard.IsVacant"/>.</summary>
     public bool StartsVacant { get; init; }
 
+    /// <summary>The node's saved topology named another node for this shard when the process started.</summary>
+    public bool IsPlacedElsewhere { get; init; }
+
     public long SegmentBytes { get; init; } = 64L << 20;
 
     /// <summary>Recent records kept in memory for replicas and reads.</summary>

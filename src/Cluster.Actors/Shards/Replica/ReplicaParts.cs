@@ -153,6 +153,7 @@ internal sealed class ReplicaParts
             Seed = services.NextSeed(),
             Now = now,
             Counts = !local.IsInDoubt,
+            IsPlacedElsewhere = local.Options.IsPlacedElsewhere,
             AwaitsTime = services.Clocks is { IsAgreed: false },
             Diverged = local.Divergence is not null,
         }));

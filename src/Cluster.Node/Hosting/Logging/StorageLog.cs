@@ -53,7 +53,7 @@ internal sealed class StorageLog(ILogger log, TimeProvider time) : IStorageEvent
 
     public void AcknowledgedMayBeMissing(int shard, string folder, Lsn last) =>
         log.LogError(
-            "shard {Shard}: {Folder} was written with fsync = interval or os and the machine went down: "
+            "shard {Shard}: {Folder} was repaired, or was written with fsync = interval or os and the machine went down: "
             + "this replica may have lost acknowledged writes after LSN {Lsn}. "
             + "It does not vote or count toward a quorum until a leader readmits it. A sole voter continues with the data it has. "
             + "If no majority of intact replicas remains, run `cluster repair --shard {Argument} --accept-loss` "

@@ -1,0 +1,66 @@
+using Cluster.Scenarios.Harness;
+using Xunit;
+
+namespace Cluster.Scenarios;
+
+/// <summary>`repair` truncates the log of the node that began a cluster alone.</summary>
+public sealed class RepairScenarios : IDisposable
+{
+    private readonly GrowingCluster _cluster = new(nodes: 3, "cluster.shards=1");
+
+    private Member Founder => _cluster.All[0];
+
+    public void Dispose() => _cluster.Dispose();
+
+    [Fact]
+    public async Task A_log_that_has_lost_its_other_voters_does_not_lead_and_catches_up()
+    {
+        await StartAndWriteAsync();
+        var others = _cluster.Except(Founder);
+        await Task.WhenAll(others.Select(node => node.StartAsync()));
+        await _cluster.IsSettledOnAsync(_cluster.All);
+        Assert.Equal("OK", await AskAsync("SET", "key", "shared"));
+        foreach (var node in others) await node.KillAsync();
+        await DamageAndRepairAsync();
+
+        int from = Founder.Log.Count;
+        Founder.Start();
+        await Poll.UntilAsync("the shard waits", () => Founder.Log.Find(from, "so it stays read-only").Length > 0);
+        await Task.WhenAll(others.Select(node => node.StartAsync()));
+        await _cluster.IsWholeAsync();
+        Assert.Equal("shared", await AskAsync("GET", "key"));
+    }
+
+    [Fact]
+    public async Task A_single_node_serves_what_the_repair_kept()
+    {
+        await StartAndWriteAsync();
+        await DamageAndRepairAsync();
+        await Founder.StartAsync();
+        Assert.Equal("kept", await AskAsync("GETSET", "key", "next"));
+    }
+
+    private async Task StartAndWriteAsync()
+    {
+        await Founder.StartAsync();
+        foreach (string value in (string[])["kept", "damaged", "cut"]) Assert.Equal("OK", await AskAsync("SET", "key", value));
+    }
+
+    private async Task DamageAndRepairAsync()
+    {
+        await Founder.KillAsync();
+        string segment = Directory.GetFiles(Path.Combine(Founder.Folder, "shard-0000"), "wal-*").Order(StringComparer.Ordinal).First();
+        byte[] bytes = await File.ReadAllBytesAsync(segment);
+        bytes[bytes.AsSpan().IndexOf("damaged"u8)]++;
+        await File.WriteAllBytesAsync(segment, bytes);
+        using var repair = NodeProcess.Start(Founder.Log, "repair", "--data", Founder.Folder, "--shard", "0");
+        Assert.Equal(0, await repair.ExitCodeAsync());
+        Assert.Contains(repair.Output, line => line.StartsWith("lost: ", StringComparison.Ordinal));
+    }
+
+    private async Task<string?> AskAsync(params string[] command)
+    {
+        using var client = Founder.Connect();
+        return (await client.AnswerAsync(command)).Text;
+    }
+}

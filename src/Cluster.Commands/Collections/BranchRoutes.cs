@@ -21,6 +21,9 @@ internal sealed class BranchRoutes(int countMax = BranchRoutes.UsualCountMax)
     private Summary[] _summaries = new Summary[16];
     private Group[] _groups = new Group[16 * GroupLength];
 
+    /// <summary>While no collection uses them: the <see cref="StoredKey.Version"/> of the head that they agree with, or 0.</summary>
+    public long StoredVersion { get; set; }
+
     public bool Has(uint branch) => _numbers.IndexOf(branch) >= 0;
 
     /// <summary>Finds the child that may hold the key. Returns false if the branch's page must be searched.</summary>

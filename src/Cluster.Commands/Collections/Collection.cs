@@ -141,12 +141,12 @@ public sealed class Collection
 
     internal void Reset()
     {
+        Pages.Reset(); // It needs the stored version.
         Existed = HasKey = IsChanged = false;
         ExpiresAt = StoredVersion = PrefetchedCommands = 0;
         SameHash = null;
         Key.Reset();
         _state.Reset();
-        Pages.Reset();
         Table.Reset();
         foreach (var tree in _trees) tree?.Reset();
     }

@@ -56,7 +56,7 @@ internal sealed class PageSet(Keyspace keys, Collection collection)
 
     public bool HasAny => _allocated > 0 || Buckets > 0;
 
-    /// <summary>Null unless it is a large sorted set that has been searched often since it was opened.</summary>
+    /// <summary>Null unless it is a large sorted set that has been searched often.</summary>
     public BranchRoutes? Routes { get; private set; }
 
     /// <summary>Before a search by key in a deep tree.</summary>
@@ -64,6 +64,14 @@ internal sealed class PageSet(Keyspace keys, Collection collection)
     {
         if (Routes is not null || collection.Type != KeyType.SortedSet || ++_searches < SearchesBeforeRoutes) return;
         (Routes, keys.SpareRoutes) = (keys.SpareRoutes ?? new BranchRoutes(), null);
+        Routes.Clear();
+    }
+
+    /// <summary>After loading: takes the routes back that the same stored head has left behind (C28).</summary>
+    public void ResumeRoutes()
+    {
+        if (collection.StoredVersion != 0 && keys.SpareRoutes?.StoredVersion == collection.StoredVersion)
+            (Routes, keys.SpareRoutes) = (keys.SpareRoutes, null);
     }
 
     /// <summary>The command has read or changed the page.</summary>
@@ -188,8 +196,7 @@ internal sealed class PageSet(Keyspace keys, Collection collection)
     public void Reset()
     {
         (_owner, _limit, _allocated, _searches, Buckets) = (default, 0, 0, 0, 0);
-        Routes?.Clear();
-        if (Routes is not null) (keys.SpareRoutes, Routes) = (Routes, null);
+        if (Routes is not null) LeaveRoutes(Routes);
         ForgetAll();
     }
 
@@ -208,6 +215,15 @@ internal sealed class PageSet(Keyspace keys, Collection collection)
         _pages.Clear();
         if (_numbers.Capacity > 2 * SparePagesMax) (_numbers, _pages.Capacity) = (new(), 0);
         else _numbers.Clear();
+    }
+
+    /// <summary>Without those of changed pages, they agree with the head that the collection was opened from.</summary>
+    private void LeaveRoutes(BranchRoutes routes)
+    {
+        foreach (var page in CollectionsMarshal.AsSpan(_pages))
+            if (page.IsDirty) routes.Forget(page.Number, isFreed: false);
+        routes.StoredVersion = collection.StoredVersion;
+        (keys.SpareRoutes, Routes) = (routes, null);
     }
 
     private Page? Find(uint number) => _numbers.IndexOf(number) is >= 0 and var index ? _pages[index] : null;

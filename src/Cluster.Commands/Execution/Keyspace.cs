@@ -81,7 +81,7 @@ public sealed class Keyspace
     /// <summary>Pages that no collection uses.</summary>
     internal Stack<Page> SparePages { get; } = [];
 
-    /// <summary>Empty, with the memory that the last sorted set has needed for them.</summary>
+    /// <summary>Those of the sorted set that was closed last. Another one may reuse their memory.</summary>
     internal BranchRoutes? SpareRoutes { get; set; }
 
     /// <summary>For building one entry or head.</summary>
@@ -150,6 +150,7 @@ public sealed class Keyspace
         Name(collection, key);
         if (stored.Exists) collection.Load(Scratch.Span, stored.ExpiresAt);
         collection.StoredVersion = stored.Version;
+        collection.Pages.ResumeRoutes();
         return collection;
     }
 

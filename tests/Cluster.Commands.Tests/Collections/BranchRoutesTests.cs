@@ -24,6 +24,7 @@ public class BranchRoutesTests
         for (int step = 0; step < Steps; step++)
         {
             if (random.Next(3) == 0) EndCommand(keys);
+            if (step % 97 == 0) AbandonChanges(keys, new Random(step), scores);
             var set = Open(keys);
             routed += set.Pages.Routes is null ? 0 : 1;
             if (random.Next(20) < (step / (Steps / 4) % 2 == 0 ? 19 : 4))
@@ -52,7 +53,7 @@ public class BranchRoutesTests
     }
 
     [Fact]
-    public void An_abandoned_command_leaves_none_of_its_branches_behind()
+    public void An_abandoned_command_leaves_the_routes_of_unchanged_branches_only()
     {
         var (keys, random) = (new TestKeys(), new Random(1));
         string[] model = [.. Enumerable.Range(0, 3000).Select(number => KeyOf(random, 1 << 30, number)).Order(StringComparer.Ordinal)];
@@ -60,6 +61,7 @@ public class BranchRoutesTests
         EndCommand(keys);
         for (int number = 0; number < 3000; number++) Open(keys).Tree.Set(Bytes(KeyOf(random, 1 << 30, -number - 1)), Value);
         keys.Keyspace.Abandon();
+        Assert.NotNull(Open(keys).Pages.Routes);
         for (int rank = 0; rank < model.Length; rank++)
         {
             Assert.Equal((rank, true), (Open(keys).Tree.RankOf(Bytes(model[rank]), out bool found), found));
@@ -70,6 +72,16 @@ public class BranchRoutesTests
     }
 
     private static Collection Open(TestKeys keys) => keys.Keyspace.Open("z"u8, KeyType.SortedSet)!;
+
+    private static void AbandonChanges(TestKeys keys, Random random, int scores)
+    {
+        EndCommand(keys);
+        var tree = Open(keys).Tree;
+        long first = random.NextInt64(tree.Count);
+        tree.RemoveRange(first, Math.Min(tree.Count - first, random.Next(400)));
+        for (int i = 0; i < 40; i++) tree.Set(Bytes(KeyOf(random, scores, Steps + i)), Value);
+        keys.Keyspace.Abandon();
+    }
 
     private static void EndCommand(TestKeys keys)
     {

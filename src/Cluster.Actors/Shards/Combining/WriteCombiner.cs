@@ -14,7 +14,7 @@ internal sealed class WriteCombiner(ShardQueue queue, CombinerCounters counters,
     /// <summary>Far below the age at which a shard may have forgotten a session, and could not decide a retry of it.</summary>
     public static readonly TimeSpan SessionAgeMax = TimeSpan.FromMinutes(1);
 
-    public static readonly TimeSpan Suspension = TimeSpan.FromSeconds(1);
+    public static readonly TimeSpan Suspension = TimeSpan.FromMilliseconds(50);
 
     private readonly Lock _gate = new();
     private readonly Stack<CombinedBatch> _spare = new();

@@ -3,18 +3,23 @@ using System.Globalization;
 using System.Runtime.InteropServices;
 using Cluster.Actors.Dispatch;
 using Cluster.Storage.Files;
+using Cluster.Storage.Log;
 
 namespace Cluster.Node.Hosting;
 
 /// <summary>
 /// On a machine with two cores, holds a busy event loop on the core that completes the disk's requests. Linux wakes the writers there, so
 /// a sync needs no wake-up across cores, and the other core is left to clients and merges (docs/decisions/0002-threads-of-a-write.md).
-/// The loop's <see cref="OverflowThread"/> is held on that other core, so that no writer interrupts it.
+/// The loop's <see cref="OverflowThread"/> is held on that other core, so that no writer interrupts it. While that thread
+/// is the busier one, merges and hints share the loop's core.
 /// Whatever the kernel refuses or hides here costs only speed. Not for embedded nodes.
 /// </summary>
 internal sealed partial class LoopAffinity : IDisposable
 {
     private const ulong BothCores = 0b11;
+
+    /// <summary>Linux cuts the names of threads.</summary>
+    private const int NameLengthMax = 15;
 
     private static readonly TimeSpan BusyInterval = TimeSpan.FromMilliseconds(250), IdleInterval = TimeSpan.FromSeconds(1);
 
@@ -23,7 +28,7 @@ internal sealed partial class LoopAffinity : IDisposable
     private Sample _last;
 
     /// <summary>0 while no thread is held.</summary>
-    private int _heldThread, _heldOverflow;
+    private int _heldThread, _heldOverflow, _heldMerges, _heldHints;
 
     private ulong _coreOfLoop;
 
@@ -31,7 +36,8 @@ internal sealed partial class LoopAffinity : IDisposable
 
     /// <summary>Totals. <paramref name="Thread"/> is 0 if there is no sample.</summary>
     private readonly record struct Sample(
-        int Thread, int Overflow, TimeSpan Ran, TimeSpan Waited, TimeSpan OverflowRan, (uint First, uint Second) Completions);
+        int Thread, int Overflow, int Merges, int Hints, TimeSpan Ran, TimeSpan Waited, TimeSpan OverflowRan,
+        (uint First, uint Second) Completions);
 
     /// <summary>Returns null on other machines.</summary>
     public static LoopAffinity? Start() => CoresOfProcess() == BothCores ? new LoopAffinity() : null;
@@ -47,7 +53,8 @@ internal sealed partial class LoopAffinity : IDisposable
 
     private static long Number(string text) => long.Parse(text, CultureInfo.InvariantCulture);
 
-    private static bool IsNamed(string task, string name) => Directory.Exists(task) && File.ReadAllText(task + "/comm") == name + "\n";
+    private static bool IsNamed(string task, string name) =>
+        Directory.Exists(task) && File.ReadAllText(task + "/comm") == name[..Math.Min(name.Length, NameLengthMax)] + "\n";
 
     /// <summary>The known thread if it still has that name, or else the newest that has it, or 0.</summary>
     private static int Find(string name, int known) => IsNamed(TaskOf(known), name)
@@ -59,6 +66,13 @@ internal sealed partial class LoopAffinity : IDisposable
     {
         if (thread != 0 && Directory.Exists(TaskOf(thread))) _ = sched_setaffinity(thread, sizeof(ulong), CoresOfProcess());
         thread = 0;
+    }
+
+    private static void Hold(ref int held, int thread, ulong core)
+    {
+        if (thread == held) return;
+        Release(ref held);
+        if (thread != 0 && sched_setaffinity(thread, sizeof(ulong), core) == 0) held = thread;
     }
 
     private static string TaskOf(int thread) => FormattableString.Invariant($"/proc/self/task/{thread}");
@@ -82,14 +96,14 @@ internal sealed partial class LoopAffinity : IDisposable
             var overflowRan = now.Overflow == _last.Overflow ? now.OverflowRan - _last.OverflowRan : TimeSpan.Zero;
             if (isComparable) _policy.Observe(elapsed, syncs, now.Ran - _last.Ran + overflowRan, now.Waited - _last.Waited);
             if (!isComparable || !_policy.Holds) Release();
-            else Hold(now);
+            else Hold(now, isOverflowing: overflowRan > elapsed / 2 && overflowRan > 2 * (now.Ran - _last.Ran));
             _last = now;
         }
 
         Release();
     }
 
-    private void Hold(in Sample now)
+    private void Hold(in Sample now, bool isOverflowing)
     {
         if (_heldThread == 0)
         {
@@ -98,14 +112,17 @@ internal sealed partial class LoopAffinity : IDisposable
             _heldThread = now.Thread;
         }
 
-        if (now.Overflow == 0 || now.Overflow == _heldOverflow) return;
-        if (sched_setaffinity(now.Overflow, sizeof(ulong), BothCores & ~_coreOfLoop) == 0) _heldOverflow = now.Overflow;
+        Hold(ref _heldOverflow, now.Overflow, BothCores & ~_coreOfLoop);
+        Hold(ref _heldMerges, isOverflowing ? now.Merges : 0, _coreOfLoop);
+        Hold(ref _heldHints, isOverflowing ? now.Hints : 0, _coreOfLoop);
     }
 
     private void Release()
     {
         Release(ref _heldThread);
         Release(ref _heldOverflow);
+        Release(ref _heldMerges);
+        Release(ref _heldHints);
     }
 
     private Sample Measure()
@@ -117,7 +134,10 @@ internal sealed partial class LoopAffinity : IDisposable
             if (loop == 0 || Words(disk) is not [_, var first, var second, ..]) return default;
             int overflow = Find(OverflowThread.ThreadName, _last.Overflow);
             var (ran, waited) = TimesOf(loop);
-            return new Sample(loop, overflow, ran, waited, TimesOf(overflow).Ran, ((uint)Number(first), (uint)Number(second)));
+            int merges = overflow == 0 ? 0 : Find(WriterPool.BackgroundThreadName, _last.Merges);
+            int hints = overflow == 0 ? 0 : Find(WriterPool.HousekeepingThreadName, _last.Hints);
+            var completions = ((uint)Number(first), (uint)Number(second));
+            return new Sample(loop, overflow, merges, hints, ran, waited, TimesOf(overflow).Ran, completions);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or FormatException)
         {

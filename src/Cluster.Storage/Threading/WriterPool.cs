@@ -5,6 +5,8 @@ namespace Cluster.Storage.Log;
 /// </summary>
 public sealed class WriterPool : IStorageScheduler, IDisposable
 {
+    public const string BackgroundThreadName = "storage-background", HousekeepingThreadName = "storage-housekeeping";
+
     private readonly WriterLane[] _lanes;
     private readonly Lock _gate = new();
     private WriterLane? _background;
@@ -24,7 +26,7 @@ public sealed class WriterPool : IStorageScheduler, IDisposable
     public IStorageLane AssignBackground()
     {
         lock (_gate)
-            return _background ??= new WriterLane("storage-background", isUrgent: false);
+            return _background ??= new WriterLane(BackgroundThreadName, isUrgent: false);
     }
 
     /// <summary>It is called while shards serve. At the process's limit of threads, a lane that exists takes the work.</summary>
@@ -34,7 +36,7 @@ public sealed class WriterPool : IStorageScheduler, IDisposable
         {
             try
             {
-                return _housekeeping ??= new WriterLane("storage-housekeeping", isUrgent: false);
+                return _housekeeping ??= new WriterLane(HousekeepingThreadName, isUrgent: false);
             }
             catch (OutOfMemoryException)
             {

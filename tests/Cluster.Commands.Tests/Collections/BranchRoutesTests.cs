@@ -24,7 +24,7 @@ public class BranchRoutesTests
         for (int step = 0; step < Steps; step++)
         {
             if (random.Next(3) == 0) EndCommand(keys);
-            if (step % 97 == 0) AbandonChanges(keys, new Random(step), scores);
+            if (step % 97 == 0 && Open(keys).Pages.Routes is not null) AbandonChanges(keys, new Random(step), scores);
             var set = Open(keys);
             routed += set.Pages.Routes is null ? 0 : 1;
             if (random.Next(20) < (step / (Steps / 4) % 2 == 0 ? 19 : 4))

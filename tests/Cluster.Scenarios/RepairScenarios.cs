@@ -25,7 +25,7 @@ public sealed class RepairScenarios : IDisposable
 
         int from = Founder.Log.Count;
         Founder.Start();
-        await Poll.UntilAsync("the shard waits", () => Founder.Log.Find(from, "so it stays read-only").Length > 0);
+        await Poll.UntilAsync("the shard waits", () => Founder.Log.Find(from, "so it waits for a leader").Length > 0);
         await Task.WhenAll(others.Select(node => node.StartAsync()));
         await _cluster.IsWholeAsync();
         Assert.Equal("shared", await AskAsync("GET", "key"));

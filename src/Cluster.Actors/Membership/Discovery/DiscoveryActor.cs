@@ -303,7 +303,7 @@ public sealed partial class DiscoveryActor : UntypedActor, IWithTimers
         Sender.Tell(new TopologyStored(Topology!.RequiredLevel), Self);
     }
 
-    /// <summary>An older topology on the disk is safe: a node that starts asks its peers for a newer one.</summary>
+    /// <summary>A node that starts asks its peers for a newer topology. Only a replica in doubt relies on the stored one (S3).</summary>
     private void Store(TopologyContent content)
     {
         try

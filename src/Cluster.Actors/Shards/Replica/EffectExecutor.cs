@@ -149,6 +149,10 @@ internal sealed class EffectExecutor(
                     + $"{effect.Configuration.Voters.Length} voters, {effect.Configuration.Learners.Length} learners");
                 parts.Placement.Review(now);
                 break;
+            case EffectKind.MajorityDoubtful when local.Options.IsPlacedElsewhere && context.Core.Configuration.Majority == 1:
+                context.Journal.Error(null, "this replica may have lost the records that added other voters, so it waits for a leader. "
+                    + "Start the shard's other nodes. Read docs/operations/repair.md before you accept the loss: it would lead alone");
+                break;
             case EffectKind.MajorityDoubtful:
                 context.Journal.Error(null, "a majority of this shard's voters may have lost acknowledged records (weak fsync and a "
                     + "reboot), so it stays read-only. Stop each voter and run `cluster verify` to find the longest log. "

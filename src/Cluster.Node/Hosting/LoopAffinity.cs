@@ -53,8 +53,17 @@ internal sealed partial class LoopAffinity : IDisposable
 
     private static long Number(string text) => long.Parse(text, CultureInfo.InvariantCulture);
 
-    private static bool IsNamed(string task, string name) =>
-        Directory.Exists(task) && File.ReadAllText(task + "/comm") == name[..Math.Min(name.Length, NameLengthMax)] + "\n";
+    private static bool IsNamed(string task, string name)
+    {
+        try
+        {
+            return Directory.Exists(task) && File.ReadAllText(task + "/comm") == name[..Math.Min(name.Length, NameLengthMax)] + "\n";
+        }
+        catch (IOException)
+        {
+            return false; // The thread has just ended.
+        }
+    }
 
     /// <summary>The known thread if it still has that name, or else the newest that has it, or 0.</summary>
     private static int Find(string name, int known) => IsNamed(TaskOf(known), name)

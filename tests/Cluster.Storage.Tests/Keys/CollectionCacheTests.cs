@@ -101,6 +101,27 @@ public class CollectionCacheTests
     }
 
     [Fact]
+    public void The_index_loses_less_than_a_hundredth_of_the_buckets_that_fill_a_ring()
+    {
+        var (cache, hasher, value) = (new CollectionCache(CacheRing.BytesMax, CacheRing.BytesMax), new SipKeyHasher(7, 8), new byte[280]);
+        var keys = Enumerable.Range(0, 24_000).Select(BitConverter.GetBytes).ToArray();
+        foreach (var key in keys)
+            cache.Put(1, hasher.Hash(key), LocationOf(1, key, value), key, value);
+        Assert.InRange(keys.Count(key => !cache.TryRead(1, hasher.Hash(key), LocationOf(1, key, value), key, value)), 0, keys.Length / 100);
+    }
+
+    [Fact]
+    public void A_copy_that_was_read_stays_for_another_round_after_it_has_grown()
+    {
+        var (cache, hasher, value) = (new CollectionCache(64 << 10, 64 << 10), new SipKeyHasher(7, 8), new byte[1000]);
+        cache.Put(1, hasher.Hash(Page), LocationOf(1, Page, []), Page, []);
+        Assert.True(cache.TryRead(1, hasher.Hash(Page), LocationOf(1, Page, []), Page, []));
+        foreach (var key in Enumerable.Range(0, 90).Select(BitConverter.GetBytes).Prepend(Page))
+            cache.Put(1, hasher.Hash(key), LocationOf(2, key, value), key, value);
+        Assert.True(cache.TryRead(1, hasher.Hash(Page), LocationOf(2, Page, value), Page, value));
+    }
+
+    [Fact]
     public void Copies_that_are_read_outlast_a_stream_of_copies_that_are_only_written()
     {
         var (cache, hasher, value) = (new CollectionCache(256 << 10, 256 << 10), new SipKeyHasher(7, 8), new byte[1000]);

@@ -25,8 +25,13 @@ internal sealed unsafe class CacheRing(byte* memory, uint* index, int bytesMin, 
 
     private const int LineBytes = 64;
     private const int SlotsPerSet = 8;
-    private const int BytesPerSlot = 256;
     private const int UnitBytes = 16;
+
+    /// <summary>A full set displaces a copy that may be in use. With about three slots for each usual copy, few sets are full.</summary>
+    private const int BytesPerSlot = 128;
+
+    /// <summary>A miss may wait for the disk, so the ring grows well ahead of them.</summary>
+    private const int CopiesPerMiss = 8;
 
     /// <summary>Bounds the work of one new copy in a ring that is full of used ones.</summary>
     private const int KeptPerCopyMax = 16;
@@ -110,8 +115,10 @@ internal sealed unsafe class CacheRing(byte* memory, uint* index, int bytesMin, 
         var copy = Find(store, hash, key);
         if (copy == null || copy->Bytes < needed)
         {
+            var wasUsed = copy != null && copy->WasUsed;
             // A value that has grown tends to grow again.
             copy = copy == null ? Add(FreeSlot(hash), hash, needed) : Add(copy->Slot, hash, needed + needed / 4);
+            copy->WasUsed = wasUsed;
             copy->Store = store;
             copy->KeyLength = (ushort)key.Length;
             key.CopyTo(new Span<byte>(copy + 1, key.Length));
@@ -132,12 +139,12 @@ internal sealed unsafe class CacheRing(byte* memory, uint* index, int bytesMin, 
             _slots[copy->Slot] = 0;
     }
 
-    /// <summary>A read has not found its copy. Once the ring has been full, that earns it room for two such copies.</summary>
+    /// <summary>A read has not found its copy. Once the ring has been full, that earns it room for several such copies.</summary>
     public void NoteMiss(int copyBytes)
     {
         using var locked = new Locked(ref _gate);
         if (_end > 0)
-            _limit = Math.Min(bytesMax, _limit + 2 * (sizeof(Copy) + copyBytes));
+            _limit = Math.Min(bytesMax, _limit + CopiesPerMiss * (sizeof(Copy) + copyBytes));
     }
 
     public void Move(uint store, uint hash, ValueLocation from, ValueLocation to)

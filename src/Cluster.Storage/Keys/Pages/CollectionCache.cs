@@ -31,7 +31,7 @@ public sealed unsafe class CollectionCache
 
     /// <param name="bytesMin">What writes may fill, at least 8 KiB.</param>
     /// <param name="bytesMax">
-    /// What it grows to while reads miss: a power of two. The index takes another 64th. Memory is touched only as it fills.
+    /// What it grows to while reads miss: a power of two. The index takes another 32nd. Memory is touched only as it fills.
     /// </param>
     public CollectionCache(long bytesMin, long bytesMax)
     {

@@ -18,7 +18,7 @@ internal sealed class MergePolicy(MergeOptions options, ShardLog log, KeyState s
     /// <summary>A merge waits only while this many portions fit on the disk. Otherwise its garbage could stop writes.</summary>
     private const int AmplePortions = 8;
 
-    /// <summary>A merge in a small shard waits for the log of this many seconds.</summary>
+    /// <summary>A merge waits for the log of this many seconds.</summary>
     private const int GatheredSeconds = 10;
 
     /// <summary>Bounds the log that an opening reads without hints, in sizes of a data file.</summary>
@@ -92,7 +92,7 @@ internal sealed class MergePolicy(MergeOptions options, ShardLog log, KeyState s
         var dataRatio = Ratio(dataDead + tombstones, dataBytes);
         var keptBytes = BytesOf(segments.AsSpan(first + candidates));
         var rate = _rate.Measure(log.WrittenBytes);
-        var gathered = logBytes - logDead + dataBytes - dataDead < options.FileBytes ? Portion(GatheredSeconds * rate) : 0;
+        var gathered = Portion(GatheredSeconds * rate);
         var portion = Math.Max(Portion(keptBytes / LogShare), gathered);
         if (BytesOf(segments) > ShortLivedFilesMax * options.FileBytes)
             Volatile.Write(ref _shortLivedUntil, long.MinValue);
@@ -103,8 +103,8 @@ internal sealed class MergePolicy(MergeOptions options, ShardLog log, KeyState s
         IsPostponed = logRatio > options.Ratio && logBytes < slack;
         if (logRatio > options.Ratio && !IsPostponed)
             return OfLog(live, segments.AsSpan(first, candidates), Math.Max(portion, logBytes / LogShare));
-        // More of their values are about to die, and the next merge of the log takes them along.
-        if (IsLogShortLived && slack > 0 && dataBytes < options.FileBytes)
+        // More of their values are about to die. The garbage that waits for that is bounded.
+        if ((IsLogShortLived || gathered >= options.FileBytes) && slack > 0 && dataDead + tombstones < options.FileBytes)
         {
             IsPostponed = true;
             return null;
@@ -138,7 +138,7 @@ internal sealed class MergePolicy(MergeOptions options, ShardLog log, KeyState s
     /// <summary>
     /// Beside a long kept log, one segment of garbage is no reason to take a core from clients. While they write, a merge of the log waits
     /// for this many bytes, and counts as many as live in its pressure. Each merge also rewrites the sessions and the small data files.
-    /// A small shard under heavy writes would thus copy all its values for each segment, just before they are overwritten.
+    /// A shard under heavy writes would thus copy its busiest values for each segment, just before they are overwritten.
     /// </summary>
     private long Portion(long wanted)
     {

@@ -130,17 +130,19 @@ public class MergeGarbageTests
         Assert.Equal(merges, bench.Store.MergeStatus.Merges > 0);
     }
 
-    [Fact]
-    public void A_small_shard_under_heavy_writes_merges_many_segments_at_once_and_its_log_stays_bounded()
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1500)]
+    public void A_shard_under_heavy_writes_merges_many_segments_at_once_and_its_log_stays_bounded(int restingKeys)
     {
-        using var bench = UnderHeavyWrites(out var largestLog);
+        using var bench = UnderHeavyWrites(out var largestLog, restingKeys);
         var status = bench.Store.MergeStatus;
         Assert.InRange(status.Merges, 3, bench.Store.Log.AppendedBytes / (HeavyFileBytes / 2));
-        Assert.InRange(largestLog, HeavyFileBytes, 3 * HeavyFileBytes);
+        Assert.InRange(largestLog, HeavyFileBytes, 3 * (HeavyFileBytes + status.DataBytes));
 
         MergeBench.Settle(bench, new Lsn(long.MaxValue));
         Assert.InRange(bench.Store.MergeStatus.LogBytes, 0, 3 * 6000);
-        Assert.Equal(40, Reopened(bench).Store.Count);
+        Assert.Equal(40 + restingKeys, Reopened(bench).Store.Count);
     }
 
     [Fact]
@@ -360,15 +362,15 @@ public class MergeGarbageTests
     private const int HeavyFileBytes = 120_000;
 
     /// <summary>Forty keys have been overwritten for twenty seconds, with about six segments in each.</summary>
-    private static HintBench UnderHeavyWrites(out long largestLog)
+    private static HintBench UnderHeavyWrites(out long largestLog, int restingKeys = 0)
     {
         var bench = new HintBench(new LogBench(3) { SegmentBytes = 6000 })
             .Open(merge: new MergeOptions { MinBytes = 6000, FileBytes = HeavyFileBytes });
         bench.Store.ReleaseBelow(new Lsn(long.MaxValue));
         largestLog = 0;
-        for (var i = 0; i < 3000; i++)
+        for (var i = 0; i < 3000 + 4 * restingKeys; i++)
         {
-            Put(bench, i % 40);
+            Put(bench, i < restingKeys ? 40 + i : i % 40);
             Commit(bench);
             bench.Bench.Time.Advance(TimeSpan.FromMilliseconds(7));
             bench.Store.ReclaimMemory();

@@ -49,7 +49,7 @@ internal sealed partial class FaultPlan(SimulatedWorld world, SimulationRandom r
         foreach (var node in Nodes)
         {
             node.Disk.Heal();
-            node.Clock.JumpTo(0);
+            node.Clock.SetRight();
             node.Process?.Resume();
             node.Start();
         }

@@ -18,6 +18,7 @@ internal sealed class NodeClock(EventLoop loop, SimulationRandom random) : TimeP
     private readonly double _wallDrift = random.Between(-1_000, 1_000) / 1e6;
     private long _wallOffset = random.Between(-50_000, 50_000);
     private long _forgottenAt;
+    private long _driftsSince;
 
     /// <summary>Monotonic, µs.</summary>
     public long Now => _offset + (long)(loop.Now * _rate);
@@ -29,7 +30,11 @@ internal sealed class NodeClock(EventLoop loop, SimulationRandom random) : TimeP
 
     public override long TimestampFrequency => 1_000_000;
 
-    private bool IsWrong => Math.Abs(_wallOffset) > 100_000 || Math.Abs(loop.Now * _wallDrift) > 150_000;
+    private bool IsWrong => Math.Abs(_wallOffset) > 100_000 || HasDriftedFar;
+
+    private long Drift => (long)((loop.Now - _driftsSince) * _wallDrift);
+
+    private bool HasDriftedFar => Math.Abs(Drift) > 150_000;
 
     public long ToVirtualTime(long monotonic) => (long)((monotonic - _offset) / _rate);
 
@@ -40,10 +45,18 @@ internal sealed class NodeClock(EventLoop loop, SimulationRandom random) : TimeP
         _wallOffset = wallOffset;
     }
 
+    /// <summary>In a long run, drift alone can part two clocks by more than the permitted skew.</summary>
+    public void SetRight()
+    {
+        JumpTo(0);
+        if (HasDriftedFar)
+            _driftsSince = loop.Now;
+    }
+
     public override long GetTimestamp() => Now;
 
     public override DateTimeOffset GetUtcNow() => DateTimeOffset.UnixEpoch.AddTicks(
-        (SimulatedWorld.EpochMicros + loop.Now + _wallOffset + (long)(loop.Now * _wallDrift)) * TimeSpan.TicksPerMicrosecond);
+        (SimulatedWorld.EpochMicros + loop.Now + _wallOffset + Drift) * TimeSpan.TicksPerMicrosecond);
 
     public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
     {

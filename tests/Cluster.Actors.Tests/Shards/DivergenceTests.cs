@@ -13,6 +13,8 @@ public sealed class DivergenceTests : ShardTestKit
         shards.StartAll();
         var client = shards.Nodes[0].Client();
         await client.SetUntilAcknowledged(0, "a", "1");
+        // A replica that restarts empty would pass the last read to the leader.
+        await Until(() => shards.Nodes.All(node => node.Cell.DurableLsn > 0));
         // One follower receives wrong digests.
         TestShardNode? strange = null;
         await Until(() => shards.Leader is { } leader && (strange = shards.Nodes.First(n => n != leader)) is not null);

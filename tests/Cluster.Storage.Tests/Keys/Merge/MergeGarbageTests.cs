@@ -138,7 +138,7 @@ public class MergeGarbageTests
         using var bench = UnderHeavyWrites(out var largestLog, restingKeys);
         var status = bench.Store.MergeStatus;
         Assert.InRange(status.Merges, 3, bench.Store.Log.AppendedBytes / (HeavyFileBytes / 2));
-        Assert.InRange(largestLog, HeavyFileBytes, 3 * (HeavyFileBytes + status.DataBytes));
+        Assert.InRange(largestLog, HeavyFileBytes, 3 * (HeavyFileBytes + (restingKeys == 0 ? 0 : status.DataBytes)));
 
         MergeBench.Settle(bench, new Lsn(long.MaxValue));
         Assert.InRange(bench.Store.MergeStatus.LogBytes, 0, 3 * 6000);

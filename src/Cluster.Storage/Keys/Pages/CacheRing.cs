@@ -28,7 +28,8 @@ internal sealed unsafe class CacheRing(byte* memory, uint* index, int bytesMin, 
     private const int UnitBytes = 16;
 
     /// <summary>A full set displaces a copy that may be in use. With about three slots for each usual copy, few sets are full.</summary>
-    private const int BytesPerSlot = 128;
+    /// <remarks>128, the least at which <see cref="Copy.Slot"/> can name every slot.</remarks>
+    private const int BytesPerSlot = BytesMax / (ushort.MaxValue + 1);
 
     /// <summary>A miss may wait for the disk, so the ring grows well ahead of them.</summary>
     private const int CopiesPerMiss = 8;

@@ -14,7 +14,7 @@ public sealed record MergeOptions
 
     /// <summary>
     /// The read rate while garbage is near the ratio. The rate rises with each percentage point above it and is unlimited from about ten
-    /// points above: a full disk is worse than a slow minute.
+    /// points above, or from halfway to 1 if that is less: a full disk is worse than a slow minute.
     /// </summary>
     public long BytesPerSecond { get; init; } = 32L << 20;
 

@@ -15,7 +15,7 @@ internal sealed class MergePolicy(MergeOptions options, ShardLog log, KeyState s
     /// <summary>One merge takes at most the mergeable or the kept log divided by this, but at least one segment.</summary>
     private const int LogShare = 4;
 
-    /// <summary>A merge waits only while this many portions fit on the disk. Otherwise its garbage could stop writes.</summary>
+    /// <summary>A merge waits only while this many portions fit above the low watermark. Otherwise its garbage could stop writes.</summary>
     private const int AmplePortions = 8;
 
     /// <summary>A merge waits for the log of this many seconds.</summary>
@@ -99,7 +99,9 @@ internal sealed class MergePolicy(MergeOptions options, ShardLog log, KeyState s
         else if (logRatio > options.Ratio && gathered >= options.FileBytes)
             Volatile.Write(ref _shortLivedUntil, _measuredAt + (GatheredSeconds / 2 * time.TimestampFrequency));
         var slack = _rate.IsPaused ? 0 : portion;
-        _pressure = Math.Max(Ratio(logDead, logBytes + slack), Ratio(logDead + dataDead, logBytes + dataBytes + slack));
+        // One portion of garbage reaches the ratio, however high that is.
+        var asLive = (long)(slack * Math.Min(1, (1 - options.Ratio) / options.Ratio));
+        _pressure = Math.Max(Ratio(logDead, logBytes + asLive), Ratio(logDead + dataDead, logBytes + dataBytes + asLive));
         IsPostponed = logRatio > options.Ratio && logBytes < slack;
         if (logRatio > options.Ratio && !IsPostponed)
             return OfLog(live, segments.AsSpan(first, candidates), Math.Max(portion, logBytes / LogShare));
@@ -137,13 +139,13 @@ internal sealed class MergePolicy(MergeOptions options, ShardLog log, KeyState s
 
     /// <summary>
     /// Beside a long kept log, one segment of garbage is no reason to take a core from clients. While they write, a merge of the log waits
-    /// for this many bytes, and counts as many as live in its pressure. Each merge also rewrites the sessions and the small data files.
+    /// for this many bytes, which also lower its pressure. Each merge also rewrites the sessions and the small data files.
     /// A shard under heavy writes would thus copy its busiest values for each segment, just before they are overwritten.
     /// </summary>
     private long Portion(long wanted)
     {
         var portion = Math.Min(wanted, options.FileBytes);
-        return log.Shortage is null && space?.HasSpaceFor(AmplePortions * portion) != false ? portion : 0;
+        return log.Shortage is null && space?.CanSpare(AmplePortions * portion) != false ? portion : 0;
     }
 
     private static long BytesOf(ReadOnlySpan<Segment> segments)

@@ -12,10 +12,11 @@ internal sealed class MergeThrottle(TimeProvider time, MergeOptions options)
 
     private const int PieceBytesMin = 64 << 10;
 
-    /// <summary>
-    /// Each percentage point of garbage above the ratio adds the base rate. From this many points on, the rate is unlimited.
-    /// </summary>
+    /// <summary>Each step of garbage above the ratio adds the base rate. From this many steps on, the rate is unlimited.</summary>
     private const double StepsMax = 10;
+
+    /// <summary>A percentage point, or less if the last step would otherwise lie more than halfway from the ratio to 100 %.</summary>
+    private readonly double _step = Math.Min(0.01, (1 - options.Ratio) / 2 / StepsMax);
 
     private long _last = time.GetTimestamp();
     private double _allowed;
@@ -24,7 +25,7 @@ internal sealed class MergeThrottle(TimeProvider time, MergeOptions options)
     public long Take(double pressure)
     {
         var now = time.GetTimestamp();
-        var steps = Math.Max(0, (pressure - options.Ratio) * 100);
+        var steps = Math.Max(0, (pressure - options.Ratio) / _step);
         var elapsed = Math.Min(time.GetElapsedTime(_last, now).TotalSeconds, 1);
         _last = now;
         if (steps > StepsMax)

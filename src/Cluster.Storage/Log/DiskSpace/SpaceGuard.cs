@@ -115,6 +115,9 @@ public sealed class SpaceGuard : IStorageParticipant, IDisposable
         }
     }
 
+    /// <summary>Whether client writes would likely continue after a write of this size. Any thread.</summary>
+    internal bool CanSpare(long bytes) => HasSpaceFor(bytes + _limits.LowBytes);
+
     void IStorageParticipant.WriteStep()
     {
         lock (_gate)

@@ -101,13 +101,15 @@ public class MergeGarbageTests
     }
 
     [Theory]
-    [InlineData(100, false)]
-    [InlineData(7, true)]
-    public void A_merge_does_not_wait_on_a_disk_with_little_free_space(int freeMiB, bool merges)
+    [InlineData(100, 0, false)]
+    [InlineData(7, 0, true)]
+    [InlineData(200, 100, false)]
+    [InlineData(107, 100, true)]
+    public void A_merge_does_not_wait_on_a_disk_with_little_free_space(int freeMiB, int lowMiB, bool merges)
     {
         var log = new LogBench(3) { SegmentBytes = 256 << 10 };
-        using var space = log.Space =
-            SpaceGuard.Open(LogBench.Root, new SpaceLimits { LowBytes = 0, HighBytes = 0, ReserveBytes = 0 }, log.Environment);
+        var limits = new SpaceLimits { LowBytes = lowMiB << 20, HighBytes = lowMiB << 20, ReserveBytes = 0 };
+        using var space = log.Space = SpaceGuard.Open(LogBench.Root, limits, log.Environment);
         using var bench = new HintBench(log).Open(merge: new MergeOptions { MinBytes = 1, BytesPerSecond = 1 << 30 });
         bench.Store.ReleaseBelow(Lsn.First);
         for (var i = 0; i < 120; i++)
@@ -143,6 +145,20 @@ public class MergeGarbageTests
         MergeBench.Settle(bench, new Lsn(long.MaxValue));
         Assert.InRange(bench.Store.MergeStatus.LogBytes, 0, 3 * 6000);
         Assert.Equal(40 + restingKeys, Reopened(bench).Store.Count);
+    }
+
+    [Theory]
+    [InlineData(0.1)]
+    [InlineData(0.5)]
+    [InlineData(0.8)]
+    [InlineData(0.9)]
+    [InlineData(0.99)]
+    public void Overwrites_that_outrun_the_base_rate_leave_a_bounded_log_at_any_garbage_ratio(double ratio)
+    {
+        using var bench = UnderHeavyWrites(out var largestLog, busyKeys: 1, merge: new() { Ratio = ratio, BytesPerSecond = 100 });
+        Assert.True(bench.Store.Log.AppendedBytes > 4 * HeavyFileBytes);
+        Assert.InRange(largestLog, HeavyFileBytes, 3 * HeavyFileBytes);
+        Assert.Equal(1, Reopened(bench).Store.Count);
     }
 
     [Fact]
@@ -361,16 +377,16 @@ public class MergeGarbageTests
 
     private const int HeavyFileBytes = 120_000;
 
-    /// <summary>Forty keys have been overwritten for twenty seconds, with about six segments in each.</summary>
-    private static HintBench UnderHeavyWrites(out long largestLog, int restingKeys = 0)
+    /// <summary>The busy keys have been overwritten for twenty seconds, with about six segments in each.</summary>
+    private static HintBench UnderHeavyWrites(out long largestLog, int restingKeys = 0, int busyKeys = 40, MergeOptions? merge = null)
     {
         var bench = new HintBench(new LogBench(3) { SegmentBytes = 6000 })
-            .Open(merge: new MergeOptions { MinBytes = 6000, FileBytes = HeavyFileBytes });
+            .Open(merge: (merge ?? new()) with { MinBytes = 6000, FileBytes = HeavyFileBytes });
         bench.Store.ReleaseBelow(new Lsn(long.MaxValue));
         largestLog = 0;
         for (var i = 0; i < 3000 + 4 * restingKeys; i++)
         {
-            Put(bench, i < restingKeys ? 40 + i : i % 40);
+            Put(bench, i < restingKeys ? busyKeys + i : i % busyKeys);
             Commit(bench);
             bench.Bench.Time.Advance(TimeSpan.FromMilliseconds(7));
             bench.Store.ReclaimMemory();

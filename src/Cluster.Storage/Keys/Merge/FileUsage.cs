@@ -1,4 +1,5 @@
 using Cluster.Storage.Keys.DataFiles;
+using Cluster.Storage.Log;
 
 namespace Cluster.Storage.Keys.Merge;
 
@@ -12,6 +13,9 @@ internal sealed class FileUsage
     private const int PageBits = 10;
     private const int PageFiles = 1 << PageBits;
 
+    /// <summary>More than the headers of a batch and a record, with the longest stamp.</summary>
+    private const int FramingBytesMax = 512;
+
     private readonly Lock _gate = new();
     private Page?[] _log = [];
     private Page?[] _data = [];
@@ -19,6 +23,7 @@ internal sealed class FileUsage
     public void Add(ValueLocation location, bool isSystem)
     {
         ref var counters = ref Of(location.File);
+        counters.Values++;
         counters.Put += location.Length;
         counters.Live += location.Length;
         if (isSystem)
@@ -54,15 +59,15 @@ internal sealed class FileUsage
     }
 
     /// <summary>The fraction of a file's value bytes that is live; 0 for a file without values. Any thread.</summary>
-    public double LiveShare(uint file)
+    public double LiveShare(uint file) => Read(file).Share;
+
+    /// <summary>Estimates the bytes of the records with live values. Records without values, such as deletes, are garbage.</summary>
+    public double LiveBytes(Segment segment)
     {
-        var pages = Volatile.Read(ref IsData(file) ? ref _data : ref _log);
-        var index = (int)(file & ~DataFile.NumberFlag);
-        if (index >> PageBits >= pages.Length || Volatile.Read(ref pages[index >> PageBits]) is not { } page)
-            return 0;
-        ref var counters = ref page.Counters[index & (PageFiles - 1)];
-        var put = Volatile.Read(ref counters.Put);
-        return put <= 0 ? 0 : Math.Clamp((double)Volatile.Read(ref counters.Live) / put, 0, 1);
+        var (share, put, values) = Read((uint)segment.Number);
+        var (written, records) = (segment.WrittenBytes, Math.Max(1, segment.Last.Value - segment.First.Value + 1));
+        var framing = Math.Clamp((double)(written - put) / records, 0, FramingBytesMax);
+        return share * Math.Min(written, put + (Math.Min(values, records) * framing));
     }
 
     /// <summary>The file is gone, and no key of the directory points to it. Any thread.</summary>
@@ -79,6 +84,18 @@ internal sealed class FileUsage
     }
 
     private static bool IsData(uint file) => (file & DataFile.NumberFlag) != 0;
+
+    private (double Share, long Put, long Values) Read(uint file)
+    {
+        var pages = Volatile.Read(ref IsData(file) ? ref _data : ref _log);
+        var index = (int)(file & ~DataFile.NumberFlag);
+        if (index >> PageBits >= pages.Length || Volatile.Read(ref pages[index >> PageBits]) is not { } page)
+            return default;
+        ref var counters = ref page.Counters[index & (PageFiles - 1)];
+        var put = Volatile.Read(ref counters.Put);
+        var share = put <= 0 ? 0 : Math.Clamp((double)Volatile.Read(ref counters.Live) / put, 0, 1);
+        return (share, put, Volatile.Read(ref counters.Values));
+    }
 
     private ref Counter Of(uint file)
     {
@@ -107,6 +124,7 @@ internal sealed class FileUsage
 
     private struct Counter
     {
+        public long Values;
         public long Put;
         public long Live;
         public long LiveSystem;

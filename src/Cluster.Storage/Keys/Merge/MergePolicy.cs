@@ -123,7 +123,7 @@ internal sealed class MergePolicy(MergeOptions options, ShardLog log, KeyState s
 
     public double DeadBytes(DataFile file) => file.Info.Bytes * (1 - Share(file));
 
-    private double DeadBytes(Segment segment) => segment.WrittenBytes * (1 - Usage.LiveShare((uint)segment.Number));
+    private double DeadBytes(Segment segment) => segment.WrittenBytes - Usage.LiveBytes(segment);
 
     /// <summary>The directory does not count tombstones as dead bytes, so they are accounted for separately.</summary>
     private double Share(DataFile file)

@@ -134,7 +134,7 @@ internal sealed class MergeWorker : IStorageParticipant
         foreach (var segment in _log.Segments)
         {
             log += segment.WrittenBytes;
-            live += segment.Last <= merged ? 0 : segment.WrittenBytes * _state.Directory.Usage!.LiveShare((uint)segment.Number);
+            live += segment.Last <= merged ? 0 : _state.Directory.Usage!.LiveBytes(segment);
         }
 
         var files = _state.DataFiles.Current;

@@ -37,6 +37,41 @@ public class MergeGarbageTests
         Assert.Equal(60, Reopened(bench).Store.Count);
     }
 
+    [Theory]
+    [InlineData(0.5)]
+    [InlineData(0.8)]
+    public void Segments_of_deletes_with_a_few_live_values_count_as_garbage(double ratio)
+    {
+        using var bench = new HintBench(new LogBench(3) { SegmentBytes = 6000 }).Open(merge: new() { Ratio = ratio, MinBytes = 6000 });
+        for (var i = 0; i < 3000; i++)
+        {
+            bench.Store.AppendDelete(bench.Bench.Term, 1, session: default, BitConverter.GetBytes(-1 - i));
+            if (i % 50 > 0)
+                continue;
+            Put(bench, i);
+            Commit(bench);
+        }
+
+        Commit(bench);
+        MergeBench.Settle(bench, new Lsn(long.MaxValue));
+        Assert.InRange(bench.Store.MergeStatus.LogBytes, 0, 3 * 6000);
+        Assert.Equal(60, Reopened(bench).Store.Count);
+    }
+
+    [Fact]
+    public void Tiny_live_values_are_not_merged_for_the_headers_of_their_records()
+    {
+        using var bench = Opened();
+        for (var i = 0; i < 1000; i++)
+        {
+            bench.Store.AppendPut(bench.Bench.Term, 1, session: default, BitConverter.GetBytes(i), "v"u8);
+            Commit(bench);
+        }
+
+        MergeBench.Settle(bench, new Lsn(long.MaxValue));
+        Assert.Equal(0, bench.Store.MergeStatus.Merges);
+    }
+
     [Fact]
     public void Flushing_all_keys_frees_the_data_files()
     {

@@ -83,6 +83,24 @@ public sealed class TrackingTests : NodeClients
         Assert.Equal([push, "+PONG"], await WordsAsync(cache, 2));
     }
 
+    [Theory, InlineData("GET"), InlineData("NOSUCH")]
+    public async Task A_rejected_command_uses_up_the_choice_of_caching(string rejected)
+    {
+        var cache = await ConnectAsync("HELLO 3", "CLIENT TRACKING ON OPTOUT", "CLIENT CACHING NO", rejected, "GET a", "GET b");
+        await RunAsync(Main, "SET a 1", "SET b 1");
+        Assert.Equal(["invalidate a", "invalidate b"], await WordsAsync(cache, 2));
+    }
+
+    [Fact]
+    public async Task A_key_that_never_changes_forgets_readers_that_have_stopped_and_keeps_the_others()
+    {
+        await ConnectAsync("HELLO 3", "CLIENT TRACKING ON", "GET k");
+        var (staying, passing) = (await ConnectAsync("HELLO 3", "CLIENT TRACKING ON", "GET k"), await ConnectAsync("HELLO 3"));
+        for (int i = 0; i < 100; i++) await RunAsync(passing, "CLIENT TRACKING ON", "GET k", "CLIENT TRACKING OFF");
+        Assert.Matches(@"tracking_total_items:\d\b", (await RunAsync(Main, "INFO", "SET k 1"))[0]);
+        Assert.Equal(["invalidate k"], await WordsAsync(staying));
+    }
+
     [Fact]
     public async Task Broadcasts_go_by_prefix_to_a_subscriber_of_RESP2_without_the_clients_own_writes()
     {

@@ -49,6 +49,12 @@ internal sealed partial class CommandRouter
         // The reply of a blocked read may follow its invalidation, so it cannot be cached.
         if (tracker.TracksReads && (spec.Traits & CommandTraits.ReadOnly) != 0 && spec.Group != CommandGroup.Scripting && !_round.Blocks)
             foreach (int key in KeysOf(spec, arguments)) services.Tracking.Remember(tracker, arguments[key]);
-        if (Transaction is not { IsOpen: true } && spec.Name != "client") tracker.IsReversed = false;
+        EndCachingChoice(spec);
+    }
+
+    /// <summary>CLIENT CACHING holds for the next command or transaction, even if that is rejected.</summary>
+    private void EndCachingChoice(CommandSpec? spec)
+    {
+        if (session.Tracker is { } tracker && Transaction is not { IsOpen: true } && spec?.Name != "client") tracker.IsReversed = false;
     }
 }

@@ -85,6 +85,7 @@ internal sealed partial class CommandRouter(RespServices services, ClientSession
         }
         else if (TryQueue(open, spec, named, arguments)) return;
         if (spec is not null) session.Counts[named ?? spec].Rejected++;
+        EndCachingChoice(spec);
         if (open is { IsOpen: true }) open.IsBroken = true;
         else if (spec is { IsWrite: true }) session.NextWrite = default; // or the write after it would be taken for a retry
     }

@@ -13,7 +13,7 @@ internal enum TrackingMode
 /// <summary>A connection's client-side cache, from CLIENT TRACKING ON to OFF. The table's lock guards what other threads use.</summary>
 internal sealed class Tracker(ClientSession session, ClientRegistry clients)
 {
-    /// <summary>Null after it has ended. The table forgets it only when its keys change.</summary>
+    /// <summary>Null after it has ended. The table forgets it only when its keys change or get more readers.</summary>
     public ClientSession? Session { get; set; } = session;
 
     public TrackingMode Mode { get; set; }

@@ -105,7 +105,7 @@ internal sealed class TrackingTable : IKeyListener
                 readers.First = tracker;
                 _nameBytes += key.Length;
             }
-            else if (readers.First == tracker || !(readers.Others ??= []).Add(tracker)) return;
+            else if (readers.First == tracker || !TryAdd(readers.Others ??= [], tracker)) return;
 
             _items++;
             MakeRoom();
@@ -167,6 +167,18 @@ internal sealed class TrackingTable : IKeyListener
         if (count == 0) return;
         foreach (var tracker in trackers)
             if (!tracker.Ignores(shard, writer)) tracker.Invalidate(keys, prefix, count, bytes);
+    }
+
+    /// <summary>Ended trackers go before the set grows. A key that never changes would otherwise keep every client that read it.</summary>
+    private bool TryAdd(HashSet<Tracker> readers, Tracker tracker)
+    {
+        if (readers.Count == readers.Capacity && !readers.Contains(tracker))
+        {
+            _items -= readers.RemoveWhere(static reader => reader.Session is null);
+            readers.EnsureCapacity(2 * readers.Count);
+        }
+
+        return readers.Add(tracker);
     }
 
     private void Invalidate(ReadOnlySpan<byte> key, int shard, Guid writer)

@@ -8,9 +8,7 @@ public sealed class WriteCombiners(ShardRouter router, TimeProvider time)
 {
     private const int ArgumentBytesMax = 2048;
 
-    /// <summary>
-    /// Two for each shard. A SET would end a run of data commands, and its record has no page for the long replies before it (C20).
-    /// </summary>
+    /// <summary>Two for each shard, because a SET would end a run of data commands.</summary>
     private readonly WriteCombiner?[] _combiners = new WriteCombiner?[2 * router.Shards];
 
     public CombinerCounters Counters { get; } = new();

@@ -56,27 +56,13 @@ internal sealed partial class CommandEvaluator
     }
 
     /// <summary>The session data for the command's record. Its reply must already be set. Valid until the next call.</summary>
-    private SessionWrite Write(CommandBatch batch, int index)
+    /// <param name="writes">See <see cref="MoveRepliesToPage"/>, which may append a record.</param>
+    private SessionWrite Write(CommandBatch batch, int index, StagedWrites? writes = null)
     {
         if (!batch.HasStamp) return default;
         _stamped = index;
         EncodeReplies(batch, index);
-        return new SessionWrite(batch.Stamp, _items.Written);
-    }
-
-    /// <summary>Like <see cref="Write"/>, but replies that the session could not keep are added to the record's writes (C20).</summary>
-    private SessionWrite WriteWithLongReplies(CommandBatch batch, int index, StagedWrites writes)
-    {
-        var write = Write(batch, index);
-        bool fits = _items.Length <= (batch.RecordedBytes < SessionLimits.SequenceBytesMax / 4 ? SessionLimits.ReplyBytesMax : 10);
-        if (fits || !batch.HasStamp || batch.ReplyBytes(index).Length > LongReplies.BytesMax) return write;
-        var lsn = _store.LastLsn.Next;
-        EncodeReplies(batch, index, LongReplies.BytesMax);
-        if (_items.Length > LongReplies.BytesMax || !writes.HasRoom(_items.Length)) return Write(batch, index);
-        BinaryPrimitives.WriteInt64LittleEndian(_items.Reserve(sizeof(long)), lsn.Value);
-        writes.Put(LongReplies.KeyOf(lsn).Span, _items.Written);
-        _items.Reset();
-        ReplyItems.WriteReference(_items, lsn);
+        if (!FitsStamp(batch)) MoveRepliesToPage(batch, index, writes);
         return new SessionWrite(batch.Stamp, _items.Written);
     }
 

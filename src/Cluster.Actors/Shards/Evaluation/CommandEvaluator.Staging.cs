@@ -240,7 +240,7 @@ internal sealed partial class CommandEvaluator
         bool isSystem = SystemKeys.Contains(writes.Bytes.Slice(writes.Operations[0].KeyOffset, writes.Operations[0].KeyLength));
         // A read has only deleted expired keys. That is no client's write, so it has no stamp, no policy and no unknown outcome.
         bool isWrite = batch[index].IsWrite;
-        var session = !isWrite ? default : from._hasCalled && !isSystem ? WriteWithLongReplies(batch, index, writes) : Write(batch, index);
+        var session = isWrite ? Write(batch, index, from._hasCalled && !isSystem ? writes : null) : default;
         var result = _store.AppendKeys(_term, _store.Stamp(_clock), session, writes.Bytes, writes.Operations, writes.Hashes);
         if (isWrite || !result.Appended) Appended(batch, index, result);
         if (!result.Appended) return ReplyDependency.None;

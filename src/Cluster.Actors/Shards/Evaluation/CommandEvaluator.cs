@@ -72,6 +72,7 @@ internal sealed partial class CommandEvaluator
         _term = term;
         _policy = batch.Policy.Or(_defaultPolicy);
         _fetched = fetched;
+        _hasDataWrite = null;
         if (term != _watchedTerm) ForgetWatches(term);
         if (IsOvertaken(batch, from))
         {

@@ -8,7 +8,7 @@ namespace Cluster.Actors.Shards;
 /// Deletes pages that nothing refers to, on the leader and a bounded number per round: those under garbage markers (C18), and old
 /// <see cref="LongReplies"/>. A marker goes last, so a new leader can start over.
 /// </summary>
-internal sealed class PageSweep(ReplicaContext context)
+internal sealed class PageSweep(ReplicaContext context, LongReplies recent)
 {
     private const long PauseMicros = 10_000;
     private const long FailurePauseMicros = 10_000_000;
@@ -53,7 +53,12 @@ internal sealed class PageSweep(ReplicaContext context)
     {
         if (now < DueAt) return;
         _nextAt = now + PauseMicros;
-        if (now >= _agesAt) (_stale, _aging, _agesAt) = (_aging, _store.LastLsn, now + 2 * context.WriteTimeoutMicros);
+        if (now >= _agesAt)
+        {
+            (_stale, _aging, _agesAt) = (_aging, _store.LastLsn, now + 2 * context.WriteTimeoutMicros);
+            recent.BeginPeriod();
+        }
+
         if (_store.IsCongested) return;
         _lookups = 0;
         CollectReplies();
@@ -87,9 +92,10 @@ internal sealed class PageSweep(ReplicaContext context)
 
     private void CollectReplies()
     {
-        // An older record shares its slot with one of these.
-        _cleaned = new Lsn(Math.Max(_cleaned.Value, _store.LastLsn.Value - LongReplies.Slots));
-        while (_cleaned < _stale && HasRoom) DeleteIfStored(LongReplies.KeyOf(_cleaned = _cleaned.Next));
+        // An older record shares its slot with one of these. A newer one may too, but this leader has written all those after _stale.
+        _cleaned = new Lsn(Math.Max(_cleaned.Value, _stale.Value - LongReplies.Slots));
+        while (_cleaned < _stale && HasRoom)
+            if (!recent.HasSlotOf(_cleaned = _cleaned.Next)) DeleteIfStored(LongReplies.KeyOf(_cleaned));
     }
 
     private void CollectGarbage()

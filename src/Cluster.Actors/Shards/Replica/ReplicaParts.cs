@@ -42,7 +42,7 @@ internal sealed class ReplicaParts
         Retention = new LogRetention(context, Registry, options.WalKeepBytes);
 
         Sweep = new ExpirySweep(store, services.Hybrid, evaluator.Watched, Events, services.Workers, mailbox);
-        Pages = new PageSweep(context);
+        Pages = new PageSweep(context, evaluator.RecentReplies);
         Repair = new ExpiryRepair(store, services.Hybrid, evaluator.Watched, services.Workers, mailbox, journal);
         Clock = new ShardClock(store, services.Hybrid, services.Clocks, Repair);
         TimeRecords = new TimeRecords(store, services.Hybrid, services.Settings);

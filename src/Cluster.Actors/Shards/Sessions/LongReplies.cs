@@ -1,13 +1,15 @@
+using System.Collections;
 using Cluster.Storage;
 using Cluster.Storage.Keys;
 
 namespace Cluster.Actors.Shards;
 
 /// <summary>
-/// Replies that do not fit in a record's stamp lie in a page of that record (C20). Otherwise a failover could lose what a pop has
-/// returned. The pages form a ring by LSN, and each ends with its LSN.
+/// Replies that do not fit in a record's stamp lie in a page (C20). Otherwise a failover could lose what a pop has returned.
+/// The pages form a ring by LSN, and each ends with its LSN. An instance knows the slots that its leader has written in this period of
+/// the <see cref="PageSweep"/> and in the one before.
 /// </summary>
-internal static class LongReplies
+internal sealed class LongReplies
 {
     /// <summary>Far more records than a new leader has before the retries arrive.</summary>
     public const int Slots = 1 << 16;
@@ -15,5 +17,15 @@ internal static class LongReplies
     /// <summary>Longer replies are not kept.</summary>
     public const int BytesMax = 4 << 20;
 
-    public static PageKey KeyOf(Lsn lsn) => new(new PageOwner(0, 1), (uint)(lsn.Value % Slots));
+    private BitArray? _current, _previous;
+
+    public static PageKey KeyOf(Lsn lsn) => new(new PageOwner(0, 1), (uint)SlotOf(lsn));
+
+    public void Add(Lsn lsn) => (_current ??= new BitArray(Slots))[SlotOf(lsn)] = true;
+
+    public bool HasSlotOf(Lsn lsn) => _current?[SlotOf(lsn)] == true || _previous?[SlotOf(lsn)] == true;
+
+    public void BeginPeriod() => (_previous, _current) = (_current, null);
+
+    private static int SlotOf(Lsn lsn) => (int)(lsn.Value % Slots);
 }

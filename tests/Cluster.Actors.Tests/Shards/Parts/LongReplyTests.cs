@@ -1,0 +1,129 @@
+using Cluster.Actors.Shards;
+using Cluster.Actors.Shards.Core;
+using Cluster.Storage;
+using Cluster.Storage.Sessions;
+using Xunit;
+using static Cluster.Actors.Tests.Shards.TestClient;
+
+namespace Cluster.Actors.Tests.Shards;
+
+/// <summary>C20: which long replies a retry finds, and when they go.</summary>
+public sealed class LongReplyTests : PartTestKit
+{
+    private static readonly string Long = new('x', 300);
+
+    private static readonly Dictionary<string, Action<CommandBatch>> Neighbours = new()
+    {
+        ["GETDEL"] = b => b.Add(CommandKind.GetDelete, "long"u8),
+        ["SET GET"] = b => b.Add(CommandKind.Set, "long"u8, "new"u8, CommandFlags.ReturnOld),
+        ["transaction of strings"] = b => AddTransaction(b, c => c.Add(CommandKind.GetDelete, "long"u8)),
+        ["many replies that each fit"] = b =>
+        {
+            for (int i = 0; i < 127; i++) b.Add(CommandKind.Set, "other"u8, Bytes(Long[..200]), CommandFlags.ReturnOld);
+        },
+        ["MSET after a write without a record"] = b =>
+        {
+            b.Add(CommandKind.Set, "long"u8, "new"u8, CommandFlags.ReturnOld | CommandFlags.IfAbsent);
+            b.AddSetMany();
+            b.AddPair("other"u8, "v"u8);
+        },
+    };
+
+    private readonly Guid _session;
+    private long _sequence;
+
+    public LongReplyTests()
+    {
+        Lead();
+        _session = SessionId.Create(Node.Services.Hybrid.Now, 7);
+        Execute(b =>
+        {
+            b.Add(CommandKind.Set, "long"u8, Bytes(Long));
+            AddCall(b, "rpush", "queue", "first", "second");
+        });
+    }
+
+    public static IEnumerable<object[]> Pipelines =>
+        from neighbour in Neighbours.Keys
+        from form in Enumerable.Range(0, 4)
+        select new object[] { neighbour, form % 2 == 0, form / 2 == 0 };
+
+    [Theory, MemberData(nameof(Pipelines))]
+    public void A_retried_pop_returns_its_element_beside_other_long_replies(string neighbour, bool popsFirst, bool inTransaction)
+    {
+        Action<CommandBatch> alone = b => AddCall(b, "lpop", "queue"), pop = inTransaction ? b => AddTransaction(b, alone) : alone;
+        var pipeline = popsFirst ? pop + Neighbours[neighbour] : Neighbours[neighbour] + pop;
+        string[] replies = Execute(pipeline);
+        Assert.Contains("first", replies[popsFirst ? 0 : ^1]);
+        var last = Store.LastLsn;
+
+        Assert.Equal(replies, Retry(pipeline));
+        Assert.Equal(last, Store.LastLsn);
+    }
+
+    /// <summary>Its cluster may be below the feature level of pages.</summary>
+    [Fact]
+    public void A_pipeline_of_string_commands_writes_no_page()
+    {
+        Execute(Neighbours["transaction of strings"] + Neighbours["many replies that each fit"]);
+        Assert.False(Store.MayHavePages);
+    }
+
+    [Fact]
+    public void A_shard_that_goes_round_the_ring_between_sweeps_deletes_old_replies_and_keeps_new_ones()
+    {
+        Action<CommandBatch> pop = b => AddCall(b, "rpop", "queue");
+        var written = new List<Lsn>();
+        for (int period = 0; period < 4; period++)
+        {
+            for (int i = 1; i <= LongReplies.Slots; i++)
+            {
+                Assert.True(Store.AppendDelete(Core.Term, Store.Stamp(Node.Services.Hybrid), session: default, "absent"u8).Appended);
+                if (i % 4096 == 0) Commit();
+            }
+
+            Execute(b => AddCall(b, "rpush", "queue", Long));
+            string[] popped = Execute(pop);
+            written.Add(Store.LastLsn);
+            for (int round = 0; round < 10; round++) Parts.Pages.Run(Core.Term, Now + period * 60_000_000L + round * 10_000);
+
+            Assert.Equal(popped, Retry(pop));
+            Assert.Equal([written[^1]], written.Where(lsn => Store.Find(LongReplies.KeyOf(lsn).Span).Found));
+        }
+    }
+
+    private static string[] RepliesOf(CommandBatch batch) => [.. Enumerable.Range(0, batch.Count).Select(i => Text(batch, i))];
+
+    private CommandBatch Stamped(Action<CommandBatch> fill, long sequence)
+    {
+        var batch = CommandBatch.Rent();
+        fill(batch);
+        (batch.Owner, batch.Progress.SubmittedAt, batch.Stamp) = (this, Now, new SessionStamp(_session, sequence));
+        return batch;
+    }
+
+    private string[] Execute(Action<CommandBatch> fill)
+    {
+        var batch = Stamped(fill, ++_sequence);
+        Parts.Executor.Execute(batch);
+        Commit();
+        return RepliesOf(batch);
+    }
+
+    /// <summary>As at the next leader, which has only the log.</summary>
+    private string[] Retry(Action<CommandBatch> fill)
+    {
+        var (batch, dependency) = (Stamped(fill, _sequence), ReplyDependency.None);
+        batch.MayBeAppended = true;
+        var evaluator = new CommandEvaluator(Store, Node.Services.Hybrid, WritePolicy.Quorum);
+        ValueFetch? fetched = null;
+        for (int next = 0; (next = evaluator.Evaluate(batch, next, Core.Term, fetched, ref dependency)) < batch.Count;)
+        {
+            fetched = evaluator.TakeWanted();
+            Assert.True(fetched?.TryStart(new HeldBatch(batch), Node, Node));
+            Node.RunDiskWork();
+        }
+
+        return RepliesOf(batch);
+    }
+}

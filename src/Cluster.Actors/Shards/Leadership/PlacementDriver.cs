@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Cluster.Actors.Shards.Core;
 using Cluster.Actors.Topology.Placement;
+using Cluster.Storage;
 
 namespace Cluster.Actors.Shards;
 
@@ -32,6 +33,9 @@ internal sealed class PlacementDriver(
     private bool _holdsThrottle;
     private bool _skipsPreferred;
 
+    /// <summary>When <see cref="LeaveSurplus"/> last began a transfer under the current placement.</summary>
+    private Term? _leftInTerm;
+
     public long DueAt { get; private set; } = long.MaxValue;
 
     private bool IsUnfit => context.Cell.IsDiskFull || _core.Configuration.Voters.Any(voter => HasLowerPenalty(voter.Node));
@@ -44,7 +48,7 @@ internal sealed class PlacementDriver(
         var nodes = placement.Nodes;
         if (_nodes.AsSpan().SequenceEqual(nodes.AsSpan())) return;
         if (!_nodes.IsEmpty && _nodes[0] != nodes[0]) _preferredChangedAt = now;
-        (_nodes, DueAt) = (nodes, now);
+        (_nodes, DueAt, _leftInTerm) = (nodes, now, null);
     }
 
     /// <summary>Makes the next tick look for a step.</summary>
@@ -107,10 +111,7 @@ internal sealed class PlacementDriver(
                     context.Journal.Info($"removing the replica on {step.Node} to follow the placement");
                 break;
             case PlacementStepKind.TransferLeadership:
-                // Without a target the core picks any voter. One that declines would transfer leadership straight back.
-                var target = transfer.ChooseTarget(now, CanRelieve);
-                if (target is null && _core.Configuration.Voters.Any(voter => registry.DeclinesLeadership(voter.Node))) parking.Unpark(now);
-                else transfer.Begin(target, TransferReason.Requested, now);
+                LeaveSurplus(now);
                 break;
             default:
                 Balance(_nodes[0], now);
@@ -118,6 +119,18 @@ internal sealed class PlacementDriver(
         }
 
         DueAt = now + RetryMicros;
+    }
+
+    /// <summary>
+    /// Transfers a shard that is not placed here. A node with another topology epoch may give it straight back, so it then stays a while.
+    /// </summary>
+    private void LeaveSurplus(long now)
+    {
+        if (_leftInTerm is { } term && term != _leadership.Term && now < _leadership.Since + UnfitRetryMicros) return;
+        // Without a target the core picks any voter. One that declines would transfer leadership straight back.
+        var target = transfer.ChooseTarget(now, CanRelieve);
+        if (target is null && _core.Configuration.Voters.Any(voter => registry.DeclinesLeadership(voter.Node))) parking.Unpark(now);
+        else if (transfer.Begin(target, TransferReason.Requested, now) == TransferVerdict.Started) _leftInTerm = _leadership.Term;
     }
 
     /// <summary>

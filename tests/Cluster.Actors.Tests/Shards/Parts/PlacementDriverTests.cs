@@ -47,6 +47,22 @@ public sealed class PlacementDriverTests : PartTestKit
     }
 
     [Theory]
+    [InlineData(false, 2)]
+    [InlineData(true, 0)]
+    public void A_leader_outside_the_placement_keeps_a_shard_that_came_back_for_a_while_or_until_the_placement_changes(
+        bool changes, int seconds)
+    {
+        Place(Second, Third);
+        Follow(Second);
+        Lead();
+        Parts.Placement.Tick(Now);
+        Assert.False(Core.IsTransferring);
+
+        if (changes) Place(Third, Second);
+        Assert.Equal(seconds, Core.IsTransferring ? 0 : SecondsUntilTransfer());
+    }
+
+    [Theory]
     [InlineData(0, true)]
     [InlineData(1, false)]
     public void A_leader_with_a_penalty_transfers_only_to_a_voter_with_a_lower_one(int ofOthers, bool transfers)

@@ -28,21 +28,25 @@ public static class BlockingCalls
     public static bool TryTimeoutMillis(this ref CommandCall call, int index) =>
         call.TryInteger(index, out long millis, "ERR timeout is not an integer or out of range"u8) && IsValid(ref call, millis);
 
-    /// <summary>Must precede a pop from a key that has elements. On false the handler treats the key as empty.</summary>
+    /// <summary>Must precede a pop from a key that has elements. On false the handler waits, unless it may skip the key.</summary>
     /// <param name="spare">The elements that the pop would leave behind.</param>
     public static bool MayPop(this ref CommandCall call, int key, KeyType type, long spare) =>
         call.Keys.Wait?.Order?.MayTake(call[key], type, group: default, spare) != false;
 
-    /// <summary>Like <see cref="MayPop"/>, for the entries that are new to a group.</summary>
+    /// <summary>Whether a command that may not pop from a key goes on to its next one.</summary>
+    public static bool MaySkip(this ref CommandCall call, int key, KeyType type, long elements) =>
+        call.Keys.Wait?.Order?.IsClaimed(call[key], type, elements) == true;
+
+    /// <summary>Like <see cref="MayPop"/>, for the entries that are new to a group. On false the handler skips that stream.</summary>
     public static bool MayDeliver(this ref CommandCall call, int key, int group, long spare) =>
         call.Keys.Wait?.Order?.MayTake(call[key], KeyType.Stream, call[group], spare) != false;
 
     /// <summary>Waits to take elements of a list or sorted set, in one of the keys from that argument on.</summary>
     /// <param name="isNilBulk">BLMOVE's reply in a transaction or script is a nil bulk.</param>
-    public static void WaitToPop(this ref CommandCall call, KeyType type, int firstKey, int keys, bool isNilBulk = false)
+    public static void WaitToPop(this ref CommandCall call, KeyType type, int firstKey, int keys, long count = 1, bool isNilBulk = false)
     {
         if (isNilBulk && call.Keys.Wait is null) call.Reply.Nil();
-        else Wait(ref call, new WaitTerms(WaitKind.Pop, type, firstKey, keys));
+        else Wait(ref call, new WaitTerms(WaitKind.Pop, type, firstKey, keys, Count: count));
     }
 
     /// <summary>Waits for entries of streams, which every reader gets. The IDs must follow the keys, in the same order.</summary>
@@ -51,8 +55,8 @@ public static class BlockingCalls
 
     /// <summary>Waits for entries that are new to a group. The command also runs again when a stream is deleted or replaced.</summary>
     /// <param name="group">The argument that names the group.</param>
-    public static void WaitInGroup(this ref CommandCall call, int group, int firstKey, int keys) =>
-        Wait(ref call, new WaitTerms(WaitKind.Group, KeyType.Stream, firstKey, keys, group));
+    public static void WaitInGroup(this ref CommandCall call, int group, int firstKey, int keys, long count) =>
+        Wait(ref call, new WaitTerms(WaitKind.Group, KeyType.Stream, firstKey, keys, group, count));
 
     /// <summary>Replaces an argument in later tries, like XREAD's `$` by an ID. Calls must come in the order of the arguments.</summary>
     public static void RetryWith(this ref CommandCall call, int index, scoped ReadOnlySpan<byte> argument) =>

@@ -17,7 +17,8 @@ public enum WaitKind : byte
 }
 
 /// <summary>What a blocking command waits for. Keys and group are given as indexes of its arguments.</summary>
-public readonly record struct WaitTerms(WaitKind Kind, KeyType Type, int FirstKey, int Keys, int Group = 0);
+/// <param name="Count">The most elements that it takes from one key.</param>
+public readonly record struct WaitTerms(WaitKind Kind, KeyType Type, int FirstKey, int Keys, int Group = 0, long Count = 1);
 
 /// <summary>The order of the clients that wait at a shard's leader.</summary>
 public interface IWaitOrder
@@ -25,6 +26,9 @@ public interface IWaitOrder
     /// <summary>False if the running command has to leave the key's elements to earlier waiters.</summary>
     /// <param name="spare">The elements that it would leave behind.</param>
     bool MayTake(ReadOnlySpan<byte> key, KeyType type, ReadOnlySpan<byte> group, long spare);
+
+    /// <summary>True if the running command has just arrived, and those that wait already will pop all of the key's elements.</summary>
+    bool IsClaimed(ReadOnlySpan<byte> key, KeyType type, long elements);
 }
 
 /// <summary>Collects what a handler says through <see cref="BlockingCalls"/>. Reusable.</summary>

@@ -86,14 +86,19 @@ internal static class ListEnds
         {
             if (!call.Keys.Find(call[key]).Exists) continue;
             if (!call.TryOpen(key, KeyType.List, out var list)) return;
-            if (!call.MayPop(key, KeyType.List, spare: list.Tree.Count - (count ?? 1))) continue;
+            if (!call.MayPop(key, KeyType.List, spare: list.Tree.Count - (count ?? 1)))
+            {
+                if (call.MaySkip(key, KeyType.List, list.Tree.Count)) continue;
+                break;
+            }
+
             call.Reply.ArrayHeader(2);
             call.Reply.Bulk(call[key]);
             Take(ref call, key, list.Tree, end, count ?? 1, asArray: count is not null);
             return;
         }
 
-        if (waits) call.WaitToPop(KeyType.List, firstKey, keys);
+        if (waits) call.WaitToPop(KeyType.List, firstKey, keys, count ?? 1);
         else call.Reply.NilArray();
     }
 

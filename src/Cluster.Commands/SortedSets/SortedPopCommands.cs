@@ -63,7 +63,7 @@ internal static class SortedPopCommands
         if ((waits && !call.TryTimeoutSeconds(1)) || !TryOpenFirst(ref call, first, keys, count, out int key, out var set)) return;
         if (key == 0)
         {
-            if (waits) call.WaitToPop(KeyType.SortedSet, first, keys);
+            if (waits) call.WaitToPop(KeyType.SortedSet, first, keys, count);
             else call.Reply.NilArray();
             return;
         }
@@ -90,7 +90,7 @@ internal static class SortedPopCommands
             && (end + 3 == call.Count || call.FailSyntax());
     }
 
-    /// <summary>Opens the first of the keys from which that many elements may be popped. The key is 0 if there is none.</summary>
+    /// <summary>Opens the key to pop from. The key is 0 if there is none, or if earlier waiters go first.</summary>
     private static bool TryOpenFirst(ref CommandCall call, int first, int keys, long count, out int key, out SortedSet set)
     {
         for (key = first; key < first + keys; key++)
@@ -98,6 +98,7 @@ internal static class SortedPopCommands
             if (!call.Keys.Find(call[key]).Exists) continue;
             if (!SortedSet.TryOpen(ref call, key, out set)) return false;
             if (call.MayPop(key, KeyType.SortedSet, spare: set.Count - count)) return true;
+            if (!call.MaySkip(key, KeyType.SortedSet, set.Count)) break;
         }
 
         key = 0;

@@ -30,7 +30,7 @@ internal static class ReadCommands
             served += (inGroup ? ServeGroup(ref call, options, key) : Serve(ref call, options, key)) ? 1 : 0;
         if (served > 0) call.EndArray(mark, served, call.Reply.Protocol == 3 ? '%' : '*');
         else if (!options.Waits) call.Reply.NilArray();
-        else if (inGroup) call.WaitInGroup(options.Group, options.FirstKey, options.Keys);
+        else if (inGroup) call.WaitInGroup(options.Group, options.FirstKey, options.Keys, options.Count);
         else call.WaitToRead(options.FirstKey, options.Keys);
     }
 

@@ -73,6 +73,68 @@ public sealed class BlockingTests : ShardTestKit
         Assert.Equal(Popped("b"), await cutOff.Reply);
     }
 
+    [Theory]
+    [InlineData("BLPOP", "RPUSH k high1 high2", "RPUSH later low")]
+    [InlineData("BZPOPMIN", "ZADD k 1 high1 2 high2", "ZADD later 1 low")]
+    public async Task A_waiter_takes_from_its_first_key_with_elements_although_another_is_ahead(string pop, string first, string second)
+    {
+        using var shards = Start();
+        var (leader, followers) = await RolesOf(shards);
+        await Block(followers[0], $"{pop} k 0");
+        var waiter = await Block(leader, $"{pop} k later 0");
+        shards.Network.Isolate(followers[0].Id);
+        await Run(leader, first);
+        await Run(leader, second);
+        Assert.Contains("high1", await waiter.Reply, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Waiters_for_overlapping_keys_in_any_order_leave_no_element_behind()
+    {
+        using var shards = Start();
+        var (leader, _) = await RolesOf(shards);
+        var random = new Random(1);
+        var waiters = new List<(string[] Keys, Task<string> Reply)>();
+        string[] keys = ["a", "b", "c", "d"];
+        var pushed = keys.ToDictionary(key => key, _ => 0);
+        for (int round = 0; round < 60; round++)
+        {
+            var pushes = new List<Task>();
+            for (int i = 0; i < 6; i++)
+            {
+                random.Shuffle(keys);
+                string[] own = keys[..random.Next(1, 4)];
+                waiters.Add((own, Begin(shards.Nodes[random.Next(3)], $"BLPOP {string.Join(' ', own)} 0").Reply));
+                if (round > 0) pushes.Add(Run(leader, $"RPUSH {keys[3]} {pushed[keys[3]]++}"));
+            }
+
+            await Task.WhenAll(pushes);
+            while (waiters.Where(waiter => !waiter.Reply.IsCompleted).ToArray() is var open)
+            {
+                string[] replies = await Task.WhenAll(waiters.Except(open).Select(waiter => waiter.Reply));
+                Assert.Distinct(replies);
+                var filled = keys.Where(key => replies.Count(reply => reply.Split(' ')[2] == key) < pushed[key]).ToArray();
+                if (!open.Any(waiter => waiter.Keys.Intersect(filled).Any())) break;
+                await Task.WhenAny(open.Select(waiter => waiter.Reply)).WaitAsync(Patience);
+            }
+        }
+    }
+
+    [Theory]
+    [InlineData("BLMPOP 0 1 k LEFT COUNT #", "RPUSH k first second third")]
+    [InlineData("BZMPOP 0 1 k MIN COUNT #", "ZADD k 1 first 2 second 3 third")]
+    public async Task A_new_client_does_not_pass_waiters_whose_counts_need_all_elements(string pop, string push)
+    {
+        using var shards = Start();
+        var (leader, followers) = await RolesOf(shards);
+        await Block(followers[0], pop.Replace('#', '2'));
+        var waiter = await Block(leader, pop.Replace('#', '1'));
+        shards.Network.Isolate(followers[0].Id);
+        await Run(leader, push);
+        Assert.Contains("second", await Begin(leader, pop.Replace('#', '1')).Reply, StringComparison.Ordinal);
+        Assert.Contains("first", await waiter.Reply, StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task Nothing_is_popped_for_a_client_whose_departure_the_leader_has_missed()
     {

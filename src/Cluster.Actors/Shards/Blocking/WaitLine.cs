@@ -20,6 +20,12 @@ internal sealed class WaitLine(KeyHash key, LineName name, int replicas = 0)
 
     public SortedSet<Waiter> Waiters { get; } = new(Waiter.ByArrival);
 
+    /// <summary>The sum of their counts.</summary>
+    public long Demand { get; set; }
+
+    /// <summary>Other lines that have reached a waiter who prefers this one.</summary>
+    public HashSet<WaitLine>? Stalled { get; set; }
+
     /// <summary>The key has changed since a waiter last found nothing.</summary>
     public bool MayServe { get; set; }
 
@@ -43,10 +49,26 @@ internal sealed class Waiter(WaitingNode node, long id, long ticket)
 
     public long Ticket => ticket;
 
+    /// <summary>The most elements that it takes from one key.</summary>
+    public int Count { get; init; }
+
     public List<WaitLine> Lines { get; } = [];
+
+    /// <summary>The first line in which its last pop has let others go first.</summary>
+    public WaitLine? Preferred { get; set; }
+
+    /// <summary>The lines of its keys after that one. They do not wake it while <see cref="Preferred"/> may serve (C23).</summary>
+    public HashSet<WaitLine>? Later { get; set; }
 
     /// <summary>Its place in <see cref="WaitingNode.Woken"/>, from its wake-up until its next try.</summary>
     public LinkedListNode<Waiter>? Woken { get; set; }
+
+    /// <summary>The caller must review or exhaust all its lines, because they may be stalled.</summary>
+    public void ClearPreference()
+    {
+        if (Later is not null) Preferred!.Stalled?.ExceptWith(Later);
+        (Preferred, Later) = (null, null);
+    }
 }
 
 /// <summary>The waiters of one node.</summary>

@@ -37,15 +37,21 @@ internal sealed partial class WaitLines : IWaitOrder
         var name = type == KeyType.Stream
             ? new LineName(WaitKind.Group, type, context.Store.HashOf(group))
             : new LineName(WaitKind.Pop, type, default);
-        var line = _keys.GetValueOrDefault(hash)?.GetValueOrDefault(name)?.Waiters;
+        var line = _keys.GetValueOrDefault(hash)?.GetValueOrDefault(name);
         // A newcomer may pass if it deprives nobody. Otherwise a line that has once formed would never dissolve under load.
-        if (!gathers && (line is null || (_trying.Ticket == 0 ? spare >= line.Count : line.Min!.Ticket >= _trying.Ticket))) return true;
+        if (!gathers && (line is null || (_trying.Ticket == 0 ? spare >= line.Demand : line.Waiters.Min!.Ticket >= _trying.Ticket)))
+            return true;
         _yielded.Add(hash);
         return false;
     }
 
+    public bool IsClaimed(ReadOnlySpan<byte> key, KeyType type, long elements) =>
+        _trying.Ticket == 0
+        && _keys.GetValueOrDefault(context.Store.HashOf(key))?.GetValueOrDefault(new(WaitKind.Pop, type, default))?.Demand >= elements;
+
     /// <summary>Registers the waiter and completes its reply, or removes it. Returns false if the reply tells nothing about keys.</summary>
-    public bool EndTry(CommandBatch batch)
+    /// <param name="count">See <see cref="WaitTerms.Count"/>.</param>
+    public bool EndTry(CommandBatch batch, long count)
     {
         var id = OriginOf(batch);
         var waiter = _nodes.GetValueOrDefault(id)?.Waiters.GetValueOrDefault(_trying.Id);
@@ -60,13 +66,23 @@ internal sealed partial class WaitLines : IWaitOrder
         // XREADGROUP writes even if it finds nothing. The consumers of two groups would wake each other for ever.
         foreach (var key in _changed)
             if (context.Store.Find(key).Found) _changed.Remove(key);
-        waiter ??= TryRegister(batch, NodeOf(id), reply);
+        waiter ??= TryRegister(batch, NodeOf(id), reply, (int)Math.Min(count, int.MaxValue));
         if (waiter is null) return true;
         EndWakeUp(waiter);
+        waiter.ClearPreference();
         foreach (var line in waiter.Lines)
         {
-            (line.MayServe, line.Served) = (_yielded.Contains(line.Key), 0);
-            if (line.MayServe) _toReview.Add(line);
+            // A pop may not have looked at the keys after the one that it has left to others.
+            if (waiter.Preferred is null && !_yielded.Contains(line.Key))
+            {
+                Exhaust(line);
+                continue;
+            }
+
+            if (waiter.Preferred is not null) (waiter.Later ??= []).Add(line);
+            else if (reply.Kind == WaitKind.Pop) waiter.Preferred = line;
+            (line.MayServe, line.Served) = (true, 0);
+            _toReview.Add(line);
         }
 
         (reply with { Ticket = waiter.Ticket, Epoch = waiter.Node.Epoch, IsInconclusive = _yielded.Count > 0 }).WriteTo(batch.EditReply(0));
@@ -84,7 +100,7 @@ internal sealed partial class WaitLines : IWaitOrder
 
     private Guid OriginOf(CommandBatch batch) => (batch.Owner as ForwardOrigin)?.From ?? context.Self;
 
-    private Waiter? TryRegister(CommandBatch batch, WaitingNode node, in WaitReply reply)
+    private Waiter? TryRegister(CommandBatch batch, WaitingNode node, in WaitReply reply, int count)
     {
         if (reply.Keys > KeysPerWaiterMax || _places + reply.Keys > PlacesMax)
         {
@@ -93,7 +109,8 @@ internal sealed partial class WaitLines : IWaitOrder
         }
 
         _lastTicket = Math.Max(_lastTicket + 1, Math.Max(_trying.Ticket, clock.Now));
-        var waiter = node.Waiters[_trying.Id] = new Waiter(node, _trying.Id, _trying.Ticket == 0 ? _lastTicket : _trying.Ticket);
+        var waiter = new Waiter(node, _trying.Id, _trying.Ticket == 0 ? _lastTicket : _trying.Ticket) { Count = count };
+        node.Waiters[_trying.Id] = waiter;
         var arguments = WaitRequest.Replace(batch.CallArguments(0), batch.ReplyBytes(0)[WaitReply.Bytes..]);
         var interest = reply.Kind == WaitKind.Group ? context.Store.HashOf(arguments[reply.Group]) : default;
         for (int key = reply.FirstKey; key < reply.FirstKey + reply.Keys; key++)

@@ -23,6 +23,9 @@ internal sealed partial class WaitLines(ReplicaContext context, HybridClock cloc
     private readonly HashSet<KeyHash> _changed = [];
     private readonly HashSet<WaitLine> _toReview = [];
 
+    /// <summary>Stalled lines that can go on. A review may add to them.</summary>
+    private readonly Queue<WaitLine> _resumed = new();
+
     private long _gathersUntil = context.Core.Configuration.Voters.Length > 1 ? context.Leadership.Since + GatherMicros : 0;
     private long _epoch = FirstEpochOf(context.Leadership.Term.Value);
     private long _progressSeen;
@@ -79,13 +82,14 @@ internal sealed partial class WaitLines(ReplicaContext context, HybridClock cloc
 
         ApplyChanges();
         bool gathers = IsGathering();
-        if (_toReview.Count == 0) return;
+        if (_toReview.Count + _resumed.Count == 0) return;
         foreach (var line in _toReview)
         {
             if (line.Name.Kind == WaitKind.Replicas) ReviewReplicas(line);
             else if (!gathers) Review(line);
         }
 
+        while (_resumed.TryDequeue(out var line)) Review(line);
         if (!gathers) _toReview.Clear();
         foreach (var node in _nodes.Values) SendWakeUps(node);
     }
@@ -130,7 +134,7 @@ internal sealed partial class WaitLines(ReplicaContext context, HybridClock cloc
         // The consumers of a group get an error if their stream is gone. Other waiters wait on.
         if (line.Name.Kind != WaitKind.Group && !Holds(line.Key, line.Name.Type))
         {
-            (line.MayServe, line.Served) = (false, 0);
+            Exhaust(line);
             return;
         }
 
@@ -139,8 +143,23 @@ internal sealed partial class WaitLines(ReplicaContext context, HybridClock cloc
         {
             // Only the tries of one node arrive in the order of their wake-ups.
             if (turns-- == 0 || (waiter.Node != first.Node && line.Name.Kind != WaitKind.Read)) return;
+            if (waiter.Preferred is { MayServe: true } preferred && waiter.Later?.Contains(line) == true)
+            {
+                (preferred.Stalled ??= []).Add(line);
+                return;
+            }
+
             Wake(waiter);
         }
+    }
+
+    /// <summary>The key has nothing for the line.</summary>
+    private void Exhaust(WaitLine line)
+    {
+        (line.MayServe, line.Served) = (false, 0);
+        if (line.Stalled is null) return;
+        foreach (var stalled in line.Stalled) _resumed.Enqueue(stalled);
+        line.Stalled = null;
     }
 
     private void ReviewReplicas(WaitLine line)
@@ -207,6 +226,7 @@ internal sealed partial class WaitLines(ReplicaContext context, HybridClock cloc
     {
         if (!line.Waiters.Add(waiter)) return;
         waiter.Lines.Add(line);
+        line.Demand += waiter.Count;
         _places++;
     }
 
@@ -214,11 +234,13 @@ internal sealed partial class WaitLines(ReplicaContext context, HybridClock cloc
     private void Remove(Waiter waiter)
     {
         EndWakeUp(waiter);
+        waiter.ClearPreference();
         waiter.Node.Waiters.Remove(waiter.Id);
         _places -= waiter.Lines.Count;
         foreach (var line in waiter.Lines)
         {
             line.Waiters.Remove(waiter);
+            line.Demand -= waiter.Count;
             if (line.Waiters.Count > 0) _toReview.Add(line);
             else Close(line);
         }

@@ -20,7 +20,9 @@ internal sealed partial class CommandEvaluator
         _wait.Order = (batch[0].Flags & CommandFlags.LastTry) != 0 ? null : lines;
         var dependency = EvaluateStaged(batch, 0);
         bool isInterrupted = !batch.IsAnswered(0);
-        return isInterrupted || lines.EndTry(batch) || batch[0].AppendedLsn > 0 ? dependency : ReplyDependency.None;
+        return isInterrupted || lines.EndTry(batch, _wait.Terms?.Count ?? 1) || batch[0].AppendedLsn > 0
+            ? dependency
+            : ReplyDependency.None;
     }
 
     /// <summary>Returns false if the command that has just run does not wait.</summary>

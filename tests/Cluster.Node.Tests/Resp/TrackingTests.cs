@@ -73,6 +73,21 @@ public sealed class TrackingTests : NodeClients
     }
 
     [Theory]
+    [InlineData(false, "invalidate k")]
+    [InlineData(true, "invalidate _")]
+    public async Task A_script_under_another_named_session_drops_the_cache(bool switches, string push)
+    {
+        var listener = await ConnectAsync("HELLO 3");
+        string id = (await RunAsync(listener, "CLIENT ID"))[0][1..];
+        var sessions = await RunAsync(Main, "CLUSTER SESSION NEW", "CLUSTER SESSION NEW");
+        const string script = "EVAL \"return redis.call('get','k')\" 1 k";
+        var cache = await ConnectAsync($"CLIENT TRACKING ON REDIRECT {id}", $"CLUSTER SESSION {sessions[0]} 1", script);
+        await RunAsync(cache, $"CLUSTER SESSION {sessions[switches ? 1 : 0]} 2", script);
+        await RunAsync(Main, "SET k 1");
+        Assert.Equal([push], await WordsAsync(listener));
+    }
+
+    [Theory]
     [InlineData("OPTIN", "YES", "invalidate a")]
     [InlineData("OPTOUT", "NO", "invalidate b")]
     public async Task Caching_decides_for_the_next_command_only(string mode, string answer, string push)

@@ -118,8 +118,11 @@ internal sealed class TrackingTable : IKeyListener
         lock (_lock)
         {
             tracker.HasKeys = true;
-            if (namedSession != Guid.Empty) tracker.NamedSession = namedSession;
             _scripting.Add(tracker);
+            if (namedSession == Guid.Empty || namedSession == tracker.NamedSession) return;
+            // A report for the previous session may still be on its way, and would find no reader.
+            if (tracker.NamedSession != Guid.Empty) tracker.InvalidateAll();
+            tracker.NamedSession = namedSession;
         }
     }
 

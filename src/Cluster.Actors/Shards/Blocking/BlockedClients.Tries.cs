@@ -147,6 +147,14 @@ internal sealed partial class BlockedClients
         call.Failed?.Release();
         call.Failed = null;
         call.MarkDone();
+        if (_unregistered.Count > 2 * _calls.Count) DropEnded();
         batch.Complete();
+    }
+
+    /// <summary>Without a leader, nothing else takes calls from that queue.</summary>
+    private void DropEnded()
+    {
+        for (int left = _unregistered.Count; left > 0; left--)
+            if (_unregistered.Dequeue() is { Batch: not null } call) _unregistered.Enqueue(call);
     }
 }

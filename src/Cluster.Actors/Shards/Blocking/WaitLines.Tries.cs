@@ -27,6 +27,9 @@ internal sealed partial class WaitLines : IWaitOrder
         ApplyChanges();
         _yielded.Clear();
         _trying = TryHeader.Of(batch);
+        // The reply with its ticket may have been lost.
+        if (_trying.Ticket == 0 && _nodes.GetValueOrDefault(OriginOf(batch))?.Waiters.GetValueOrDefault(_trying.Id) is { } waiter)
+            _trying = _trying with { Ticket = waiter.Ticket };
     }
 
     public bool MayTake(ReadOnlySpan<byte> key, KeyType type, ReadOnlySpan<byte> group, long spare)

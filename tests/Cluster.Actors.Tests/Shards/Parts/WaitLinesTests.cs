@@ -61,6 +61,16 @@ public sealed class WaitLinesTests : PartTestKit
     }
 
     [Fact]
+    public void A_waiter_that_never_got_its_ticket_keeps_its_place()
+    {
+        Assert.Null(Try(1, "blpop high low 0"));
+        _tickets.Clear();
+        Run("rpush high a");
+        Run("rpush low x y");
+        Assert.Equal("*2 $4 high $1 a", Try(1, "blpop high low 0"));
+    }
+
+    [Fact]
     public void A_stalled_line_goes_on_when_its_first_waiter_leaves()
     {
         Assert.Null(Try(1, "blpop high 0"));

@@ -12,7 +12,7 @@ internal static class LuaSandbox
     [
         LuaSlot.Raiser, LuaSlot.Format, LuaSlot.ReadOnlyTables, LuaSlot.ErrorHandler, LuaSlot.ToText, LuaSlot.Modulo,
         LuaSlot.ScriptEnvironment, LuaSlot.ScriptGlobals, LuaSlot.LibraryEnvironment, LuaSlot.LoadingGlobals, LuaSlot.FunctionGlobals,
-        LuaSlot.Index, LuaSlot.Ordered,
+        LuaSlot.Index, LuaSlot.Ordered, LuaSlot.Pack,
     ];
 
     public static void Install(LuaStack lua, (string Name, (string, LuaFunction)[] Functions)[] libraries)
@@ -48,7 +48,8 @@ internal static class LuaSandbox
             lua.Push(LuaSlot.ToText);
             lua.Push(LuaSlot.Modulo);
             lua.Push(LuaSlot.Ordered);
-            return lua.TryCall(3, 1);
+            lua.Push(LuaSlot.Pack);
+            return lua.TryCall(4, 1);
         }
         catch (LuaException error)
         {

@@ -112,15 +112,22 @@ internal sealed partial class LuaTranslator
     private void FunctionBody(Token first)
     {
         Expect("(");
-        while (Symbol is not ")" && !Accept("..."))
+        bool isVariadic = false;
+        while (Symbol is not ")" && !(isVariadic = Accept("...")))
         {
             Variable();
             if (!Accept(",")) break;
         }
 
+        var (closing, mentions, outerUsesDots) = (_token, _mentionsOfArg, _usesDots);
+        _usesDots = false;
         Expect(")");
         Block();
         ExpectClosing("end", first);
+        // Lua 5.1 gives such a function the local `arg`. It holds the extra arguments unless the function uses `...`.
+        if (isVariadic && _mentionsOfArg > mentions)
+            Replace(closing.Start, closing.End, _usesDots ? ") local arg;" : $") local arg = {Pack}(...);");
+        _usesDots = outerUsesDots;
     }
 
     private void CallOrAssignment()
@@ -184,7 +191,8 @@ internal sealed partial class LuaTranslator
         var first = _token;
         if (first.Kind == TokenKind.Number) NumberLiteral();
         else if (IsAtString) StringLiteral();
-        else if (Symbol is "nil" or "true" or "false" or "...") Advance();
+        else if (Symbol is "nil" or "true" or "false") Advance();
+        else if (Accept("...")) _usesDots = true;
         else if (Symbol is "{") Table();
         else if (Accept("function")) FunctionBody(first);
         else Suffixed();

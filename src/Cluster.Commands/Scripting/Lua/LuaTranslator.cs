@@ -6,7 +6,7 @@ namespace Cluster.Commands.Scripting;
 /// <summary>
 /// Turns Lua 5.1 source into Lua 5.4 source with the same meaning and the same line numbers (docs/decisions/0003-lua.md).
 /// It parses the grammar of 5.1, so newer syntax is an error, and collects edits to the text.
-/// The result is a chunk that takes the helpers for `..`, `%` and `<` and returns the script as a function.
+/// The result is a chunk that takes the helpers for `..`, `%`, `<` and `arg`, and returns the script as a function.
 /// </summary>
 internal sealed partial class LuaTranslator
 {
@@ -15,6 +15,7 @@ internal sealed partial class LuaTranslator
     private const string ToText = "text__";
     private const string Modulo = "modulo__";
     private const string Ordered = "ordered__";
+    private const string Pack = "pack__";
     private const int DepthMax = 190;
 
     private readonly string _source;
@@ -24,6 +25,10 @@ internal sealed partial class LuaTranslator
     private Token? _ahead;
     private int _previousEnd;
     private int _depth;
+    private int _mentionsOfArg;
+
+    /// <summary>The current function has the expression `...`.</summary>
+    private bool _usesDots;
 
     private LuaTranslator(string source, string chunk)
     {
@@ -56,7 +61,7 @@ internal sealed partial class LuaTranslator
     {
         // Of two calls that open at one position, the outer one was added later.
         _edits.Sort((a, b) => (a.Start, (int)a.Kind, b.Order).CompareTo((b.Start, (int)b.Kind, a.Order)));
-        var text = new StringBuilder($"local {ToText}, {Modulo}, {Ordered} = ... return function(...) ");
+        var text = new StringBuilder($"local {ToText}, {Modulo}, {Ordered}, {Pack} = ... return function(...) ");
         int copied = 0;
         foreach (var edit in _edits)
         {
@@ -95,7 +100,8 @@ internal sealed partial class LuaTranslator
     private void Variable()
     {
         var name = _lexer.TextOf(_token);
-        if (name is "goto" or "_ENV" or ToText or Modulo or Ordered) Replace(_token.Start, _token.End, $"{name}_5_1");
+        if (name is "arg") _mentionsOfArg++;
+        if (name is "goto" or "_ENV" or ToText or Modulo or Ordered or Pack) Replace(_token.Start, _token.End, $"{name}_5_1");
         Name();
     }
 

@@ -35,9 +35,10 @@ internal enum LuaSlot
     FunctionGlobals = -12,
     Index = -13,
     Ordered = -14,
+    Pack = -15,
 
     /// <summary>A table of the compiled scripts and libraries, by number.</summary>
-    Compiled = -15,
+    Compiled = -16,
 }
 
 /// <summary>Takes its arguments from the stack, pushes its results and returns their number.</summary>

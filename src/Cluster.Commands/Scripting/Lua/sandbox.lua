@@ -310,4 +310,4 @@ debug.sethook(host.base.tick, "", INSTRUCTIONS_PER_TICK)
 
 return raiser, string.format, contents, errorHandler, toText, modulo,
   scriptEnvironment, scriptGlobals, libraryEnvironment, loadingGlobals, functionGlobals, function(fields, key) return fields[key] end,
-  ordered
+  ordered, table.pack

@@ -49,6 +49,25 @@ public sealed class SimulationTests(ITestOutputHelper output)
         }
     }
 
+    [Theory]
+    [InlineData(3)]
+    [InlineData(5)]
+    public void Leaders_are_elected_and_replaced_over_round_trips_of_nearly_a_third_of_the_election_timeout(int replicas)
+    {
+        for (ulong seed = 1; seed <= 30; seed++)
+        {
+            using var world = new SimulatedWorld(new SimulationOptions
+            {
+                Seed = seed, Replicas = replicas, Spares = 0, Shards = 1, Scenario = Scenario.LeaderDies, FaultMicros = 12_000_000,
+            });
+            world.Network.MinimumDelay = 150_000;
+            // The leader dies in the seventh second.
+            world.Loop.After(5_000_000, () => Assert.Equal(1, world.Shards[0].Checker.Elections));
+            world.Loop.After(11_000_000, () => Assert.Equal(2, world.Shards[0].Checker.Elections));
+            world.Run();
+        }
+    }
+
     [Fact]
     public void Leadership_transfers_cause_no_client_error()
     {

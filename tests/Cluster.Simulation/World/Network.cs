@@ -20,6 +20,9 @@ internal sealed class Network(SimulatedWorld world, SimulationRandom random, int
     /// <summary>The probability that later packets may overtake one. All others keep their order.</summary>
     public double Stragglers { get; set; }
 
+    /// <summary>µs, one way.</summary>
+    public long MinimumDelay { get; set; } = 100;
+
     /// <summary>µs on top of the minimum delay.</summary>
     public long MeanDelay { get; set; } = 200;
 
@@ -41,7 +44,7 @@ internal sealed class Network(SimulatedWorld world, SimulationRandom random, int
         HealLinks();
         Meet();
         Loss = Duplication = Stragglers = 0;
-        MeanDelay = 200;
+        (MinimumDelay, MeanDelay) = (100, 200);
     }
 
     public void Send(Packet packet)
@@ -66,7 +69,7 @@ internal sealed class Network(SimulatedWorld world, SimulationRandom random, int
 
     private void DeliverLater(Packet packet)
     {
-        long arrival = world.Loop.Now + 100 + random.Around(MeanDelay);
+        long arrival = world.Loop.Now + MinimumDelay + random.Around(MeanDelay);
         ref long last = ref _lastArrival[packet.From.Index, packet.To.Index];
         if (random.Chance(Stragglers))
             arrival += random.Around(random.Chance(0.5) ? 300_000 : 5_000);

@@ -6,6 +6,9 @@ namespace Cluster.Actors.Shards.Core;
 // Elections (R2): first a pre-vote, then a vote that is durable before it is sent.
 public sealed partial class ReplicaCore
 {
+    /// <summary>A pre-vote counts for this many rounds, which last half an election timeout or more. A reply may outlast one.</summary>
+    private const int PreVoteRounds = 4;
+
     /// <summary>When this replica starts an election unless it hears from a leader.</summary>
     private long _electionAt;
 
@@ -14,6 +17,9 @@ public sealed partial class ReplicaCore
 
     /// <summary>Distinguishes the replies of this round from earlier ones.</summary>
     private long _voteRound;
+
+    /// <summary>The first round of pre-votes since this replica last had another role or yielded.</summary>
+    private long _firstPreVoteRound;
 
     /// <summary>Granted votes, one bit per voter of the newest configuration.</summary>
     private ulong _votes;
@@ -94,7 +100,8 @@ public sealed partial class ReplicaCore
             return;
         }
 
-        bool counts = reply.Granted && reply.Round == _voteRound && Configuration.IsVoter(from, reply.Incarnation);
+        long oldest = reply.PreVote ? Math.Max(_firstPreVoteRound, _voteRound - PreVoteRounds + 1) : _voteRound;
+        bool counts = reply.Granted && reply.Round >= oldest && reply.Round <= _voteRound && Configuration.IsVoter(from, reply.Incarnation);
         if (counts && reply.PreVote && _role == ReplicaRole.PreCandidate)
         {
             if (CountVote(from) && MayCampaign)
@@ -191,6 +198,8 @@ public sealed partial class ReplicaCore
         // A pre-vote is harmless, so it is repeated soon. Other voters may still be sticky.
         _electionAt = now + _random.Between(_settings.ElectionTimeoutMicros / 8, _settings.ElectionTimeoutMicros / 4);
         ForgetLeaderContact();
+        if (_role != ReplicaRole.PreCandidate)
+            _firstPreVoteRound = _voteRound + 1;
         Become(ReplicaRole.PreCandidate, leader: null);
         AskForVotes(preVote: true);
     }

@@ -37,7 +37,7 @@ public sealed partial class ReplicaCore
         if (_role == ReplicaRole.PreCandidate && candidate.CompareTo(_self) < 0)
             return;
         _yieldedIn = _term;
-        _voteRound++;
+        _firstPreVoteRound = _voteRound + 1;
         _electionAt =
             Math.Max(_electionAt, now + _random.Between(_settings.ElectionTimeoutMicros / 8, _settings.ElectionTimeoutMicros / 4));
     }

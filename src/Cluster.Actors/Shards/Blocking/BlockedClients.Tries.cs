@@ -154,7 +154,8 @@ internal sealed partial class BlockedClients
     /// <summary>Without a leader, nothing else takes calls from that queue.</summary>
     private void DropEnded()
     {
-        for (int left = _unregistered.Count; left > 0; left--)
-            if (_unregistered.Dequeue() is { Batch: not null } call) _unregistered.Enqueue(call);
+        var live = _unregistered.Where(call => call.Batch is not null).Distinct().ToArray();
+        _unregistered.Clear();
+        foreach (var call in live) _unregistered.Enqueue(call);
     }
 }

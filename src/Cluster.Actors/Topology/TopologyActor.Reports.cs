@@ -12,6 +12,11 @@ public sealed partial class TopologyActor
 {
     private const long ReportMicros = 1_000_000;
 
+    /// <summary>The elections of one failover share a report.</summary>
+    private static readonly TimeSpan ReportDelay = TimeSpan.FromMilliseconds(10);
+
+    private readonly IActorRef _self = Context.Self;
+    private readonly ShardDirectory? _directory;
     private readonly NodePeers _peers;
     private readonly MonotonicClock _clock;
     private readonly LedShards _led;
@@ -29,6 +34,14 @@ public sealed partial class TopologyActor
         foreach (var node in _content.Nodes)
             if (_penalties.Cut.Contains(node.Id) && !cutBefore.Contains(node.Id))
                 _log.Warning("{0} runs, but has no link with this node: leaders move to nodes that reach both", node.Name);
+    }
+
+    private void OnLeadershipBegan() => _self.Tell(new LeadershipBegan(), ActorRefs.NoSender);
+
+    /// <summary>Nodes without a replica must register their waiters before the new leader serves any (C26).</summary>
+    private void ReportSoon()
+    {
+        if (!Timers.IsTimerActive("report")) Timers.StartSingleTimer("report", new ReportDue(), ReportDelay);
     }
 
     private void SendReport(long now)
@@ -64,4 +77,8 @@ public sealed partial class TopologyActor
     }
 
     private ActorSelection At(NodeEntry node) => Context.ActorSelection($"{_node.AddressOf(node)}/user/node/{Name}");
+
+    private sealed class LeadershipBegan : IDeadLetterSuppression;
+
+    private sealed class ReportDue;
 }

@@ -51,6 +51,7 @@ public sealed partial class TopologyActor : UntypedActor, IWithTimers
     {
         _node = node;
         _peers = peers;
+        _directory = node.Shards?.Directory;
         _clock = new MonotonicClock(node.Time);
         _led = new LedShards(node.Contact.Self.Id, node.Members.VersionOf(node.Contact.Self.Id));
         _penalties = new LeaderPenalties(node.Contact.Self.Id, node.Members);
@@ -81,6 +82,8 @@ public sealed partial class TopologyActor : UntypedActor, IWithTimers
             case TopologyStored stored: OnStored(stored); break;
             case Announce announce: OnAnnounce(announce); break;
             case NodeReport report: OnReport(report); break;
+            case LeadershipBegan: ReportSoon(); break;
+            case ReportDue: SendReport(_clock.Now); break;
             case NodeReportRequest: Sender.Tell(Report(after: 0, _led.All), Self); break;
             case AdminRequestsQueued: DequeueAdminRequests(); break;
             case AdminRequest request: OnAdminRequest(request); break;
@@ -98,6 +101,7 @@ public sealed partial class TopologyActor : UntypedActor, IWithTimers
         _node.MetaShard?.Tell(new SubscribeTopology(Self), Self);
         _node.Members.SetCount(_content.ShardCount);
         StartAdminRequests();
+        _directory?.LeadershipBegan += OnLeadershipBegan;
         // A restart repeats the arguments of the first start, and the disk may be behind when the ActorSystem is rebuilt.
         if (_node.Topology is { } published) Adopt(published.Content);
         PublishPeers();
@@ -108,6 +112,7 @@ public sealed partial class TopologyActor : UntypedActor, IWithTimers
     {
         AkkaCluster.Get(Context.System).Unsubscribe(Self);
         StopAdminRequests();
+        _directory?.LeadershipBegan -= OnLeadershipBegan;
     }
 
     private void OnTick()

@@ -29,7 +29,7 @@ internal sealed class ReplicaParts
         Freshness = new Freshness(store, context.Core, context.Cell, context.Self);
         Source = new SnapshotSource(shard, services, store, options.WalKeepBytes, options.RecoveryGeneration, mailbox, journal);
         Resync = new Resync(context, local, new SnapshotFetch(local, services, mailbox, journal), Bookmarks);
-        Status = new StatusPublisher(context, Registry, Resync);
+        Status = new StatusPublisher(context, Registry, Resync, services.Directory);
         Parking = new ReplicaParking(context, services.Parking, Registry, Freshness);
 
         Sender = new RecordSender(context, Registry, largeRecords, new LearnerThrottle(services.Transfers.Throttle));

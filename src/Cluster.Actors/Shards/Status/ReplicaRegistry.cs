@@ -85,13 +85,23 @@ internal sealed class ReplicaRegistry(int shard, Guid self, IShardPeers peers)
     public void Publish(ShardCell cell, ReplicaCore core, ShardState ownState, long now, bool final = false)
     {
         PublishedAt = now;
-        bool leads = ownState == ShardState.Leading;
-        var counters = cell.Counters;
-        var own = new Heard(
-            ownState, cell.CommitLsn, cell.DurableLsn, counters.ApplyErrors, counters.Divergences, now, cell.IsDiskFull, IsOwnClockWrong);
+        var own = Own(cell, ownState, now);
         bool send = final || now - _lastSent.At >= RepeatMicros || own with { At = _lastSent.At } != _lastSent;
         if (send) _lastSent = own;
+        Report(cell, core, own, send, now);
+    }
 
+    /// <summary>Updates only this node's view.</summary>
+    public void PublishLocally(ShardCell cell, ReplicaCore core, long now) =>
+        Report(cell, core, Own(cell, cell.State, now), send: false, now);
+
+    private Heard Own(ShardCell cell, ShardState state, long now) => new(
+        state, cell.CommitLsn, cell.DurableLsn, cell.Counters.ApplyErrors, cell.Counters.Divergences, now, cell.IsDiskFull,
+        IsOwnClockWrong);
+
+    private void Report(ShardCell cell, ReplicaCore core, Heard own, bool send, long now)
+    {
+        bool leads = own.State == ShardState.Leading;
         // A follower estimates the head from the other replicas.
         long head = cell.AppendedLsn;
         _heads.Note(head, now);

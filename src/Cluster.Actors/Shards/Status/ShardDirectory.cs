@@ -172,10 +172,15 @@ public sealed class ShardDirectory
         for (int i = 0; i < _cells.Length; i++) _cells[i] = new ShardCell(i - 1);
     }
 
+    /// <summary>This node has begun to lead a shard, and its cell shows that. Raised on the shard's actor.</summary>
+    internal event Action? LeadershipBegan;
+
     /// <summary>The number of data shards, without the meta shard.</summary>
     public int Shards => _cells.Length - 1;
 
     public LongScripts Scripts { get; } = new();
 
     public ShardCell this[int shard] => _cells[shard + 1];
+
+    internal void NoteLeadership() => LeadershipBegan?.Invoke();
 }

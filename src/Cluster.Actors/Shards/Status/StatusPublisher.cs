@@ -3,7 +3,7 @@ using Cluster.Storage;
 namespace Cluster.Actors.Shards;
 
 /// <summary>Publishes the replica's state to its node, through the <see cref="ShardCell"/>, and to the other replicas.</summary>
-internal sealed class StatusPublisher(ReplicaContext context, ReplicaRegistry registry, Resync resync)
+internal sealed class StatusPublisher(ReplicaContext context, ReplicaRegistry registry, Resync resync, ShardDirectory directory)
 {
     private readonly ShardCell _cell = context.Cell;
     private readonly ShardStore _store = context.Store;
@@ -26,7 +26,11 @@ internal sealed class StatusPublisher(ReplicaContext context, ReplicaRegistry re
         (_cell.Keys, _cell.ExpiringKeys) = (_store.Count, _store.ExpiringCount);
         // A leader's status does not show that its node is leaving. The next leader must know at once, or it may transfer back.
         if (_nodeLeaves && _cell.State == ShardState.Leading && State != ShardState.Leading) Broadcast(context.Clock.Now);
+        bool begins = _cell.State != ShardState.Leading && State == ShardState.Leading;
         _cell.State = State;
+        if (!begins) return;
+        registry.PublishLocally(_cell, context.Core, context.Clock.Now);
+        directory.NoteLeadership();
     }
 
     public void Tick(int waitingBatches, long now)
